@@ -7,12 +7,17 @@ import { describe, isRefusal } from "./sql/failures.ts";
 const RETRY = { firstMs: 20, maxMs: 2_000 };
 const ERROR_EVERY_MS = 10_000;
 
-/** Whether a failure at the start is one that waiting cannot cure. A server that is down has too many forms to be recognized. */
+/**
+ * Whether a failure at the start will not go away by waiting. We recognize these failures rather than the temporary ones, because a server
+ * that is down causes too many different errors.
+ */
 export function isMisconfiguration(error: unknown): boolean {
   return error instanceof ProtocolError ? !error.retriable : error instanceof OptionError || isRefusal(error);
 }
 
-/** Failures in a row that are retried without limit. Each is a warning, and those that last are errors. */
+/**
+ * A series of failures that are retried without limit. Each is logged as a warning, and while they last, one every 10 seconds as an error.
+ */
 export class Outage {
   readonly #cluster: Cluster;
   readonly #what: string;

@@ -61,17 +61,18 @@ export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): 
         connection.release();
         return result;
       } catch (error) {
-        // As in `fromPg`.
+        // Closing the connection rolls back, and unlike ROLLBACK it does not wait for a query that hangs.
         connection.destroy();
         throw error;
       }
     },
     async query(connection, sql, values) {
-      // The pool's own options for results do not apply.
+      // These options override the pool's own, which could change the shape of our results.
       const query = { sql, rowsAsArray: false, nestTables: false, typeCast: uncast } as never;
       // With `query`, the driver would escape the values itself, which is wrong under NO_BACKSLASH_ESCAPES.
       const [rows] = await (values.length === 0 ? connection.query(query) : connection.execute(query, values));
-      // Statements with lists or ids rarely come again, and the server's limit on prepared ones is for all its clients together.
+      // A statement with a list of rows or ids is rarely repeated, so it is not kept. The server's limit on prepared statements is shared
+      // by all its clients.
       if (values.length > 0 && /\), \(| in \(| union /.test(sql)) connection.unprepare(query);
       return rows as Row[];
     },
@@ -80,7 +81,10 @@ export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): 
   return new Database(adapter, options);
 }
 
-/** The pool makes a new object each time that it lends a connection, so one that was released stays ended. */
+/**
+ * Makes COMMIT, ROLLBACK and `release` wait for the sends in progress. A released connection can be marked as ended for good, because the
+ * pool makes a new object each time that it lends a connection.
+ */
 function watchConnection(connection: object): object {
   intercept(connection, "release", (call, args) => {
     // A send in progress must not continue in the transaction of the connection's next user.

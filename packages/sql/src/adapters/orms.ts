@@ -1,4 +1,5 @@
-// These libraries reach a transaction without calling a method of `tx`, so each is cut off from it in its own way.
+// With these libraries, a query can use a transaction without calling a method of `tx`, so a stand-in for `tx` (see `lend`) cannot stop it.
+// Each adapter therefore has its own `cutOff`, which makes the later queries of a failed callback fail.
 import { OptionError } from "@ottla/client";
 import { Database } from "../database.ts";
 import { type Adapter, hasRows, type Row, type Value } from "../sql/adapter.ts";
@@ -14,7 +15,9 @@ interface TypeOrmManager {
 }
 
 export interface TypeOrmOptions extends TableOptions {
-  /** The export of typeorm-transactional, if you use that. `@Transactional()` methods then join the transaction of a callback. */
+  /**
+   * The function of this name from typeorm-transactional, if you use that. `@Transactional()` methods then join a callback's transaction.
+   */
   readonly runInTransaction?: (callback: () => Promise<unknown>, options: never) => Promise<unknown>;
 }
 
@@ -24,7 +27,7 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
   { runInTransaction, ...options }: TypeOrmOptions = {},
 ): Database<Tx> {
   requireShape(dataSource, "createQueryRunner", "fromTypeOrm", "a DataSource");
-  // Taken once, because typeorm-transactional makes this return the manager of the current transaction.
+  // The manager is read only once, because typeorm-transactional makes this property return the manager of the current transaction.
   const { manager } = dataSource;
   watchTransactions(manager, "transaction");
   const ourValues = new WeakSet<object>();
@@ -42,7 +45,7 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
       ourValues.add(values);
       return (await tx.query(sql, values)) as Row[];
     },
-    // After the callback, a subscriber may still send before the commit.
+    // A TypeORM subscriber may still send between the end of the callback and the commit. So after the callback, the server is asked.
     isTransaction: (tx) => tx.queryRunner?.isTransactionActive === true && (isOpen(tx) || undefined),
     cutOff({ queryRunner }) {
       // While a savepoint is open, TypeORM would roll back only that, and return the connection with our transaction still open.
@@ -79,14 +82,15 @@ export function fromSequelize<Tx extends { rollback(): Promise<void> }>(
     async query(transaction, sql, values) {
       const given = values.length === 0 ? {} : { [dialect === "postgres" ? "bind" : "replacements"]: values };
       const result = { type: hasRows(sql) ? "SELECT" : "RAW", raw: true, plain: false };
-      // By default it repeats a query after some errors, which may have ended the transaction.
+      // Retries are turned off. By default Sequelize repeats a query after some errors, although the error may have ended the transaction.
       const once = { transaction, completesTransaction: cut.has(transaction), retry: { max: 0 } };
       return (await sequelize.query(sql, { ...given, ...result, ...once, logging: false } as never)) as Row[];
     },
     isTransaction: (tx) => "rollback" in tx && Reflect.get(tx, "finished") === undefined && isOpen(tx),
     cutOff(tx) {
       if (Reflect.get(tx, "finished") !== undefined) return;
-      // Sequelize rejects the queries of a finished transaction, but its rollback too.
+      // Marking the transaction as finished makes Sequelize reject its queries. Sequelize would reject the rollback too, so the mark is
+      // removed for that.
       cut.add(Object.assign(tx, { finished: "rollback" }));
       intercept(tx, "rollback", (call, args) => {
         cut.delete(Object.assign(tx, { finished: undefined }));
@@ -115,7 +119,7 @@ export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: Table
   const adapter: Adapter<Tx> = {
     dialect: serverDialect("fromMikroOrm", platform.getDefaultSchemaName() === "public" ? "postgres" : isMysql ? "mysql" : "this driver"),
     transaction: (callback) =>
-      // Otherwise it would fork the manager of whichever request or transaction has called us.
+      // Without this option, MikroORM would fork the manager of whichever request or transaction has called us.
       em.fork({ disableContextResolution: true }).transactional((fork) => {
         const tx = fork as Tx;
         const state = { context: tx.getTransactionContext(), isCutOff: false };

@@ -5,7 +5,7 @@ import type { TableOptions } from "../sql/tables.ts";
 import { requireShape } from "./shapes.ts";
 
 const BEGINS = /^\s*(begin|start transaction)\b/i;
-/** A false match only makes the sends of its transaction ask the server. */
+/** Matches statements that may end a transaction. A false match is harmless: later sends only ask the server whether it is still open. */
 const MAY_END = /\b(commit|rollback|abort)\b|(^|[;/])\s*end\b/i;
 
 interface PgClient {
@@ -59,19 +59,19 @@ function queueOf(client: PgClient): QueryQueue {
 }
 
 /**
- * Runs our queries on a client in turn with the application's, in the order of the calls, because pg 9 has no queue of its own. While none
- * of ours waits or runs, the application's pass straight through.
+ * Runs our queries and the application's queries on one client in the order of the calls, because pg 9 has no queue of its own. While none
+ * of our queries waits or runs, the application's queries are passed on immediately.
  */
 class QueryQueue {
   readonly #client: PgClient;
   readonly #query: PgClient["query"];
   #all: Promise<unknown> = Promise.resolve();
   #unsettled = 0;
-  /** Those of the unsettled queries that are ours, or were called behind one of ours. */
+  /** How many of the unsettled queries are ours, or were called behind one of ours. */
   #queued = 0;
-  /** The server's status lags behind while a COMMIT or ROLLBACK waits or runs. */
+  /** Whether a statement that may end the transaction has been called. The client's transaction status shows that only once it has run. */
   #mayHaveEnded = false;
-  /** Holds back the application's queries, from a COMMIT on, until the sends before it have settled. */
+  /** Settles when the sends that began before a COMMIT have settled. Until then, the COMMIT and the application's later queries wait. */
   #sends: Promise<unknown> | null = null;
 
   constructor(client: PgClient) {
@@ -92,7 +92,7 @@ class QueryQueue {
   }
 
   get isInTransaction(): boolean | undefined {
-    // Its statements would overtake those that are held back.
+    // A COMMIT is being held back. A new send is rejected, because its statements would overtake that COMMIT.
     if (this.#sends !== null) return false;
     const status = this.#client.getTransactionStatus?.();
     return status !== "I" && (status === undefined || this.#mayHaveEnded ? undefined : true);

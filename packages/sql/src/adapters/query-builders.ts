@@ -27,7 +27,7 @@ export function fromKysely<Tx extends { readonly isTransaction: boolean; execute
   return new Database(adapter, options);
 }
 
-/** Each step before `execute` returns a new builder. */
+/** Each method before `execute` returns a new builder, so each of those builders must be watched too. */
 function watchKysely(builder: object): object {
   watchTransactions(builder, "execute");
   for (const step of ["transaction", "setIsolationLevel", "setAccessMode"])
@@ -42,21 +42,23 @@ export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql:
 ): Database<Tx> {
   requireShape(knex, "transactionProvider", "fromKnex", "the result of knex(config)");
   const dialect = serverDialect("fromKnex", knex.client.dialect);
-  // `knex.transaction` is read-only, and calls this.
+  // `knex.transaction` is read-only, so we watch `knex.context.transaction`, which it calls.
   watchTransactions(Object(Reflect.get(knex, "context")), "transaction");
   const adapter: Adapter<Tx> = {
     dialect,
     transaction: async (callback) =>
       await Reflect.apply(Reflect.get(knex, "transaction"), knex, [callback, { doNotRejectOnRollback: false }]),
-    // Unlike `await`, `then` starts the query at once, and so before a later one of the application.
+    // Unlike `await`, calling `then` starts the query immediately, so it runs before any later query of the application.
     query: async (tx, sql, values) => tx.raw(splitAtPlaceholders(sql).join("?"), values as never).then((result) => rowsOf(dialect, result)),
     isTransaction: (tx) => tx.isTransaction === true && isOpen(tx),
   };
   return new Database(adapter, options);
 }
 
-/** For Drizzle on Postgres or MySQL.
- * @param sql the export of that name of drizzle-orm */
+/**
+ * For Drizzle on Postgres or MySQL.
+ * @param sql the `sql` function that drizzle-orm exports
+ */
 export function fromDrizzle<Tx extends { execute(query: never): PromiseLike<unknown> }>(
   db: { transaction<T>(callback: (tx: Tx) => Promise<T>): Promise<T> },
   sql: (strings: TemplateStringsArray, ...values: unknown[]) => unknown,
@@ -120,7 +122,7 @@ async function drizzleTransaction<Tx, T>(db: DrizzleOnPool<Tx>, callback: (tx: T
   }
 }
 
-/** @param result that of the driver below the library */
+/** @param result the result of the driver that the library uses */
 function rowsOf(dialect: Dialect, result: unknown): Row[] {
   if (!Array.isArray(result)) return (result as { rows: Row[] }).rows;
   return dialect === "mysql" ? result[0] : result;
@@ -141,7 +143,8 @@ export function fromPrisma<Tx extends PrismaTransaction>(
   watchTransactions(prisma, "$transaction");
   const adapter: Adapter<Tx> = {
     dialect,
-    // By default Prisma ends a transaction after 5 s. Ours must end first, because on MySQL it restores settings of the session.
+    // By default Prisma ends a transaction after 5 s. Our own timeout must come first, because on MySQL we have to restore the session's
+    // settings before the transaction ends.
     transaction: (callback, timeoutMs) => prisma.$transaction(callback, { maxWait: timeoutMs, timeout: 10 * timeoutMs }),
     async query(tx, sql, values) {
       if (hasRows(sql)) return (await tx.$queryRawUnsafe(sql, ...values)) as Row[];
@@ -172,7 +175,7 @@ export function fromPrisma8<Tx extends { query(plan: never): PromiseLike<unknown
     async query(tx, sql, values) {
       const statement = (text: string): Prisma8Statement => raw.sql(splitAtPlaceholders(text), ...values);
       if (!hasRows(sql)) return await tx.execute(statement(sql).affectedCount().build()).then(() => []);
-      // Prisma returns only the columns that were declared.
+      // Prisma returns only the columns that were declared, so each row is selected as a single JSON column.
       const plan = statement(`select row_to_json(t)::text as json from (${sql}) t`).returnsRow({ json: "pg/text@1" }).build();
       return ((await tx.query(plan)) as { json: string }[]).map(({ json }) => JSON.parse(json));
     },
@@ -181,7 +184,7 @@ export function fromPrisma8<Tx extends { query(plan: never): PromiseLike<unknown
   return new Database(adapter, options);
 }
 
-/** By a compiled query with one value, because the names of classes do not survive a minifier. */
+/** Tells the dialect from a compiled query with one value. Class names would not do, because a minifier changes them. */
 function dialectOf(sql: string): Dialect {
   if (sql.includes("$1")) return "postgres";
   if (sql.includes("?")) return sql.includes("`") ? "mysql" : "sqlite";

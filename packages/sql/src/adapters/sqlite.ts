@@ -17,19 +17,19 @@ interface SqliteConnection {
 interface Transaction {
   readonly db: SqliteConnection;
   isRolledBack: boolean;
-  /** The rows that were changed in it by callers outside its callback. */
+  /** How many rows were changed during this transaction by code outside its callback. */
   outsideChanges: number;
 }
 
-/** Each connection has one transaction at a time, also with several prefixes. */
+/** Each connection runs one transaction at a time, even if several `Database` objects with different prefixes share it. */
 const sqliteTurns = new WeakMap<SqliteConnection, Limiter>();
 const openTransactions = new Map<SqliteConnection, Transaction>();
 const callingTransaction = new AsyncLocalStorage<Transaction>();
 const guardedPrototypes = new WeakSet<object>();
 
 /**
- * For a connection of better-sqlite3 or node:sqlite. Make all writes with `Database.transaction`: the driver's own cannot be async, and a
- * statement outside would become part of whichever transaction is open.
+ * For a connection of better-sqlite3 or node:sqlite. Make all writes with `Database.transaction`. The driver's own transactions cannot be
+ * async, and a statement outside a transaction would become part of whichever transaction is open.
  */
 export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableOptions): Database<Tx> {
   requireShape(db, "prepare", "fromSqlite", "a connection of better-sqlite3 or node:sqlite");
@@ -75,11 +75,11 @@ export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableO
 }
 
 /**
- * Makes the driver's methods throw in code that continues from a rolled-back transaction, as the other branches of a failed `Promise.all`
- * do. Its statements would be committed, and then repeated by the retry. Guarding `tx` is not enough: programs prepare their statements
- * once, on the connection, and only the prototype reaches those.
+ * Makes the driver's methods throw if they are called by code whose transaction was rolled back, such as the other branches of a failed
+ * `Promise.all`. Otherwise those statements would be committed, and then repeated by the retry. Guarding `tx` is not enough: applications
+ * prepare their statements once, on the connection, so we can reach those only through the prototype.
  *
- * A write from outside the open transaction is only counted, because it does no harm if that commits.
+ * A write from outside the open transaction is only counted, because it does no harm if that transaction commits.
  */
 function guardWrites(instance: object, methods: readonly string[]): void {
   const prototype: Record<string, unknown> = Object.getPrototypeOf(instance);
@@ -113,11 +113,11 @@ function totalChanges(db: SqliteConnection): number {
 
 function warnOfUndoneChanges(rows: number): void {
   const what = `A rollback has undone writes from outside its transaction's callback, to ${rows} ${rows === 1 ? "row" : "rows"}`;
-  // An adapter has no logger of its own, and the writer has already been told that it succeeded.
+  // We can only log this, because the writer has already been told that it succeeded. An adapter has no logger of its own.
   errorLogger.error({}, `${what}. On SQLite, make every write with database.transaction()`);
 }
 
-/** @param target a statement of better-sqlite3, one of node:sqlite, which does not tell its connection, or a connection */
+/** @param target a statement of better-sqlite3, a statement of node:sqlite (which does not tell its connection), or a connection */
 function mayWrite(target: object, db: SqliteConnection): boolean {
   if ("database" in target && "readonly" in target) return target.database === db && target.readonly !== true;
   return "sourceSQL" in target ? !/^\s*select\b/i.test(String(target.sourceSQL)) : target === db;

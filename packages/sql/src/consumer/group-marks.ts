@@ -1,10 +1,11 @@
-// The metadata of our commits to the group, which repeats the database's row (docs/internals/formats/sql.md).
+// The offsets in the database are the ones that count, but we also commit them to the consumer group. The metadata of such a commit, its
+// "mark", repeats the database's row (docs/internals/formats/sql.md).
 import type { Admin } from "@ottla/client";
 import { DATABASE_MARK, DATABASE_RESET_MARK, isSameTopicId, type Partition } from "@ottla/client/internal";
 import { uuidToText } from "@ottla/protocol";
 import { getOrCreate } from "@ottla/runtime";
 
-/** For a commit that only keeps the start which `offsetReset` has found, before the database has been asked. */
+/** The mark of a commit that is made before the database has been read. It only saves the start offset that `offsetReset` has chosen. */
 export const START_MARK = `${DATABASE_MARK}-start`;
 
 interface Range {
@@ -12,7 +13,10 @@ interface Range {
   readonly nextOffset: number;
 }
 
-/** The group's offset, by who has committed it. `unknown` is a reset with another tool, or a client without leader epochs. */
+/**
+ * The group's offset, and who has committed it: `database` is this package, `consumer` is a consumer without the database, and `unknown` is
+ * a reset with another tool or a client that commits no leader epochs.
+ */
 export type GroupOffset = { readonly offset: number } & (
   | ({ readonly by: "database" } & Range)
   | { readonly by: "consumer" | "unknown"; readonly leaderEpoch: number }
@@ -33,9 +37,9 @@ export async function readGroupOffset(
   if (committed === undefined || [START_MARK, DATABASE_RESET_MARK].includes(committed.metadata)) return null;
   const { offset, leaderEpoch, metadata } = committed;
   const [mark, topicId, first, next] = metadata.split(" ");
-  // The epoch is that of the last record which the committer has read.
+  // A consumer commits the leader epoch of the last record that it has read. A commit without an epoch may be a mere reset.
   if (mark !== DATABASE_MARK) return { by: leaderEpoch >= 0 ? "consumer" : "unknown", offset, leaderEpoch };
-  // The way back of a mirror keeps the mark, but changes the topic and its offsets.
+  // `ottla mirror back` copies the mark, but the topic then has another id and other offsets, so the mark no longer applies.
   if (!isSameTopicId(topic.name, topicId, uuidToText(topic.id))) return null;
   return { by: "database", offset, firstOffset: Number(first), nextOffset: Number(next) };
 }

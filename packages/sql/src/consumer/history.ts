@@ -1,4 +1,4 @@
-// Notices that a log has lost records which the database has, and has grown past the stored offset again.
+// Detects that a log has lost records which the database has already applied, even if the log has grown past the stored offset again.
 import { Admin, Consumer } from "@ottla/client";
 import { type ClientContext, isSameTopicId, type Partition, type RawRecord } from "@ottla/client/internal";
 import { murmur2, uuidToText } from "@ottla/protocol";
@@ -12,7 +12,7 @@ export function positionAfter(client: ClientContext, partition: Partition, recor
   return positionOf(client, nextOffset, fingerprintOf(record), partition.epochBefore(nextOffset));
 }
 
-/** For another consumer's commit. The record before it must be within the log's offsets. */
+/** The position for an offset that another consumer has committed. The record before that offset must be within the log's offsets. */
 export async function positionAt(
   client: ClientContext,
   partition: Partition,
@@ -26,7 +26,7 @@ function positionOf({ cluster }: ClientContext, nextOffset: number, fingerprint:
   return { nextOffset, lastRecord: [nextOffset - 1, fingerprint, leaderEpoch, cluster.id].join(" ") };
 }
 
-/** The record before the position must be within the log's offsets. */
+/** Whether the log still has the record that the database applied last. That record's offset must be within the log's offsets. */
 export async function isStillInLog(
   client: ClientContext,
   of: Partition,
@@ -36,14 +36,15 @@ export async function isStillInLog(
   const { name: topic, id } = of.topic;
   const [storedOffset, fingerprint, epoch, clusterId] = lastRecord?.split(" ") ?? [];
   const offset = nextOffset - 1;
-  // An operator has chosen the position.
+  // If `last_record` does not belong to `next_offset`, an operator has chosen the position, and there is nothing to compare.
   if (Number(storedOffset) !== offset) return true;
   const isSameCluster = clusterId === client.cluster.id;
   const history = { topic, partition: of.partition, leaderEpoch: Number(epoch), endOffset: nextOffset, mayBeEmptyEpoch: !isSameCluster };
   const hasEpoch = (): Promise<boolean> => new Admin(client.cluster).hasHistory(history, { signal });
   const hasTopicIds = !isSameTopicId(topic, uuidToText(id), undefined);
   if (isSameCluster && hasTopicIds && history.leaderEpoch >= 0 && (await hasEpoch())) return true;
-  // A mirror has other epochs, so the record decides, unless compaction has removed it.
+  // The leader epoch has not confirmed the position, but a mirror has other epochs than its source. So we compare the record itself, unless
+  // compaction has removed it.
   const found = await readFingerprint(client, of, offset, signal);
   if (found !== NO_RECORD) return found === fingerprint;
   return (fingerprint === NO_RECORD && !isSameCluster) || (await hasEpoch());

@@ -5,12 +5,15 @@ import type { Bind } from "../sql/adapter.ts";
 import { textOf, textOrNull } from "../sql/columns.ts";
 import type { Executor } from "../sql/executor.ts";
 
-/** Begins a claim until its transaction stores the offset. So a committed one shows that a callback has committed writes without it. */
+/**
+ * The prefix of a claim whose transaction has not stored its offset yet. If a claim with this prefix was committed, a callback has
+ * committed its writes without the offset.
+ */
 const OPEN = "open ";
 
 export interface Position {
   readonly nextOffset: number;
-  /** Identifies the record before it: see history.ts. */
+  /** Identifies the record before `nextOffset`; see history.ts. */
   readonly lastRecord: string | null;
 }
 
@@ -48,8 +51,8 @@ export class OffsetRows<Tx> {
   }
 
   /**
-   * Claims the row if it is at `nextOffset`, and not open. Unlike SELECT FOR UPDATE this works in SQLite too, and shows later whether the
-   * transaction is still the same.
+   * Locks the row by writing our claim, if the row is at `nextOffset` and has no open claim. Unlike SELECT FOR UPDATE, this also works in
+   * SQLite. The claim also shows later whether we are still in the same transaction, because a rollback removes it.
    */
   async lock(tx: Tx, partition: Partition, claim: string, nextOffset: number): Promise<OffsetRow | undefined> {
     await this.#sql.query(

@@ -12,15 +12,15 @@ import { transact } from "./transaction.ts";
 const CONCURRENCY = 16;
 /** How long a partition without a leader may hold up the others. */
 const LEADER_TIMEOUT_MS = 10_000;
-/** The same for a group without a coordinator. */
+/** How long a group without a coordinator may hold up a commit. */
 const COMMIT_SILENCE_MS = 5_000;
 
-/** A partition that reads from where the database says. */
+/** A partition is "aligned" while it reads from the offset that the database has. */
 export interface Aligned {
-  /** A seek or a truncation changes the partition's, which ends the alignment. */
+  /** The partition's generation when it was aligned. A seek or a truncation changes the generation, which ends the alignment. */
   readonly generation: number;
   readonly firstOffset: number;
-  /** What this consumer has last read from the database, or written to it. */
+  /** The offset that this consumer has last read from the database, or written to it. */
   nextOffset: number;
 }
 
@@ -32,7 +32,7 @@ export class Positions<Tx> {
   readonly #rows: OffsetRows<Tx>;
   readonly #admin: Admin;
   readonly #aligned = new WeakMap<Partition, Aligned>();
-  /** So that a consumer needs one connection. */
+  /** Writes run one at a time, so that a consumer needs only one connection. */
   readonly #writes = new Limiter(1);
 
   constructor(sql: Executor<Tx>, parts: ConsumerParts, timeoutMs: number) {
@@ -41,7 +41,8 @@ export class Positions<Tx> {
     this.#timeoutMs = timeoutMs;
     this.#rows = new OffsetRows(sql, parts.group);
     this.#admin = new Admin(parts.client.cluster);
-    // A first commit overwrites no mark, and keeps the start that `offsetReset: "latest"` has found.
+    // Before a partition is aligned, it gets a mark only if the group has no offset yet. Such a first commit overwrites no earlier mark,
+    // and saves the start that `offsetReset: "latest"` has found.
     parts.commits.metadataOf = (partition) => this.#markOf(partition) ?? (partition.committed < 0 ? START_MARK : undefined);
   }
 
@@ -71,7 +72,7 @@ export class Positions<Tx> {
         limit.cancel();
       }
     });
-    // Marks the group's offsets before the first record, and corrects them for the lag.
+    // The offsets are committed to the group now, so that the group has our mark before the first record, and shows the right lag.
     const offsets = due
       .filter((partition) => this.of(partition) !== undefined)
       .map((partition) => ({ partition, offset: partition.processed }));
@@ -82,7 +83,8 @@ export class Positions<Tx> {
   /** Notes what a transaction has stored. */
   async advance(partition: Partition, aligned: Aligned, nextOffset: number): Promise<void> {
     aligned.nextOffset = nextOffset;
-    // Nobody else would tell the group, whose offset counts for a consumer without the database, and once the table is lost.
+    // Without autoCommit, nothing else commits to the group. The group's offset matters to a consumer without the database, and if the
+    // table is ever lost.
     if (!this.#parts.settings.autoCommit) await this.#commit([{ partition, offset: nextOffset }], { silenceMs: COMMIT_SILENCE_MS });
   }
 
@@ -100,7 +102,10 @@ export class Positions<Tx> {
     return aligned && markOf(partition, aligned);
   }
 
-  /** A group that had no database continues where it is. If it had one, only an operator knows whether the writes went with the row. */
+  /**
+   * Inserts a partition's missing row at the group's position. If the partition has had a row before, it throws instead: only an operator
+   * knows whether the application's writes were lost together with the row.
+   */
   async #insert(partition: Partition, signal: AbortSignal): Promise<OffsetRow> {
     const { client, group } = this.#parts;
     const { clock } = client.cluster.host;
@@ -118,8 +123,11 @@ export class Positions<Tx> {
     throw missingRowError(table, group, partition, await readFirstOffsets(this.#admin, group, partition.topic.name, signal));
   }
 
-  /** During a rolling deploy, or after its rollback, consumers without the database have processed records that the row does not count.
-   * @returns the row's next offset; null if another consumer has changed it */
+  /**
+   * Moves the row ahead to the group's offset. During a rolling deploy, or after its rollback, consumers without the database have
+   * processed records that the row does not count.
+   * @returns the row's next offset; null if another consumer has changed the row
+   */
   async #follow(partition: Partition, nextOffset: number, position: Position): Promise<number | null> {
     const offset = position.nextOffset;
     const { client, group } = this.#parts;
@@ -139,10 +147,13 @@ export class Positions<Tx> {
     return (await this.#writes.run(() => transact(this.#sql, this.#parts, expected, async () => position))).kind === "committed";
   }
 
-  /** Until a record is applied, the one before the start must show that the cluster was restored. */
+  /**
+   * Stores the fingerprint of the record before the start offset. Until a record is applied, only this fingerprint can show that the
+   * cluster was restored from a backup.
+   */
   async #describeStart(partition: Partition, offset: number, signal: AbortSignal): Promise<void> {
     const start = { offset, leaderEpoch: partition.epochBefore(offset) };
-    // The group may have been moved past a record that cannot be read.
+    // A failure is ignored, because an operator may have moved the group past a record that cannot be read.
     const position = await positionAt(this.#parts.client, partition, start, signal).catch(() => null);
     if (position !== null) await this.#store(partition, offset, position);
   }
@@ -169,7 +180,8 @@ export class Positions<Tx> {
       const fix = `In ${table}, set next_offset to the first record that the database lacks, and last_record to null`;
       throw new SqlError("CLUSTER_BEHIND", `${cannot}: ${why}. ${fix}`);
     }
-    // Up to the start, an unknown commit leaves nothing to choose, and no reset could go below it.
+    // A commit by an unknown client needs an operator's decision only if it is above the log's start. The records below the start are gone,
+    // so there is nothing to decide, and no reset could go back to them.
     const settled = committed?.by === "unknown" ? Math.max(start, row.nextOffset) : row.nextOffset;
     let nextOffset: number | null = row.nextOffset;
     if (committed !== null && committed.by !== "database" && committed.offset > settled && committed.offset <= end) {
@@ -180,7 +192,8 @@ export class Positions<Tx> {
     } else if (row.lastRecord === null && nextOffset === row.firstOffset && nextOffset > start)
       await this.#describeStart(partition, nextOffset, signal);
     if (nextOffset === null) return;
-    // The group's offset also passes the transaction markers that follow the last record.
+    // Records were deleted unread, unless only transaction markers lay between the row's offset and the log's start. Our own commit to the
+    // group proves that, because the group's offset also moves past the markers that follow the last record.
     if (nextOffset < start && !(committed?.by === "database" && committed.nextOffset === nextOffset && committed.offset >= start)) {
       const lost = `${cannot}: the records before offset ${start} are deleted`;
       if (settings.offsetReset === "none")
@@ -212,7 +225,7 @@ function missingRowError(
 ): SqlError {
   const reset = (of: string, ...to: string[]): string => ottlaCommand("group reset-offsets", [group], ["--topic", of, ...to, "--execute"]);
   const rewinds = [...firstOffsets].map(([offset, partitions]) => reset(`${topic.name}:${partitions.join()}`, "--to-offset", offset));
-  // Not the whole topic: --to-current would move a partition without an offset, such as an added one, to its end.
+  // The command names the partitions, because --to-current would move a partition without an offset, such as a new one, to its end.
   const read = [...new Set([partition, ...[...firstOffsets.values()].flat()])].toSorted((one, other) => one - other);
   const lines = [
     `Cannot continue ${label} for group "${group}": ${table} has no row for it, but had one. Stop the consumers, and choose:`,

@@ -24,7 +24,7 @@ import { type Outcome, transact, type Work } from "./transaction.ts";
 const ALIGN_EVERY_MS = 5_000;
 /** No further record is added to a transaction after this time, so that it holds its locks briefly. */
 const MAX_FILL_MS = 100;
-/** With this, a multi-row INSERT of up to 32 columns stays below every database's limit on values. */
+/** With this many records, a multi-row INSERT of up to 32 columns stays below every database's limit on the number of values. */
 const MAX_RECORDS = 1_000;
 
 /** Implements `Consumer.runExactlyOnce` with a database. A transaction has records of one partition. */
@@ -60,7 +60,8 @@ export class DatabaseRun<Tx> {
       await this.#align();
       while (!this.#ending.signal.aborted) {
         const end = await this.#readUntilAlignmentIsDue();
-        // An end or an error counts only at the database's offsets. The group's may be anywhere.
+        // The end of reading, or an error, counts only if all partitions were aligned. Otherwise it came from reading at the group's
+        // offsets, which may differ from the database's.
         if ((await this.#align()) || end === null) continue;
         if ("error" in end) throw end.error;
         return;
@@ -143,7 +144,7 @@ export class DatabaseRun<Tx> {
     }
   }
 
-  /** It may still run after its transaction has timed out, so it changes no state of the run. */
+  /** Runs the callback for the records. It may still be running after its transaction has timed out, so it must not change this object. */
   async #apply(tx: Tx, batch: Batch, partition: Partition, raw: readonly RawRecord[]): ReturnType<Work<Tx>> {
     const { each, callback } = this.#settings;
     const { client } = this.#parts;
@@ -172,13 +173,13 @@ export class DatabaseRun<Tx> {
     return await this.#giveUp(policy === "skip" ? null : policy.deadLetterTopic, this.#decodeError, 0);
   }
 
-  /** Passes the one record in progress, and sends it to the topic if there is one. */
+  /** Moves past the record in progress without processing it, and sends it to the dead-letter topic if there is one. */
   async #giveUp(deadLetterTopic: string | null, error: unknown, attempts: number): Promise<Outcome> {
     const { client, group } = this.#parts;
     const { partition, records, index } = this.#delivery.inProgress;
     const record = records[index - 1];
     assert(record !== undefined, "a record is in progress");
-    // This consumer would read it again, for ever.
+    // If the record is already in the dead-letter topic, this consumer would read it again and again.
     if (deadLetterTopic === record.topic) throw error;
     const added = deadLetterHeaders(record, group, attempts, describe(error));
     const own = record.headers.filter(({ key }) => key !== DELIVER_AT).slice(0, limits.recordHeaders - added.length);

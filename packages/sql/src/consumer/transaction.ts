@@ -5,7 +5,10 @@ import type { Executor } from "../sql/executor.ts";
 import { describe, isCausedByWrites, isDenied, isTransient } from "../sql/failures.ts";
 import { OffsetRows, type Position } from "./offset-rows.ts";
 
-/** `unaligned`: the database may have another offset. `rejected`: rolled back, and the records are at fault. */
+/**
+ * `unaligned` means that the database may have another offset than the consumer expects. `rejected` means that the transaction was rolled
+ * back, and that the records are at fault.
+ */
 export type Outcome =
   | { readonly kind: "committed"; readonly nextOffset: number }
   | { readonly kind: "unaligned" }
@@ -31,13 +34,14 @@ export async function transact<Tx>(
   const { failsAfterError, isEmbedded } = sql.syntax;
   const table = sql.tables.offsets;
   const subject = `${partition.label} for group "${group}"`;
-  // Not taken from the rejection, which a driver may replace by that of its ROLLBACK.
+  // The outcome is noted here and not read from the error, because a driver may replace our error by the error of its ROLLBACK.
   const verdict: { rejection?: Outcome; fatal?: SqlError; isWorkDone?: true } = {};
   const onRolledBack = async (tx: Tx, cause?: unknown): Promise<never> => {
-    // In MySQL the guard has kept the later statements from being committed.
+    // In MySQL a retry is safe, because `Syntax.guard` has kept the callback's later statements from being committed.
     if (!failsAfterError && !isEmbedded) throw cause ?? new Error(`the callback for ${subject} has continued after a rollback`);
     verdict.fatal = brokenError(table, subject, nextOffset, cause);
-    // This is committed at once, like the callback's later statements, so a restart does not repeat those either.
+    // The transaction has ended, so this open claim is committed immediately, like the callback's later statements. It then stops a
+    // restarted consumer from repeating those statements.
     await rows.lock(tx, partition, claim, nextOffset);
     throw verdict.fatal;
   };
@@ -46,7 +50,8 @@ export async function transact<Tx>(
       return await sql.runCallback(tx, work, expired);
     } catch (error) {
       expired.throwIfAborted();
-      // No list of codes covers every lost connection, and a good record must not become a dead letter. So ask the connection.
+      // A good record must not become a dead letter because the connection was lost. No list of error codes covers every lost connection,
+      // so we test the connection with a query.
       const row = await rows.read(tx, partition).catch((failure: unknown) => {
         if (!isCausedByWrites(failure) && !isDenied(failure)) throw error;
       });
@@ -63,7 +68,8 @@ export async function transact<Tx>(
       if (locked.claim !== claim) throw locked.isOpen ? brokenError(table, subject, nextOffset) : noEffectError("UPDATE", table);
       const position = await runWork(tx, expired);
       verdict.isWorkDone = true;
-      // Last, because in Postgres this fails after a swallowed error, whereas COMMIT would roll back silently.
+      // The offset is stored last. In Postgres this statement fails if the callback has caught the error of an earlier statement, whereas
+      // COMMIT would roll back silently.
       const stored = await rows.close(tx, partition, claim, position);
       if (stored !== undefined && stored.claim !== claim) await onRolledBack(tx);
       if (stored === undefined || stored.isOpen) throw unreachableError(table, subject);

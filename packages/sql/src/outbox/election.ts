@@ -1,4 +1,5 @@
-// The member of a group that gets partition 0 of the outbox's topic relays. That only avoids contention: safety comes from fencing.
+// Elects the relay: it is the group member that gets partition 0 of the outbox's topic. The election only avoids contention. It is fencing
+// that keeps two relays from sending the same rows.
 import { AdminError, ClosedError, OptionError, type Ottla, type TopicPartition } from "@ottla/client";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import { abortable, delay, forwardAbort } from "@ottla/runtime";
@@ -17,7 +18,9 @@ const PERMANENT: readonly ErrorName[] = [
   "INCONSISTENT_CLUSTER_ID",
 ];
 
-/** Implements `Outbox.run`. After a failure it leaves the group, so that a process which can reach both sides takes over. */
+/**
+ * Implements `Outbox.run`. After a failure it leaves the group, so that a process that can reach the database and the cluster takes over.
+ */
 export async function runRelay<Tx>(parts: RelayParts<Tx>, monitor: Monitor<Tx>, stop: AbortSignal | undefined): Promise<void> {
   const { cluster } = parts.ottla.context;
   const ending = new AbortController();
@@ -126,7 +129,7 @@ async function readName<Tx>({ ottla, sql, settings }: RelayParts<Tx>): Promise<s
   return row.name;
 }
 
-/** No later check could notice a row that a policy hides. */
+/** Logs an error if row-level security applies to the outbox table. No later check could notice a row that a policy hides. */
 async function checkRowSecurity<Tx>({ ottla, sql }: RelayParts<Tx>): Promise<void> {
   if (sql.adapter.dialect !== "postgres") return;
   const { host, logger } = ottla.context.cluster;
@@ -137,7 +140,7 @@ async function checkRowSecurity<Tx>({ ottla, sql }: RelayParts<Tx>): Promise<voi
     logger.error({}, `disable row-level security for ${sql.tables.outbox}, or relay as its owner: a row that a policy hides is never sent`);
 }
 
-/** Asks first, so that a user who may not create topics can use an existing one. */
+/** Creates the topic only if it is missing, so that a user who may not create topics can use an existing one. */
 async function createTopic(ottla: Ottla, name: string, signal: AbortSignal): Promise<void> {
   ottla.neverAutoCreate(name);
   const admin = ottla.admin();
@@ -148,7 +151,7 @@ async function createTopic(ottla: Ottla, name: string, signal: AbortSignal): Pro
 }
 
 async function checkCompaction(ottla: Ottla, topic: string, signal: AbortSignal): Promise<void> {
-  // The relay needs no permission for this.
+  // A failure is ignored, so that the relay does not need the permission to describe the topic's settings.
   const [described] = await ottla
     .admin()
     .describeConfigs([{ topic }], { names: ["cleanup.policy"], signal })

@@ -6,7 +6,10 @@ import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { describe, isCausedByWrites, isTransient } from "../sql/failures.ts";
 import { readRelayRow } from "./progress.ts";
 
-/** A send holds a connection while it waits for a second one, which a full pool does not have. */
+/**
+ * How long a send waits for the lookup of our own identity. The send holds one connection and the lookup needs a second one, so with a full
+ * pool the wait might never end.
+ */
 const MAX_WAIT_MS = 1_000;
 const MAX_ALIASES = 1_000;
 
@@ -17,7 +20,9 @@ export class IdentityCheck<Tx> {
   readonly #passed = new WeakSet<object>();
   /** Parallel sends of a transaction share one check. */
   readonly #running = new WeakMap<object, Promise<void>>();
-  /** Other identities that have our relay's row, as the nodes of a Galera cluster do. */
+  /**
+   * Other identities that have proved to be the same database, because they have our relay's row. The nodes of a Galera cluster are such.
+   */
   readonly #aliases = new BoundedMap<string, true>(MAX_ALIASES);
   #lookup: { readonly relayName: Promise<string | undefined>; readonly isInTime: Promise<boolean> } | null = null;
 
@@ -26,8 +31,10 @@ export class IdentityCheck<Tx> {
     this.#sql = sql;
   }
 
-  /** @param names those with which the send began
-   * @throws SqlError; a mismatch that is confirmed too late for that is logged */
+  /**
+   * @param names the table names that were in force when the send began
+   * @throws SqlError if `tx` belongs to another database. If the lookup takes too long, the mismatch is only logged
+   */
   async check(tx: Tx, names: TableNames): Promise<void> {
     const sql = this.#sql;
     if (this.#passed.has(tx as object) || (sql.owns(tx) && (sql.outboxIdentity !== null || sql.syntax.isEmbedded))) return;
@@ -55,7 +62,7 @@ export class IdentityCheck<Tx> {
     try {
       return await sql.identityIn(tx, names);
     } catch (error) {
-      // If the error has aborted the transaction, its COMMIT would roll back silently.
+      // An error that has aborted the transaction must be thrown, because the COMMIT would otherwise roll back silently.
       if (sql.syntax.failsAfterError && (await sql.query(tx, () => "select 1").then(() => false, isCausedByWrites))) throw error;
       return ignoreUnlessTransient(error);
     }
@@ -78,7 +85,7 @@ export class IdentityCheck<Tx> {
     return { relayName, isInTime: isInTime.finally(cancel) };
   }
 
-  /** Not in Postgres, where a missing privilege would abort the transaction. */
+  /** Reads the name in the relay's row. It is not read in Postgres, where a missing privilege would abort the transaction. */
   async #relayName(tx: Tx): Promise<string | undefined> {
     return this.#sql.syntax.failsAfterError ? undefined : (await readRelayRow(this.#sql, tx).catch(ignoreUnlessTransient))?.name;
   }
@@ -97,7 +104,7 @@ export class IdentityCheck<Tx> {
   }
 }
 
-/** The row is inserted, and a transaction that has not awaited the send may have ended. */
+/** Other errors of the check are ignored: the row is already inserted, and a transaction that has not awaited the send may have ended. */
 function ignoreUnlessTransient(error: unknown): null {
   if (isTransient(error)) throw error;
   return null;

@@ -1,30 +1,36 @@
-// A send of several statements begins with a mark, which a rollback removes, and inserts its rows only while that exists. A mark must not
-// disturb the application's transaction: it starts no snapshot, and reads nothing that other transactions write.
+// The application's transaction may end in the middle of a send that takes several statements. So such a send first places a mark, which a
+// rollback removes, and inserts its rows only while the mark exists. A mark must not disturb the application's transaction: it starts no
+// snapshot, and reads nothing that other transactions write.
 import { SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
 import { describe, hasCode, isDenied } from "../sql/failures.ts";
 
 const NOT_AWAITED = "A transaction has committed without all records of an outbox.send, which failed or was not awaited. Delete this row";
-/** Each statement copies the setting that has its mark, so thousands of parallel sends must not share one. */
+/**
+ * Postgres copies the whole value of a setting on each update. So the marks are spread over this many settings, or thousands of parallel
+ * sends would take quadratic time.
+ */
 const SETTINGS = 256n;
 
 export interface Mark {
-  /** Whether it was placed in a transaction, unless `remove` tells that. */
+  /** Whether the mark was placed within a transaction. In Postgres this is always true, and `remove` finds out instead. */
   confirm(): Promise<boolean>;
-  /** The rows of an INSERT, which has no effect without the mark. */
+  /** Returns the part of an INSERT that lists the rows, written so that nothing is inserted if the mark is gone. */
   guard(tuples: readonly string[]): string;
-  /** @returns false if an INSERT may have had no effect, without failing */
+  /** @returns false if the mark was gone, so that an INSERT may have inserted nothing without failing */
   remove(): Promise<boolean>;
 }
 
-/** Its statement goes to the driver within the call.
- * @param token random, and from 1 to 2^62 */
+/**
+ * Places a mark. The statement is passed to the driver before this function returns, and so before any later COMMIT or ROLLBACK.
+ * @param token a random number from 1 to 2^62
+ */
 export function placeMark<Tx>(sql: Executor<Tx>, tx: Tx, token: bigint, nowMs: number): Promise<Mark> {
   if (sql.adapter.dialect === "postgres") return settingMark(sql, tx, token);
   return rowMark(sql, tx, -token, nowMs).catch((error: unknown) => (isDenied(error) ? probesOnly(sql, tx) : Promise.reject(error)));
 }
 
-/** Part of a setting that ends with the transaction, and so at once without one. */
+/** In Postgres, the mark is a token in a setting that is local to the transaction. Outside a transaction, it disappears immediately. */
 async function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint): Promise<Mark> {
   const setting = `'ottla.sends_${id % SETTINGS}'`;
   const tokens = `coalesce(current_setting(${setting}, true), '')`;
@@ -41,15 +47,20 @@ async function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint): Promise<M
   };
 }
 
-/** A parked row without a topic. If it is committed and the rest of the send fails, it stays, and is reported. */
+/**
+ * In MySQL and SQLite, the mark is a parked row without a topic. If the transaction commits it and the rest of the send fails, the row
+ * stays in the table, and is reported like any parked row.
+ */
 async function rowMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint, nowMs: number): Promise<Mark> {
   const isMysql = sql.adapter.dialect === "mysql";
   const { outbox } = sql.names;
   const run = (statement: string): Promise<unknown> => sql.query(tx, () => statement);
   const columns = "id, topic, details, size_bytes, parked, created_ms, error";
-  // Without the mark this has the rows null and 0: MySQL rejects two rows in every SQL mode, and SQLite rejects the null.
+  // This subquery is 0 while the mark exists. Without the mark, it has the two rows null and 0, which makes the INSERT fail: MySQL rejects
+  // two rows in every SQL mode, and SQLite rejects the null.
   const zero = `(select zero from (select max(0) as zero from ${outbox} where id = ${id} union select 0) mark order by zero)`;
-  // REPLACE needs the privilege DELETE, and the subquery SELECT, so no mark is placed that could not be used and removed.
+  // In MySQL, REPLACE needs the DELETE privilege, and the subquery needs SELECT. So a user who could not read and remove the mark cannot
+  // place it either.
   const [verb, size] = isMysql ? ["replace", `(select n from (select count(*) as n from ${outbox} where false) none)`] : ["insert", "0"];
   await run(`${verb} into ${outbox} (${columns}) values (${id}, '', '', ${size}, 1, ${nowMs}, '${NOT_AWAITED}')`);
   return {
@@ -59,7 +70,10 @@ async function rowMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint, nowMs: number)
   };
 }
 
-/** For a user of MySQL who may only INSERT. A transaction that ends between the two probes is noticed, but may leave the rows. */
+/**
+ * For a MySQL user who may only INSERT, and so cannot place a mark. The send asks the server before and after its INSERT whether a
+ * transaction is open. If the transaction ends in between, the send fails, but its rows may stay.
+ */
 function probesOnly<Tx>(sql: Executor<Tx>, tx: Tx): Mark {
   const confirm = (): Promise<boolean> => isInMysqlTransaction((statement) => sql.query(tx, () => statement));
   const fix = `Grant SELECT and DELETE on ${sql.tables.outbox}, which prevents that`;
@@ -81,7 +95,7 @@ async function isInMysqlTransaction(run: (sql: string) => Promise<unknown>): Pro
   } catch (error) {
     if (hasCode(error, /^1305$/)) return false;
     if (!hasCode(error, /^1295$/)) throw error;
-    // The driver prepares each statement, which MySQL refuses for savepoints. This one fails within a transaction.
+    // This driver prepares every statement, and MySQL cannot prepare a savepoint. So we use a statement that fails within a transaction.
     return await run("set transaction read write").then(
       () => false,
       (refusal: unknown) => hasCode(refusal, /^1568$/) || Promise.reject(refusal),

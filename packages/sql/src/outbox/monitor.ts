@@ -3,7 +3,7 @@ import { delay, onAbort } from "@ottla/runtime";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { OutboxRows, type OutboxStatus } from "./rows.ts";
 
-/** Longer than the session of a relay that has died. */
+/** A row that waits this long is reported. The time is longer than the session of a relay that has died, so a failover causes no report. */
 export const OVERDUE_MS = 60_000;
 
 const GAUGES = [
@@ -12,7 +12,7 @@ const GAUGES = [
   ["ottla.outbox.age", "s", "The age of the oldest waiting row.", ({ oldestAgeMs }: OutboxStatus) => oldestAgeMs / 1000],
 ] as const;
 
-/** Reports rows that do not leave the outbox, also where no relay runs. It ends with the client. */
+/** Reports rows that do not leave the outbox, even in a process that runs no relay. It stops when the client is closed. */
 export class Monitor<Tx> {
   readonly #client: ClientContext;
   readonly #sql: Executor<Tx>;
@@ -48,7 +48,7 @@ export class Monitor<Tx> {
     this.#isCheckDue = true;
     if (this.#isWatching) return;
     this.#isWatching = true;
-    // The client is closed, or the database is down, which its other users report.
+    // An error is ignored. Either the client is closed, or the database is down, which the code that uses the database reports.
     void this.#watch()
       .catch(() => {})
       .finally(() => (this.#isWatching = false));

@@ -22,7 +22,10 @@ export interface RelayOptions extends Pick<ProducerOptions, "compression" | "par
   readonly signal?: AbortSignal;
   /** How often an idle relay looks for the rows of other processes. 250 ms by default. */
   readonly pollIntervalMs?: number;
-  /** The time limit of the relay's transactions, and on Kafka of its session: what a frozen relay holds up. 10 000 ms by default. */
+  /**
+   * The timeout of the relay's transactions, and on Kafka also of its group session. A frozen relay holds up the outbox for about this
+   * long. 10 000 ms by default.
+   */
   readonly transactionTimeoutMs?: number;
 }
 

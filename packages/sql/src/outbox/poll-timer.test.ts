@@ -26,7 +26,7 @@ test("an idle relay doubles its waits up to the interval, and starts over after 
   expect(await relay().waitsAfter([0, 0, 0, 0, 0, 1, 0, 0])).toEqual([8, 16, 32, 50, 50, 0, 8, 16]);
 });
 
-test("only a steady load of small batches lets rows gather", async () => {
+test("the relay waits for more rows only after a batch of 4 to 99 rows", async () => {
   expect(await relay().waitsAfter([3, 4, 99, 100])).toEqual([0, 15, 15, 0]);
 });
 

@@ -1,9 +1,15 @@
 import { type Clock, delay, onAbort } from "@ottla/runtime";
 
-/** The first waits. A send in this process is usually committed within a moment, and rows of others tend to be followed by more. */
+/**
+ * The first wait after a send, and after a poll that found rows. Both are short: a send in this process is usually committed within a
+ * moment, and rows from other processes tend to be followed by more.
+ */
 const AFTER_SEND_MS = 1;
 const AFTER_ROWS_MS = 8;
-/** A batch costs about as much as a hundred rows. So after a smaller one that shows a steady load, the relay lets more rows gather. */
+/**
+ * The fixed cost of a batch is about that of a hundred rows. So after a smaller batch that still suggests a steady load, the relay waits
+ * for more rows to gather.
+ */
 const LINGER = { fromRows: 4, belowRows: 100, ms: 15 };
 
 /** Decides when the relay polls: immediately after any activity, and then after waits that double up to the interval. */

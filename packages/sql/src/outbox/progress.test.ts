@@ -24,15 +24,15 @@ test.each<[string, Partial<OutboxRow>]>([
   ["topic", { topic: "payments" }],
   ["key", { key: Buffer.from("other") }],
   ["value", { value: Buffer.from("other") }],
-])("a row with another %s does not pass for the one that was sent", (_, changes) => {
+])("a row with another %s has another digest than the row that was sent", (_, changes) => {
   expect(receiptOf(START, [row(1n, changes)]).digest).not.toBe(receiptOf(START, [row(1n)]).digest);
 });
 
-test("a tombstone does not pass for an empty value", () => {
+test("a tombstone has another digest than an empty value", () => {
   expect(receiptOf(START, [row(1n, { value: null })]).digest).not.toBe(receiptOf(START, [row(1n, { value: Buffer.alloc(0) })]).digest);
 });
 
-test("two histories stay apart after the same batch", () => {
+test("two histories that differ in an earlier batch have different digests after the same last batch", () => {
   const one = receiptOf(receiptOf(START, [row(1n)]), [row(3n)]);
   const other = receiptOf(receiptOf(START, [row(2n)]), [row(3n)]);
   expect([one.batch, other.batch]).toEqual([2, 2]);

@@ -13,7 +13,7 @@ const TAIL_GROWTH = 16;
 export interface Progress {
   /** How many batches were sent. */
   readonly batch: number;
-  /** Covers the rows of all of them, so it tells apart two histories with as many batches. */
+  /** A hash over the rows of all those batches. It tells apart two histories that have the same number of batches. */
   readonly digest: string;
 }
 
@@ -23,7 +23,7 @@ export interface Receipt extends Progress {
 }
 
 export interface RelayRow extends Progress {
-  /** Of the outbox's topic, group and transactional id. */
+  /** The name of the outbox's topic, which is also its group id and its transactional id. */
   readonly name: string;
   /** Identifies the relay that may change the tables. */
   readonly claim: string | null;
@@ -57,9 +57,9 @@ export async function readRelayRow<Tx>(sql: Executor<Tx>, tx: Tx): Promise<Relay
 }
 
 /**
- * Fences all earlier relays, and reads their last receipt. It writes a record and reads up to that, because the end of the topic may not
- * include a transaction yet that is already committed.
- * @returns also the offset of that record
+ * Fences all earlier relays, and reads their last receipt. It writes a record and reads up to that record, because the topic's readable end
+ * may not yet include a transaction that is already committed.
+ * @returns the receipt, and the offset of the record that it has written
  */
 export async function fence(
   ottla: Ottla,
@@ -97,7 +97,7 @@ async function lastReceiptWithin(
 }
 
 export async function hasReceipt(ottla: Ottla, topic: string, limits: { signal?: AbortSignal }): Promise<boolean> {
-  // An open transaction must not hide one.
+  // It reads uncommitted records too, so that an open transaction cannot hide a receipt.
   await using consumer = ottla.consumer({
     assign: [{ topic, offset: "beginning" }],
     until: "end",

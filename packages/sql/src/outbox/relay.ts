@@ -22,12 +22,15 @@ const RECORD_ERRORS: readonly ErrorName[] = [
 export interface RelayParts<Tx> {
   readonly ottla: Ottla;
   readonly sql: Executor<Tx>;
-  /** The most rows of the next batch. Each failure halves it, which finds a rejected row, and a size that a slow link carries in time. */
+  /**
+   * The most rows of the next batch. Each failure halves it. That isolates a row that the cluster rejects, and also finds a batch size that
+   * a slow link can carry in time.
+   */
   limit: number;
   readonly settings: { readonly producer: ProducerOptions; readonly pollIntervalMs: number; readonly transactionTimeoutMs: number };
 }
 
-/** The active relay, until its first failure. It never repeats a step: the next one finds out which step remains (ADR 0028). */
+/** The active relay, until its first failure. It never retries a step itself: the next relay finds out which step remains (ADR 0028). */
 export class Relay<Tx> {
   readonly #parts: RelayParts<Tx>;
   readonly #name: string;
@@ -69,7 +72,10 @@ export class Relay<Tx> {
     }
   }
 
-  /** The database is claimed first, so a relay that still has its claim afterwards has fenced every relay that could send. */
+  /**
+   * Claims the database first, and then fences the transactional id. So if this relay still has its claim afterwards, it has fenced every
+   * other relay that could send.
+   */
   async #takeOver(): Promise<void> {
     const { ottla, sql } = this.#parts;
     await this.#locking(async (tx) => {
@@ -122,14 +128,17 @@ export class Relay<Tx> {
     await this.#delete(rows, receipt);
   }
 
-  /** @throws the error unless rows are at fault. In that case the transaction was never committed */
+  /**
+   * Parks the rows that the cluster has rejected, if they can be identified. If rows are at fault, the transaction was never committed.
+   * @throws the error, unless rows are at fault
+   */
   async #onRejected(rows: readonly OutboxRow[], error: unknown): Promise<void> {
     const { ottla, sql } = this.#parts;
     const rejected = error instanceof ProduceError && error.topic !== this.#name ? error : null;
     const ofTopic = rejected !== null && TOPIC_ERRORS.includes(rejected.error) ? rows.filter(({ topic }) => topic === rejected.topic) : [];
     const wasEdited = error instanceof SyntaxError || error instanceof OptionError;
     if (!wasEdited && ofTopic.length === 0 && !(rejected !== null && RECORD_ERRORS.includes(rejected.error))) throw error;
-    // Otherwise one row may name a partition that does not exist.
+    // If a row names a partition, the error may only mean that this partition does not exist, so the topic's other rows are not parked.
     const isWholeTopic = ofTopic.length > 0 && ofTopic.every((row) => recordOf(row).partition === undefined);
     if (!isWholeTopic && rows.length > 1) return;
     const parked = isWholeTopic ? ofTopic : rows;
@@ -141,7 +150,10 @@ export class Relay<Tx> {
     );
   }
 
-  /** @param rejection null for rows behind a parked one, which may have been released since the poll */
+  /**
+   * @param rejection why the cluster has rejected the rows. It is null for rows that only wait behind a parked row, which may have been
+   * unparked since the poll
+   */
   #park(rows: readonly OutboxRow[], rejection: string | null): Promise<void> {
     return this.#locking(async (tx) => {
       await this.#rows.lockParking(tx);

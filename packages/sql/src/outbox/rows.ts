@@ -9,12 +9,12 @@ import type { Executor } from "../sql/executor.ts";
 import type { Mark } from "./marks.ts";
 
 export const BATCH_ROWS = 4_000;
-/** The first batch is small enough for a slow link. Each quick one doubles the limit. */
+/** The first batch is small enough for a slow link. Each batch that is sent quickly doubles the limit. */
 export const FIRST_BATCH_ROWS = 125;
 /** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
 const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;
-/** A header of a few bytes takes hundreds in memory. */
+/** The most headers in one batch. A header of a few bytes takes hundreds of bytes in memory. */
 const BATCH_HEADERS = 100_000;
 const MAX_ERROR_LENGTH = 1_000;
 
@@ -23,7 +23,7 @@ export interface OutboxStatus {
   readonly waiting: number;
   /** The rows that the cluster has rejected, and later ones with their keys. */
   readonly parked: number;
-  /** Of the oldest waiting row; 0 if there is none. */
+  /** The age of the oldest waiting row; 0 if there is none. */
   readonly oldestAgeMs: number;
 }
 
@@ -49,7 +49,10 @@ interface Details {
 
 export interface NewRow {
   readonly record: SerializedRecord;
-  /** Otherwise the record gets the time at which it is relayed, so that retention does not delete one that has waited for long. */
+  /**
+   * Whether the application has set the timestamp. If not, the record gets the time at which it is relayed, so that retention does not
+   * immediately delete a record that has waited for long.
+   */
   readonly hasTimestamp: boolean;
 }
 
@@ -78,14 +81,18 @@ export class OutboxRows<Tx> {
     });
   }
 
-  /** The oldest rows that are not parked. It never starts after an earlier batch, because ids are not in the order of commits. */
+  /**
+   * The oldest rows that are not parked. The query always starts at the lowest id and not after the previous batch, because a row with a
+   * lower id may be committed later.
+   */
   async next(tx: Tx, limit: number): Promise<OutboxRow[]> {
     const [batch = []] = splitBySize(await this.#nextByBytes(tx, limit), BATCH_HEADERS, headerCountOf);
     return batch;
   }
 
   async #nextByBytes(tx: Tx, limit: number): Promise<OutboxRow[]> {
-    // With "= 0", Postgres expects few rows in a table without statistics, and sorts the whole backlog.
+    // The condition is "parked <> 1". With "parked = 0", Postgres expects few rows in a table without statistics, and sorts the whole
+    // backlog.
     const rows = await this.#select(
       tx,
       `o.parked <> 1 order by o.id limit ${limit}`,
@@ -94,7 +101,8 @@ export class OutboxRows<Tx> {
     if (rows.every(({ bytes }) => bytes <= SMALL_ROW_BYTES)) return rows;
     let total = 0;
     const fitting = rows.filter(({ bytes }, at) => (total += bytes) <= BATCH_BYTES || at === 0);
-    // The first answer counts: rows that were unparked since are not in this batch.
+    // Whether a row is blocked is taken from the first query. A row that was unparked since is not in this batch, and later rows with its
+    // key must not overtake it.
     const blocked = new Set(fitting.flatMap(({ id, isBlocked }) => (isBlocked ? [id] : [])));
     return (
       await this.byIds(
@@ -127,13 +135,16 @@ export class OutboxRows<Tx> {
     await this.#requireNone(tx, "UPDATE", `id in (${ids}) and parked <> 1`);
   }
 
-  /** A row that stays would be sent again, without end. */
+  /** Checks that the statement has had its effect. A row that stays as it was would be sent again and again. */
   async #requireNone(tx: Tx, statement: string, condition: string): Promise<void> {
     const left = await this.#sql.query(tx, () => `select 1 as found from ${this.#table} where ${condition}`);
     if (left.length > 0) throw noEffectError(statement, this.#sql.tables.outbox);
   }
 
-  /** Makes parking and unparking take turns. A row that is parked behind one that was just released would block its key again. */
+  /**
+   * Keeps parking and unparking from running at the same time. Otherwise a row could be parked behind a row that was just unparked, and
+   * would block its key again.
+   */
   async lockParking(tx: Tx): Promise<void> {
     await this.#sql.query(tx, () => `update ${this.#sql.names.relay} set claim = claim where id = 1`);
   }
@@ -162,7 +173,7 @@ export class OutboxRows<Tx> {
 
   async #select(tx: Tx, clauses: string, content: (column: string) => string): Promise<OutboxRow[]> {
     const { toText, bytes, hasPartialIndexes } = this.#sql.syntax;
-    // With "=" and statistics that show few keys, Postgres scans the table for each row.
+    // Where the index is partial, we search with ">=". With "=" and statistics that show few keys, Postgres scans the table for each row.
     const nearest = `p.parked = 1 and p.key_hash ${hasPartialIndexes ? ">=" : "="} o.key_hash order by p.key_hash limit 1`;
     const columns = [
       `${toText("o.id")} as number, topic, ${toText("created_ms")} as created, ${toText("size_bytes")} as size`,
@@ -194,7 +205,7 @@ export function recordOf({ key, value, details }: OutboxRow): OutgoingRecord {
   };
 }
 
-/** An estimate, which spares parsing. */
+/** Estimates the number of headers, so that the JSON need not be parsed. */
 function headerCountOf({ details }: OutboxRow): number {
   return details.split("],[").length;
 }
@@ -209,7 +220,7 @@ function detailsOf({ record: { headers, partition, timestamp, isDelayed }, hasTi
   });
 }
 
-/** So that the encoding of the connection does not matter. */
+/** JSON with only ASCII characters, so that the encoding of the connection does not matter. */
 function asciiJson(value: unknown): string {
   return JSON.stringify(value).replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

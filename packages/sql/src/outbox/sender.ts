@@ -18,7 +18,7 @@ import { type Mark, placeMark } from "./marks.ts";
 import { Monitor } from "./monitor.ts";
 import { type NewRow, OutboxRows } from "./rows.ts";
 
-/** Below the limits of all databases on the values and the size of a statement. */
+/** The limits of one INSERT. They are below every database's limits on the number of values and the size of a statement. */
 const INSERT_ROWS = 100;
 const INSERT_BYTES = 1_000_000;
 
@@ -27,7 +27,10 @@ export type AnyRecord = OutgoingRecord<unknown, unknown>;
 /** The rows of each statement. */
 type Encoding = NewRow[][] | Promise<NewRow[][]>;
 
-/** The last one in progress of each transaction, with any outbox. Later sends must not overtake it, nor release its probe's savepoint. */
+/**
+ * For each transaction, the last send with a mark that is in progress, whichever outbox it uses. A later send waits for it, so that it does
+ * not overtake that send, or release the savepoint with which that send tests for a transaction.
+ */
 const markedSends = new WeakMap<object, Promise<void>>();
 
 /** Encodes records and writes them to the outbox. It needs no broker, so that the application works while the cluster is down. */
@@ -52,10 +55,10 @@ export class Sender<Tx> {
   send(given: Tx, topic: AnyTopic, records: readonly AnyRecord[]): Promise<void> {
     const tx = originalOf(given);
     const isTransaction = Object(tx) === tx && !records.includes(undefined as never) && this.#sql.isTransaction(tx);
-    // A stand-in proves whose transaction it is, also in a callback that has lost its async context.
+    // If the caller passed a stand-in (see `lend`), the transaction is certainly its own, even if its callback has lost the async context.
     if (isTransaction === false || (given === tx && this.#sql.adapter.isCallerOutside?.() === true)) throw noTransactionError();
     this.monitor.checkLater();
-    // Before the wait for earlier sends, because the caller may reuse its buffers.
+    // The records are encoded before the wait for earlier sends, because the caller may reuse its buffers.
     const encoding = this.#encodeAll(topic, records);
     if (encoding instanceof Promise) encoding.catch(() => {}); // awaited below, unless something has failed before
     const isImmediate = Array.isArray(encoding) && encoding.length <= 1 && !markedSends.has(tx as object);
@@ -67,7 +70,7 @@ export class Sender<Tx> {
     });
   }
 
-  /** Rows that are ready go to the driver within the call, and so before its COMMIT or ROLLBACK. */
+  /** Rows that are already encoded are passed to the driver synchronously, and so before the caller's COMMIT or ROLLBACK. */
   async #insert(tx: Tx, topic: AnyTopic, encoding: Encoding, mark?: Mark): Promise<void> {
     for (const rows of Array.isArray(encoding) ? encoding : await encoding)
       await this.#rows.insert(tx, topicName(topic), rows, this.#nowMs(), mark);
@@ -91,7 +94,8 @@ export class Sender<Tx> {
         throw error;
       });
       await this.#insert(tx, topic, rows, mark);
-      // Logged too, because the other branch of a `Promise.all` that has caused a rollback hides this error.
+      // The error is also logged. If another branch of a `Promise.all` has caused the rollback, the application sees only that branch's
+      // error.
       const report = (error: unknown): never => {
         if (error instanceof SqlError) this.#client.cluster.logger.error({}, error.message);
         throw error;
@@ -156,7 +160,7 @@ export class Sender<Tx> {
       );
       return completeRecord(topic, record, key, value);
     } catch (cause) {
-      // By this code a consumer knows that its record is not at fault.
+      // This code tells a consumer that the registry has timed out, so that it does not blame the record that it is processing.
       throw signal.aborted ? Object.assign(new Error(messageOf(cause), { cause }), { code: "REGISTRY_TIMEOUT" }) : cause;
     } finally {
       cancel();

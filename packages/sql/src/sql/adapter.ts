@@ -16,7 +16,7 @@ export interface Adapter<Tx> {
   query(tx: Tx, sql: string, values: Value[]): Promise<readonly Row[]>;
   /**
    * True if a statement that is passed to `query` now runs in an open transaction, and false for the pool or a transaction that has ended.
-   * Without an answer, `outbox.send` asks the server, with a few more statements.
+   * If this method is missing or returns undefined, `outbox.send` asks the server, which takes a few more statements.
    */
   isTransaction?(tx: Tx): boolean | undefined;
   /** For a driver whose `tx` is the shared connection: true if the open transaction is not that of the calling code.
@@ -25,8 +25,11 @@ export interface Adapter<Tx> {
   /** Writes the changes that a unit of work has collected.
    * @internal */
   flush?(tx: Tx): Promise<void>;
-  /** Makes the further queries of a failed callback fail, but not those of `query`. With this, callbacks get `tx` itself and no stand-in.
-   * @internal */
+  /**
+   * Makes the further queries of a failed callback fail, while `query` keeps working. If an adapter has this method, callbacks get `tx`
+   * itself instead of a stand-in.
+   * @internal
+   */
   cutOff?(tx: Tx): void;
 }
 

@@ -15,22 +15,34 @@ export interface Syntax {
   readonly schemaOf: ((table: string, bind: Bind) => string) | null;
   /** Selects a `place` that differs between two outboxes. It needs no privilege, and starts no snapshot in MySQL. */
   identity(names: TableNames, bind: Bind): string;
-  /** Selects the `name` of each table and index of a schema, by default of that for new tables. Null if repeating their DDL is harmless. */
+  /**
+   * Selects the `name` of each table and index of a schema, by default the schema in which new tables are created. Null if it is harmless
+   * to repeat the statements that create them.
+   */
   readonly catalog: ((schema: string) => string) | null;
   readonly types: { readonly id: string; readonly bytes: string; readonly text: string };
   readonly hasPartialIndexes: boolean;
   readonly tableOptions: string;
   readonly randomHex: string;
-  /** Ends an INSERT that does nothing if the key exists. */
+  /** The clause at the end of an INSERT that makes it do nothing if the key exists. */
   unlessPresent(keyColumn: string): string;
-  /** Otherwise an error may end the transaction unnoticed, and later statements succeed. */
+  /**
+   * Whether all further statements of a transaction fail after an error, as in Postgres. If not, an error may end the transaction
+   * unnoticed, and later statements succeed.
+   */
   readonly failsAfterError: boolean;
-  /** A callback may then write with statements that it has prepared on the same connection, so it cannot be cut off from the database. */
+  /**
+   * Whether the database runs in this process, as SQLite does. A callback may then write with statements that it has prepared on the same
+   * connection, so it cannot be cut off from the database.
+   */
   readonly isEmbedded: boolean;
-  /** Begin statements on rows that are listed by id. */
+  /** The beginnings of an UPDATE and a DELETE for rows that are listed by id. */
   updateByIds(table: string): string;
   deleteByIds(table: string): string;
-  /** Statements around the work of a transaction that takes our locks. With them the server ends that of a frozen process. */
+  /**
+   * The statements to run around the work of a transaction that takes our locks. They make the server end the transaction if this process
+   * freezes.
+   */
   guard(timeoutMs: number): Partial<Record<"begin" | "commit" | "rollback" | "afterRollback", readonly string[]>>;
 }
 
@@ -66,7 +78,7 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     failsAfterError: true,
     isEmbedded: false,
     ...BY_IDS,
-    // Not in PGlite, where such a timeout blocks the whole process.
+    // The timeouts are not set in PGlite, where such a timeout blocks the whole process.
     guard: (timeoutMs) => ({
       begin: [
         `select set_config('idle_in_transaction_session_timeout', '${timeoutMs}', true) as idle,
@@ -80,7 +92,7 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     placeholder: () => "?",
     toInteger: (expression) => `cast(${expression} as signed)`,
     toText: (expression) => `cast(${expression} as char)`,
-    // HEX() returns null for a result above max_allowed_packet.
+    // Bytes are not selected as hexadecimal text, because HEX() returns null for a result above max_allowed_packet.
     bytes: RAW_BYTES,
     schemaOf: () => "database()",
     identity: ({ outbox }, bind) =>
@@ -88,13 +100,13 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     catalog: (schema) => `select table_name as name from information_schema.tables where table_schema = coalesce(${schema}, database())`,
     types: { id: "bigint auto_increment primary key", bytes: "longblob", text: "longtext" },
     hasPartialIndexes: false,
-    // The default collation takes the topics "a" and "A" for one.
+    // The default collation would treat the topics "a" and "A" as the same.
     tableOptions: " engine = InnoDB character set utf8mb4 collate utf8mb4_bin",
     randomHex: "left(sha2(uuid(), 256), 16)",
     unlessPresent: (keyColumn) => `on duplicate key update ${keyColumn} = ${keyColumn}`,
     failsAfterError: false,
     isEmbedded: false,
-    // A small table would be scanned, which waits for the rows of every open transaction.
+    // Without the hint, MySQL would scan a small table, and so wait for the locked rows of every open transaction.
     updateByIds: (table) => `update ${table} force index (primary)`,
     deleteByIds: (table) => `delete ${table} from ${table} force index (primary)`,
     // A deadlock ends the transaction. With autocommit, each statement that the callback has queued by then would be committed alone.
@@ -104,7 +116,8 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
       ],
       commit: ["commit", RESTORE_SESSION],
       rollback: ["rollback"],
-      // A query of several statements may still run. These are sent together, and leave a transaction for the driver to roll back.
+      // The callback may still be running a query of several statements, so we roll back again. These statements are sent together, and the
+      // last one begins a new transaction for the driver to roll back.
       afterRollback: ["rollback", RESTORE_SESSION, "rollback and chain"],
     }),
   },

@@ -9,12 +9,12 @@ import { trackSend } from "./open-transactions.ts";
 import { type TableOptions, Tables } from "./tables.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
-/** Lets a living process roll back before the server closes its connection. */
+/** The server's timeout is this much longer than ours, so that a live process can roll back before the server closes its connection. */
 const SERVER_GRACE_MS = 1_000;
 
 /** A transaction that this package has begun. */
 interface Owned {
-  /** Settles when its sends have; null while it has none. */
+  /** Settles when the transaction's sends have settled; null while it has none. */
   sends: Promise<unknown> | null;
   isCallbackOver: boolean;
   /** Whether {@link Syntax.guard} is in force. */
@@ -81,7 +81,10 @@ export class Executor<Tx> {
     this.#isLocated = isFound;
   }
 
-  /** Leaves the tables where they were found, because the connection may have kept a tenant's search path since. */
+  /**
+   * Reads the outbox's identity again. Unlike `locate`, it does not look for the tables again, because the application may since have left
+   * another search path on the connection, such as a tenant's.
+   */
   async identify(tx: Tx): Promise<void> {
     this.outboxIdentity = await this.identityIn(tx);
   }
@@ -92,12 +95,12 @@ export class Executor<Tx> {
   }
 
   async transaction<T>(work: (tx: Tx) => Promise<T>, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<T> {
-    // Apart from the work, whose first statement may be SET TRANSACTION.
+    // The tables are located in a separate transaction, because the work may begin with SET TRANSACTION, which must come first.
     if (!this.#isLocated && this.syntax.schemaOf !== null) await this.adapter.transaction((tx) => this.locate(tx), timeoutMs);
     const owned: Owned = { sends: null, isCallbackOver: false, isGuarded: false };
     let forget = (): void => {};
     try {
-      // In an object, because postgres.js takes a returned array for queries.
+      // The result is wrapped in an object, because postgres.js treats a returned array as a list of queries.
       const { result } = await this.adapter.transaction(async (tx) => {
         this.#owned.set(tx, owned);
         forget = () => void (this.#owned.get(tx) === owned && this.#owned.delete(tx));
@@ -111,8 +114,10 @@ export class Executor<Tx> {
     }
   }
 
-  /** Runs the application's code within a transaction of ours, and waits for the sends that it has not awaited.
-   * @param expired ends the wait for the code, so that one that hangs keeps no connection */
+  /**
+   * Runs the application's code within a transaction of ours, and waits for the sends that the code has not awaited.
+   * @param expired ends the wait for the code, so that a callback that hangs does not keep its connection
+   */
   async runCallback<T>(tx: Tx, callback: (tx: Tx) => T | PromiseLike<T>, expired?: AbortSignal): Promise<T> {
     const { adapter } = this;
     const owned = this.#requireOwned(tx);
@@ -144,7 +149,7 @@ export class Executor<Tx> {
   isTransaction(tx: Tx): boolean | undefined {
     const owned = this.#owned.get(tx);
     const known = this.adapter.isTransaction?.(tx) ?? (owned && true);
-    // A deadlock of an earlier statement, which may still be running, ends the transaction without the driver's knowledge.
+    // In MySQL, an earlier statement may still be running and end the transaction with a deadlock, without the driver's knowledge.
     const mayEndUnnoticed = !this.syntax.failsAfterError && !this.syntax.isEmbedded && owned?.isGuarded !== true;
     return known === true && mayEndUnnoticed ? undefined : known;
   }

@@ -36,7 +36,7 @@ test("a missing table, column or privilege is not blamed on a record", () => {
     expect(kindsOf(error)).toEqual(["schema"]);
 });
 
-test("the program's own errors are of no kind, even one that is its own cause", () => {
+test("an application's own error is not classified as a database error, even if it is its own cause", () => {
   const circular = new Error("failed");
   circular.cause = circular;
   expect([circular, failure({ code: 404 }), "40001", null].flatMap(kindsOf)).toEqual([]);

@@ -29,7 +29,7 @@ export const isDenied = (error: unknown): boolean => hasCode(error, /^(42501|114
 export const isRefusal = (error: unknown): boolean => isDenied(error) || hasCode(error, /^(28...|3D000|104[459]|P100[03]|P1010)$/);
 
 export function isCausedByWrites(error: unknown): boolean {
-  // The text is for a library that hides the code.
+  // The text is checked too, because a library may hide the code.
   return hasCode(error, CAUSED_BY_WRITES) || describe(error).includes("current transaction is aborted");
 }
 
@@ -37,7 +37,7 @@ export function isMissingTable(error: unknown): boolean {
   return hasCode(error, /^(42P01|1146)$/) || describe(error).includes("no such table");
 }
 
-/** A missing table, column or privilege, which every record would meet. */
+/** A missing table, column or privilege. Every record would fail with it, so it is not the fault of one record. */
 export function isSchemaError(error: unknown): boolean {
   return (
     isMissingTable(error) ||

@@ -8,14 +8,15 @@ const NESTING: ReadonlySet<unknown> = new Set(["transaction", "savepoint", "begi
 const loans = new WeakMap<object, { readonly original: unknown; readonly isOver: () => boolean }>();
 
 /**
- * Returns a stand-in for `tx` whose methods throw once the callback is over, as do those of the query builders that it returns. After the
- * first failure in a `Promise.all` the other branches go on, and several drivers would commit their statements one by one.
+ * Returns a stand-in for `tx`. Once the callback is over, the stand-in's methods throw, and so do the methods of the query builders that it
+ * has returned. This is needed because the other branches of a `Promise.all` continue after the first failure, and several drivers would
+ * commit their statements one by one.
  */
 export function lend<T>(tx: T, isOver: () => boolean): T {
   const handler: ProxyHandler<object> = {
     get(target, key) {
       const value: unknown = Reflect.get(target, key);
-      // Such as the models of Prisma, or the connection of Sequelize.
+      // Properties that are objects can run queries too, such as the models of Prisma or the connection of Sequelize.
       if (target === tx && typeof value === "object" && value !== null && isOver()) throw endedError();
       // A proxy must not replace a frozen property.
       const isMethod =
@@ -68,8 +69,11 @@ export function endedError(): SqlError {
   return new SqlError("INVALID_STATE", "Cannot use tx, or what was made from it: its callback has returned, failed or timed out");
 }
 
-/** The queries of most builders start only when they are awaited, so those in a returned array would be dropped.
- * @throws SqlError for a query of Kysely, which cannot be awaited */
+/**
+ * Awaits what a callback has returned, including the queries in a returned array. The queries of most builders start only when they are
+ * awaited, so they would otherwise never run.
+ * @throws SqlError for a query of Kysely, which cannot be awaited
+ */
 export async function runReturned<T>(returned: T | PromiseLike<T>): Promise<T> {
   const result = await returned;
   const items: unknown[] = Array.isArray(result) ? result : [result];

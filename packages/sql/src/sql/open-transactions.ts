@@ -18,7 +18,7 @@ export function sendsSettled(tx: object): Promise<PromiseSettledResult<void>[]> 
   return pending.length === 0 ? null : Promise.allSettled(pending);
 }
 
-/** {@link sendsSettled}, and rejects further sends. */
+/** Marks the transaction as ended, so that further sends are rejected, and returns {@link sendsSettled}. */
 export function endTransaction(tx: object): Promise<PromiseSettledResult<void>[]> | null {
   isOpenByTransaction.set(tx, false);
   return sendsSettled(tx);
@@ -32,9 +32,9 @@ export function trackSend(tx: object, send: Promise<void>): Promise<void> {
 }
 
 /**
- * Makes the transactions of a library's method end only after their sends, and notes when they have ended. Nothing else can tell: a stale
- * `tx` may still reach its connection, where the pool has begun somebody else's transaction.
- * @param method takes a callback
+ * Wraps a library's transaction method, so that its transactions end only after their sends, and notes when each has ended. There is no
+ * other way to know that: a stale `tx` may still reach its connection, on which the pool has begun somebody else's transaction.
+ * @param method the name of the method, which takes a callback
  * @param nesting the method of `tx` that does the same for a savepoint
  */
 export function watchTransactions(library: object, method: string, nesting = method): void {
@@ -56,7 +56,8 @@ function watched(callback: Method, nesting: string): (tx: object, ...others: unk
       returned = Promise.reject(error);
     }
     if (isThenable(returned)) return endAfterSends(tx, returned);
-    // A promise would change the meaning: Knex waits for a call of `commit`, and postgres.js runs an array of queries.
+    // The callback has not returned a promise, and we must not return one either, because that changes the library's behavior. Without a
+    // promise, Knex waits for a call of `commit`, and postgres.js runs an array of queries.
     isOpenByTransaction.delete(tx);
     return returned;
   };

@@ -6,9 +6,9 @@ import { SYNTAX, type TableNames } from "./dialects.ts";
 const NAME = /^[\p{L}\p{N}_ -]+$/u;
 
 export interface TableOptions {
-  /** Begins the name of each table; "ottla_" by default. Each prefix has an outbox of its own. */
+  /** The prefix of each table's name; "ottla_" by default. Each prefix has an outbox of its own. */
   readonly prefix?: string;
-  /** An existing schema for the tables; by default that of the connection. */
+  /** An existing schema for the tables; by default the connection's schema. */
   readonly schema?: string;
 }
 
