@@ -51,6 +51,8 @@ test("the status has memory that stays at 80 % of the limit, but not a short pea
   };
   expect(await statusAfter(240, 5_000)).toEqual([]);
   expect(await statusAfter(199, 60_000)).toEqual([]);
-  expect(await statusAfter(200, 15_000)).toEqual([expect.stringContaining("Node 1 has 200 MiB of memory in use, and its limit is 250 MiB")]);
+  expect(await statusAfter(200, 15_000)).toEqual([
+    expect.stringContaining("Node 1 has 200 MiB of memory in use, and its limit is 250 MiB"),
+  ]);
   expect(await statusAfter(150, 1_000)).toEqual([]);
 });

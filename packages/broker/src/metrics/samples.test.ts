@@ -162,6 +162,8 @@ test("a broker says when its memory is too little for its replicas, and still ta
     return nearLimits(rig.broker.boundUsages(), 1).map(({ message }) => message);
   };
   expect(await messagesAfterAdding("a", 7)).toEqual([]);
-  expect(await messagesAfterAdding("b", 1)).toEqual([expect.stringMatching(/^Node 1 has 8 replicas, and its limit is 10\. .* more memory/)]);
+  expect(await messagesAfterAdding("b", 1)).toEqual([
+    expect.stringMatching(/^Node 1 has 8 replicas, and its limit is 10\. .* more memory/),
+  ]);
   expect(await messagesAfterAdding("c", 3)).toEqual([expect.stringContaining("has 11 replicas")]);
 });
