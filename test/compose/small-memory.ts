@@ -150,10 +150,11 @@ async function metric(name: string): Promise<number> {
 /** The most anonymous memory that a process has had. Linux cannot reclaim that without swap. */
 function watchPeak(pid: string): PeakMemory {
   let peakKib = 0;
-  const timer = setInterval(async () => {
+  const sample = async (): Promise<void> => {
     const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => "");
     peakKib = Math.max(peakKib, Number(/^RssAnon:\s*(\d+)/m.exec(status)?.[1] ?? 0));
-  }, SAMPLE_EVERY_MS);
+  };
+  const timer = setInterval(() => void sample(), SAMPLE_EVERY_MS);
   return {
     get megabytes() {
       return Math.round(peakKib / 1024);
