@@ -290,7 +290,7 @@ export const sabotages = {
   /** Consumers with `read_committed` are not told which transactions were aborted. */
   "forget-aborted": [
     {
-      file: "packages/broker/src/partition/producers/transactions.ts",
+      file: "packages/broker/src/partition/producers/aborted-transactions.ts",
       intact: "if (aborted.firstOffset < until) found.push(aborted);",
       broken: "",
     },

@@ -124,10 +124,11 @@ function readTransactions(view: DataView, from: number, transactions: Transactio
   // Reads the int64 at `at`, and moves `at` past it.
   const next = (): number => getInt64(view, (at += 8) - 8);
   const undecided = Array.from({ length: view.getUint32(from) }, () => ({ producerId: next(), firstOffset: next(), endOffset: next() }));
-  const aborted = Array.from({ length: view.getUint32(from + 4) }, () => {
-    return { producerId: next(), firstOffset: next(), endOffset: next(), stableOffset: next() };
-  });
-  transactions.restore(undecided, aborted);
+  transactions.restoreUndecided(undecided);
+  const abortedCount = view.getUint32(from + 4);
+  transactions.aborted.reserve(abortedCount);
+  for (let index = 0; index < abortedCount; index++)
+    transactions.aborted.push({ producerId: next(), firstOffset: next(), endOffset: next(), stableOffset: next() });
   return at;
 }
 

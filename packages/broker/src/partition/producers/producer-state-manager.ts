@@ -1,11 +1,11 @@
 import type { Limiter, Logger } from "@ottla/host";
 import type { Gap, Log } from "@ottla/log";
 import type { BatchHeader, pb } from "@ottla/protocol";
+import type { AbortedTransaction } from "./aborted-transactions.ts";
 import { encodeProducerSnapshot } from "./producer-snapshot.ts";
 import type { ProducerSnapshotFiles } from "./producer-snapshot-files.ts";
 import type { OpenTransaction, ProducedBatch, Producers, ProducerState } from "./producers.ts";
 import type { RefusedBatchLookup } from "./refused-batches.ts";
-import type { AbortedTransaction } from "./transactions.ts";
 import { hasChanged, type UnseenGap } from "./unseen-gaps.ts";
 
 /** A snapshot is written after this many batches or bytes, which limits how much of the log must be read to rebuild the state. */
@@ -213,7 +213,7 @@ export class ProducerStateManager {
   expire(beforeMs: number): void {
     this.#producers.expire(beforeMs);
     this.#producers.unseenGaps = this.#producers.unseenGaps.filter(({ until }) => until > this.#log.startOffset);
-    this.#producers.transactions.forgetBelow(Math.max(this.#log.startOffset, this.#log.tombstonesRemovedTo));
+    this.#producers.transactions.aborted.forgetBelow(Math.max(this.#log.startOffset, this.#log.tombstonesRemovedTo));
   }
 
   /** Resolves once a snapshot covers everything that is in the log now. */

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
 import { batchOf, beginTransaction, endTransaction, openRig, transactional } from "../partition.test.kit.ts";
+import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
+import { Producers } from "./producers.ts";
 import { Transactions } from "./transactions.ts";
 
 test("a replica without readers forgets transactions whose end markers are committed", () => {
@@ -15,6 +17,28 @@ test("a replica without readers forgets transactions whose end markers are commi
   transactions.end(1, 100_001, true);
   // The end of the last transaction is not committed yet.
   expect([transactions.stableOffset(100_000), transactions.stableOffset(100_002)]).toEqual([0, 100_002]);
+});
+
+test("aborted transactions are found by their offsets, also after older ones are forgotten and a snapshot is read", () => {
+  const producers = new Producers(10);
+  const all = Array.from({ length: 100 }, (_, at) => ({
+    producerId: 2 ** 40 + at,
+    firstOffset: 2 ** 52 + 2 * at,
+    endOffset: 2 ** 52 + 2 * at + 1,
+  }));
+  const abort = ({ transactions }: Producers, some: typeof all): void => {
+    for (const { producerId, firstOffset, endOffset } of some) {
+      transactions.begin(producerId, firstOffset);
+      transactions.end(producerId, endOffset, false);
+    }
+  };
+  abort(producers, all.slice(0, 50));
+  producers.transactions.aborted.forgetBelow(2 ** 52 + 21);
+  abort(producers, all.slice(50, 75));
+  const read = decodeProducerSnapshot(encodeProducerSnapshot(2 ** 52 + 150, producers), 10).producers;
+  abort(read, all.slice(75));
+  expect(read.transactions.abortedWithin(0, Infinity)).toMatchObject(all.slice(10));
+  expect(read.transactions.abortedWithin(2 ** 52 + 41, 2 ** 52 + 46)).toMatchObject(all.slice(20, 23));
 });
 
 test("records of a transaction whose end marker was lost do not become part of the producer's next one", async () => {

@@ -1,4 +1,5 @@
 import { assert, invariantBroken } from "@ottla/protocol";
+import { type AbortedTransaction, AbortedTransactions } from "./aborted-transactions.ts";
 
 /**
  * Pruning scans the whole list of undecided transactions. To keep that rare, {@link Transactions.pruneDecided} waits until the list is
@@ -14,23 +15,13 @@ interface Transaction {
   readonly endOffset: number;
 }
 
-export interface AbortedTransaction {
-  readonly producerId: number;
-  readonly firstOffset: number;
-  /** The offset of its end marker. */
-  readonly endOffset: number;
-  /**
-   * The first offset of the oldest transaction that was still open when this one ended; `endOffset` if none was. Every transaction that
-   * ends later begins at this offset or above, which lets {@link Transactions.abortedWithin} stop early.
-   */
-  readonly stableOffset: number;
-}
-
 /**
  * The transactions of a partition that matter to read_committed consumers: the undecided ones, and the aborted ones. A transaction is open
  * until it has an end marker (commit or abort), and undecided until that marker is below the high watermark.
  */
 export class Transactions {
+  /** The offsets of their end markers rise strictly. */
+  readonly aborted = new AbortedTransactions();
   /**
    * In order of first offset. A transaction that has been decided stays in this list until {@link pruneDecided} or {@link stableOffset}
    * removes it.
@@ -39,19 +30,13 @@ export class Transactions {
   #pruneThreshold = PRUNE_THRESHOLD_MIN;
   /** By producer id: exactly the entries of `#undecided` that have no end marker. */
   readonly #open = new Map<number, Transaction>();
-  /** The offsets of their end markers rise strictly. */
-  #aborted: AbortedTransaction[] = [];
 
   get isEmpty(): boolean {
-    return this.#undecided.length === 0 && this.#aborted.length === 0;
+    return this.#undecided.length === 0 && this.aborted.length === 0;
   }
 
   get undecided(): readonly Transaction[] {
     return this.#undecided;
-  }
-
-  get aborted(): readonly AbortedTransaction[] {
-    return this.#aborted;
   }
 
   /** The offset at which a producer's open transaction begins here; -1 if it has none. */
@@ -79,9 +64,9 @@ export class Transactions {
     this.#open.delete(producerId);
     this.#undecided[at] = { ...transaction, endOffset };
     if (committed) return;
-    assert(endOffset > (this.#aborted.at(-1)?.endOffset ?? -1), `an abort marker at ${endOffset} follows a later one`);
+    assert(endOffset > this.aborted.lastEndOffset, `an abort marker at ${endOffset} follows a later one`);
     const stableOffset = this.#undecided.find((each) => each.endOffset === -1)?.firstOffset ?? endOffset;
-    this.#aborted.push({ producerId, firstOffset, endOffset, stableOffset });
+    this.aborted.push({ producerId, firstOffset, endOffset, stableOffset });
   }
 
   /**
@@ -110,20 +95,7 @@ export class Transactions {
   /** The aborted transactions that have records at these offsets.
    * @param until exclusive */
   abortedWithin(from: number, until: number): AbortedTransaction[] {
-    const found: AbortedTransaction[] = [];
-    for (let at = this.#firstEndingAt(from); at < this.#aborted.length; at++) {
-      const aborted = this.#aborted[at];
-      if (aborted === undefined) break;
-      if (aborted.firstOffset < until) found.push(aborted);
-      if (aborted.stableOffset >= until) break;
-    }
-    return found;
-  }
-
-  /** Forgets the aborted transactions that end below the start of the log. */
-  forgetBelow(startOffset: number): void {
-    const expiredCount = this.#firstEndingAt(startOffset);
-    if (expiredCount > 0) this.#aborted = this.#aborted.slice(expiredCount);
+    return this.aborted.within(from, until);
   }
 
   forgetUndecided(): void {
@@ -131,21 +103,8 @@ export class Transactions {
     this.#open.clear();
   }
 
-  restore(undecided: readonly Transaction[], aborted: readonly AbortedTransaction[]): void {
+  restoreUndecided(undecided: readonly Transaction[]): void {
     this.#undecided = [...undecided];
     for (const transaction of undecided) if (transaction.endOffset === -1) this.#open.set(transaction.producerId, transaction);
-    this.#aborted = [...aborted];
-  }
-
-  /** The index of the first aborted transaction that ends at this offset or later. */
-  #firstEndingAt(offset: number): number {
-    let low = 0;
-    let high = this.#aborted.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#aborted[middle]?.endOffset ?? 0) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
