@@ -61,6 +61,22 @@ test("committed offsets need attention from 80 % on, and deleting idle groups ma
   expect(await admin.describeHealth()).toMatchObject({ headline: "Healthy" });
 });
 
+test("producer states need attention from 80 % on, and aborted transactions are counted", async () => {
+  const { client, admin, used } = await startNode({ "producer.state.max.count": 5 });
+  await admin.createTopic({ name: "logs", partitions: 1 });
+  const aborted = client.producer({ transactionalId: "undecided" }).transaction(async (tx) => {
+    await tx.send("logs", { value: "never" });
+    throw new Error("a mistake");
+  });
+  await expect(aborted).rejects.toThrow("a mistake");
+  await expect.poll(() => used("aborted_transactions")).toBe(1);
+  for (const value of ["a", "b"]) await client.producer().send("logs", { value });
+  expect(await admin.describeHealth()).toMatchObject({ headline: "Healthy" });
+  await client.producer().send("logs", { value: "c" });
+  const near = { name: "producer_states", used: 4, limit: 5 };
+  expect(await admin.describeHealth()).toMatchObject({ headline: "Needs attention", nearLimits: [near] });
+});
+
 test("the status names the command that lets retention pass a timestamp in the future", async () => {
   const { client, admin, follow } = await startNode({});
   const configs = { "retention.ms": "1", "segment.bytes": "1048576", "message.timestamp.after.max.ms": "9223372036854775807" };

@@ -113,6 +113,21 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - A duplicate is recognized among a producer's last five batches, as in Kafka, and usually also among its last five in each of four earlier leader epochs.
 - \`compression.lz4.level\` has no effect, because the lz4 package has only one level. \`compression.zstd.level\` works from Node.js 22.15.
 
+### Producer state
+
+To recognize duplicates, each replica keeps a state for each idempotent producer that has written to it. A producer that writes to 1,000 partitions has 1,000 states, so reuse producers instead of creating one for each send. Kafka keeps all states for \`producer.id.expiration.ms\`. An Ottla broker also limits their number to [\`producer.state.max.count\`](settings.md#producerstatemaxcount), which by default is about 28,000 with 256 MiB of memory and 160,000 with 1 GiB.
+
+| The broker holds | What happens |
+|---|---|
+| Up to half of the limit | Each replica keeps its 5,000 most recent producers. It drops the others once they have been idle for five minutes. |
+| More than half | Each replica keeps fewer than 5,000 idle producers, so that the broker returns to half of the limit. |
+| The limit | Partitions reject producers that are new to them with \`NOT_ENOUGH_REPLICAS\`, which clients retry, and the broker logs a warning. Known producers continue. Partitions with few producers may use a reserve of 10 %. |
+| 20 % more, from replication or from its logs at a start | Replicas drop their oldest states even if those are not idle, followers first. If such a replica leads within five minutes, it rejects the producers that it may have dropped. |
+
+A state with an open transaction is never dropped. A producer whose idle state was dropped continues without an error. But a batch that is retried more than five minutes after it was stored may then be stored twice. So keep the producer's delivery timeout at five minutes or less, as it is by default in Ottla's client, Java's and librdkafka.
+
+A replica that replays its log or catches up judges by the records' timestamps which producers are idle. If it drops any of them, it may reject records with timestamps older than five minutes from producers that it does not know, for up to five minutes.
+
 ### Tiered storage
 
 - \`remote.storage.url\` names the [object store](../operations/object-stores.md). There are no storage plugins, and no topic \`__remote_log_metadata\`.
@@ -131,6 +146,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 ### Transactions
 
 - A producer whose transaction timed out is told at commit that it was fenced, in both protocol versions. Kafka 4.4 returns \`INVALID_TXN_STATE\` in the newer one, as it does for any request to end a finished transaction the other way.
+- A replica keeps each aborted transaction in memory until its records are deleted, where Kafka has an index file. The broker [warns](limits.md#what-grows) when it has too many.
 - In DescribeProducers, \`coordinatorEpoch\` is the number of the producer's last ended transaction.
 - \`kafka-transactions.sh abort\` aborts the whole transaction and fences its producer. Kafka aborts it only in the named partition, and the rest can still commit. \`list --duration-filter\` lists only open transactions.
 - With the older protocol, a producer leaves one extra offset without a record in a partition that was not part of its previous transaction.

@@ -3,7 +3,7 @@ import type { LogDirectory } from "@ottla/log";
 import { type Acls, type BoundUsage, ClusterImage } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { openObjectStore } from "@ottla/remote";
-import { memoryBudget, replicasWithinMemory } from "@ottla/settings";
+import { abortedTransactionsWithinMemory, memoryBudget, replicasWithinMemory } from "@ottla/settings";
 import { type AskBroker, createAskBroker } from "./ask-broker.ts";
 import { brokerIdentity } from "./authentication/identity.ts";
 import { Access } from "./access/access.ts";
@@ -28,6 +28,7 @@ import { BatchPreparation } from "./operations/records/batch-preparation.ts";
 import { Compactor } from "./partition/cleanup/compactor.ts";
 import type { Partition } from "./partition/partition.ts";
 import { Partitions } from "./partition/partitions.ts";
+import { ProducerLimit } from "./partition/producers/producer-limit.ts";
 import { overriddenSettingWarnings } from "./partition/settings.ts";
 import { Retention } from "./partition/cleanup/retention.ts";
 import { stalledRetention } from "./partition/cleanup/stalled-retention.ts";
@@ -133,6 +134,7 @@ export class Broker implements AsyncDisposable {
         directory,
         logger,
         producerExpirationMs: config.producerIdExpirationMs,
+        producerLimit: new ProducerLimit({ clock, logger, config, memory: host.memory }),
         lagMaxMs: config.replicaLagTimeMaxMs,
         peers: this.#replication,
         backup: this.#remoteStorage,
@@ -329,9 +331,12 @@ export class Broker implements AsyncDisposable {
   boundUsages(): BoundUsage[] {
     const { config, host } = this.#options;
     const replicas = this.#partitions.all();
+    const { producerLimit } = this.#partitions;
     return [
       { name: "replicas", used: replicas.length, limit: replicasWithinMemory(config) },
       ...this.#groupLag.usages(),
+      { name: "producer_states", used: producerLimit.states, limit: producerLimit.maxStates },
+      { name: "aborted_transactions", used: producerLimit.aborted, limit: abortedTransactionsWithinMemory(config) },
       stalledRetention(replicas, host.clock.wallMs()),
     ];
   }

@@ -123,6 +123,23 @@ export const bounds = {
     atLimit: "nothing is rejected, but the node may run out of memory under load",
     remedy: "Give the node more memory, delete unused topics, or move partitions to another broker with `ottla partition reassign`",
   },
+  producer_states: {
+    items: "producer states",
+    scope: "node",
+    limit: "`producer.state.max.count`, by default [what fits](compatibility.md#producer-state) into an eighth of the memory above 96 MiB",
+    cost: "0.3 to 0.6 kB for each producer in each replica",
+    atLimit: "partitions reject idempotent producers that are new to them, until others have been idle for five minutes",
+    remedy:
+      "Reuse producers instead of creating new ones, give the node more memory, or move partitions to another broker with `ottla partition reassign`",
+  },
+  aborted_transactions: {
+    items: "aborted transactions",
+    scope: "node",
+    limit: "What fits into a sixteenth of the memory above 96 MiB",
+    cost: "32 to 48 bytes outside the heap, in each replica",
+    atLimit: "nothing is rejected or forgotten, but the node may run out of memory under load",
+    remedy: "Look for a program that keeps aborting, delete old records with `ottla topic trim`, or give the node more memory",
+  },
   kafka_connections: {
     items: "connections of Kafka clients",
     scope: "node",

@@ -12,6 +12,7 @@ function watchOf(limitMib: number) {
   const warnings: string[] = [];
   const memory = {
     limitBytes: limitMib * MiB,
+    heapLimitBytes: Infinity,
     usedBytes: () => (used.liveMib + used.garbageMib) * MiB,
     collectGarbage: () => void (used.garbageMib = 0),
     limitGarbage: () => ({ [Symbol.dispose]() {} }),

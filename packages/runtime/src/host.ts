@@ -34,6 +34,8 @@ export interface Host extends Runtime {
 export interface ProcessMemory {
   /** The limit of the process's container, or else the memory of the machine. */
   readonly limitBytes: number;
+  /** The size of the JavaScript heap at which the process ends, which `--max-old-space-size` sets. */
+  readonly heapLimitBytes: number;
   /** What counts towards that limit and cannot be reclaimed. */
   usedBytes(): number;
   /** Runs a full garbage collection, which stops the process for as long as it takes. */

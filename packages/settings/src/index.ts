@@ -14,10 +14,12 @@ export { ignoredKafkaSetting } from "./kafka-names.ts";
 export { type NamedListener, speaksTls } from "./listeners.ts";
 export { loadNodeConfig, type ConfigEntry, type LoadedConfig } from "./load.ts";
 export {
+  abortedTransactionsWithinMemory,
   describeMemoryPlan,
   LEAST_MEMORY_BYTES,
   memoryBudget,
   memoryLimitOf,
+  producerStatesWithinMemory,
   replicasWithinMemory,
   scaledToMemory,
   withMemoryPlan,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { loadNodeConfig } from "./load.ts";
-import { describeMemoryPlan, withMemoryPlan } from "./memory-plan.ts";
+import { describeMemoryPlan, producerStatesWithinMemory, withMemoryPlan } from "./memory-plan.ts";
 
 const MiB = 1 << 20;
 
@@ -33,4 +33,11 @@ test("node.memory.bytes wins over the limit of the process", () => {
 
 test("the largest allowed message still fits into a small node's budget for requests", () => {
   expect(planFor(256 * MiB, { "grpc.max.message.bytes": String(64 * MiB) }).config.queuedMaxRequestBytes).toBe(64 * MiB);
+});
+
+test("the limit on producer states follows the memory and the heap limit, unless it is set", () => {
+  const limit = (memoryBytes: number, heapLimitBytes: number, settings = {}): number =>
+    producerStatesWithinMemory(planFor(memoryBytes, settings).config, heapLimitBytes);
+  expect([limit(64 * MiB, 3e9), limit(256 * MiB, 3e9), limit(8000 * MiB, 3e8)]).toEqual([16_777, 27_962, 100_000]);
+  expect(limit(256 * MiB, 3e8, { "producer.state.max.count": "7" })).toBe(7);
 });

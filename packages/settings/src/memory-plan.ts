@@ -13,6 +13,10 @@ const FULL_PLAN_BYTES = 4096 * MiB;
 export const LEAST_MEMORY_BYTES = 192 * MiB;
 /** What a replica takes while it is written to. An idle one takes half of that. */
 const BYTES_PER_REPLICA = 50 << 10;
+/** A state with five batches takes about 600 bytes of heap, and a broker may hold a quarter more states than its limit. */
+const BYTES_PER_PRODUCER_STATE = 750;
+/** An aborted transaction takes 32 bytes, in an array that may be a third empty. */
+const BYTES_PER_ABORTED_TRANSACTION = 48;
 
 /** The budgets that a setting overrides, each with the least that the plan gives it. The setting's default is its full size. */
 const plannedSettings = {
@@ -70,6 +74,26 @@ function shareOf({ nodeMemoryBytes }: PlannedConfig, fullFromBytes: number): num
 /** How many replicas fit into the memory that the budgets and their garbage leave. */
 export function replicasWithinMemory({ nodeMemoryBytes }: PlannedConfig): number {
   return nodeMemoryBytes < 0 ? Infinity : Math.max(0, Math.floor((nodeMemoryBytes - BASE_BYTES) / 2 / BYTES_PER_REPLICA));
+}
+
+/** The limit on a broker's producer states: producer.state.max.count, or else what fits into an eighth of the spare memory.
+ * @param heapLimitBytes the states also take at most a quarter of this, which may be far less than the memory */
+export function producerStatesWithinMemory(
+  config: PlannedConfig & Pick<NodeConfig, "producerStateMaxCount">,
+  heapLimitBytes = Infinity,
+): number {
+  if (config.producerStateMaxCount > 0) return config.producerStateMaxCount;
+  return Math.floor(Math.min(spareBytes(config) / 8, heapLimitBytes / 4) / BYTES_PER_PRODUCER_STATE);
+}
+
+/** How many aborted transactions fit into a sixteenth of the spare memory. */
+export function abortedTransactionsWithinMemory(config: PlannedConfig): number {
+  return Math.floor(spareBytes(config) / 16 / BYTES_PER_ABORTED_TRANSACTION);
+}
+
+/** The memory beyond what an empty node needs. A node with too little still gets some, so that it accepts producers. */
+function spareBytes({ nodeMemoryBytes }: PlannedConfig): number {
+  return Math.max(LEAST_MEMORY_BYTES, nodeMemoryBytes < 0 ? FULL_PLAN_BYTES : nodeMemoryBytes) - BASE_BYTES;
 }
 
 /** The memory that a node may use; -1 if that is unknown.

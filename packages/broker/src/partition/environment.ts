@@ -8,6 +8,7 @@ import type { Timeouts } from "../timeouts.ts";
 import type { Follower } from "./follower/follower.ts";
 import type { InSyncProposal } from "./leader/in-sync.ts";
 import type { Leader } from "./leader/leader.ts";
+import type { ProducerLimit } from "./producers/producer-limit.ts";
 import type { RefusedBatchLookup } from "./producers/refused-batches.ts";
 import type { Replica } from "./replica.ts";
 
@@ -21,6 +22,7 @@ export interface PartitionEnvironment {
   readonly directory: LogDirectory;
   readonly logger: Logger;
   readonly producerExpirationMs: number;
+  readonly producerLimit: ProducerLimit;
   /** A follower that has been behind for longer than this leaves the ISR. */
   readonly lagMaxMs: number;
   readonly peers: PartitionPeers;

@@ -5,6 +5,7 @@ import { type NodeConfig, testConfig, topicSettings } from "@ottla/settings";
 import { TopicMetrics } from "./topic-metrics.ts";
 import { Timeouts } from "../timeouts.ts";
 import { Partition } from "./partition.ts";
+import { ProducerLimit } from "./producers/producer-limit.ts";
 import type { PartitionPeers, PartitionEnvironment } from "./environment.ts";
 
 export const noTiering: PartitionEnvironment["tiering"] = {
@@ -84,6 +85,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     directory,
     logger: options.logger ?? silentLogger,
     producerExpirationMs: config.producerIdExpirationMs,
+    producerLimit: new ProducerLimit({ clock: host.clock, logger: options.logger ?? silentLogger, config }),
     lagMaxMs: config.replicaLagTimeMaxMs,
     peers: nobody,
     backup: null,

@@ -9,6 +9,7 @@ import { FailedLogs } from "./failed-logs.ts";
 import { HighWatermarks } from "./high-watermarks.ts";
 import { type LocalTopic, LocalTopics } from "./local-topics.ts";
 import { Partition } from "./partition.ts";
+import type { ProducerLimit } from "./producers/producer-limit.ts";
 import { RefusedBatches } from "./producers/refused-batches.ts";
 import { LogRemovals } from "./removals.ts";
 import { Reviews } from "./reviews.ts";
@@ -88,6 +89,10 @@ export class Partitions {
   all(): readonly Partition[] {
     this.#all ??= [...this.#open.values()].flatMap((partitions) => [...partitions.values()]);
     return this.#all;
+  }
+
+  get producerLimit(): ProducerLimit {
+    return this.#environment.producerLimit;
   }
 
   get isCaughtUp(): boolean {

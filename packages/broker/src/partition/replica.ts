@@ -2,6 +2,7 @@ import type { Log } from "@ottla/log";
 import type { pb, Uuid } from "@ottla/protocol";
 import type { TopicSettings } from "@ottla/settings";
 import type { TopicMetrics } from "./topic-metrics.ts";
+import type { ProducerAccount } from "./producers/producer-limit.ts";
 import type { ProducerStateManager } from "./producers/producer-state-manager.ts";
 import type { PartitionOptions, PartitionEnvironment, WaitingFetch } from "./environment.ts";
 
@@ -14,6 +15,7 @@ export class Replica {
   readonly index: number;
   readonly log: Log;
   readonly producers: ProducerStateManager;
+  readonly producerAccount: ProducerAccount;
   /** The services and settings that all partitions of the broker share. */
   readonly environment: PartitionEnvironment;
   /** The fetches that wait for records. */
@@ -26,11 +28,18 @@ export class Replica {
   downloadsEnded = 0;
   #highWatermark: number;
 
-  constructor(options: PartitionOptions, environment: PartitionEnvironment, log: Log, producers: ProducerStateManager) {
+  constructor(
+    options: PartitionOptions,
+    environment: PartitionEnvironment,
+    log: Log,
+    producers: ProducerStateManager,
+    producerAccount: ProducerAccount,
+  ) {
     this.topicId = options.topicId;
     this.index = options.index;
     this.log = log;
     this.producers = producers;
+    this.producerAccount = producerAccount;
     this.environment = environment;
     this.requestReview = options.requestReview;
     this.topicName = options.topicName;

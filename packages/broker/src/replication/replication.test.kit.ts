@@ -6,6 +6,7 @@ import { type NodeConfig, testConfig } from "@ottla/settings";
 import type { Partition } from "../partition/partition.ts";
 import { noTiering } from "../partition/partition.test.kit.ts";
 import { Partitions } from "../partition/partitions.ts";
+import { ProducerLimit } from "../partition/producers/producer-limit.ts";
 import { Timeouts } from "../timeouts.ts";
 import { Replication } from "./replication.ts";
 
@@ -280,6 +281,7 @@ export class ReplicationNode {
         directory,
         logger,
         producerExpirationMs: config.producerIdExpirationMs,
+        producerLimit: new ProducerLimit({ clock, logger, config }),
         lagMaxMs: config.replicaLagTimeMaxMs,
         peers: replication,
         backup: null,

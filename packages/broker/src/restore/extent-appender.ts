@@ -46,7 +46,7 @@ export class ExtentAppender {
         continue;
       }
       log.replicate(batch, header);
-      producers.replay(header, batch, nowMs);
+      producers.replayOld(header, batch, nowMs);
     }
     const end = Math.min(extent.endOffset, until);
     if (end > log.endOffset) await this.#skipTo(end, extent.lastEpoch);

@@ -6,7 +6,8 @@ import { memoryBudget, type NodeConfig } from "@ottla/settings";
 import { openLogDirectory } from "../open-log-directory.ts";
 import { logName } from "../partition/environment.ts";
 import { writeHighWatermarks } from "../partition/high-watermarks.ts";
-import { PRODUCERS_MAX, ProducerSnapshotFiles } from "../partition/producers/producer-snapshot-files.ts";
+import { ProducerLimit } from "../partition/producers/producer-limit.ts";
+import { ProducerSnapshotFiles } from "../partition/producers/producer-snapshot-files.ts";
 import { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 import { logSettings } from "../partition/settings.ts";
 import { LogRestore, type LogSource, type LogToRestore } from "./restore-log.ts";
@@ -69,6 +70,7 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
     signal,
     onWritten: (bytes) => options.onWritten(bytes),
   };
+  const producerLimit = new ProducerLimit({ clock, logger, config: options.config, memory: host.memory });
   const snapshotSlots = new Limiter(LOGS_AT_ONCE);
   /** Settles only when no job runs any more. */
   const forEach = async <Item extends { readonly name: string }, Result>(items: readonly Item[], job: (item: Item) => Promise<Result>) => {
@@ -87,7 +89,8 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
     const { name, cut, chain, startOffset, settings } = wanted;
     const topicId = uuidFromBytes(cut.topicId);
     const log = await directory.openLog(logName(topicId, cut.partition), { ...logSettings(settings), flush: { kind: "commit" } }, () => {});
-    const files = new ProducerSnapshotFiles(disk, directory, logger, PRODUCERS_MAX);
+    const account = producerLimit.openAccount();
+    const files = new ProducerSnapshotFiles(disk, directory, logger, () => account.newProducers());
     const restore = new LogRestore(log, await ProducerStateManager.open(log, files, snapshotSlots, logger, clock.wallMs()), wanted, source);
     await restore.prepare();
     const from = Math.max(startOffset, log.endOffset);

@@ -109,7 +109,7 @@ const withoutNumber: Record<string, () => Promise<Rig>> = {
   async "started from a snapshot in the middle of the transaction"() {
     const [leader, follower] = await secondTransaction();
     await endTransaction(leader, 2, false);
-    const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2) };
+    const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2, 0) };
     await follower.run(resetLog(follower.partition.requireLeader().replica, { offset: 2, tombstonesRemovedTo: 0 }, snapshot, following));
     await replicate(leader, follower, 3);
     return follower;

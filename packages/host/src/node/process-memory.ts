@@ -1,5 +1,6 @@
 import fs from "node:fs";
 import { totalmem } from "node:os";
+import v8 from "node:v8";
 import type { ProcessMemory } from "@ottla/runtime";
 import { collectGarbage, limitGarbage } from "./garbage.ts";
 
@@ -7,6 +8,9 @@ export const processMemory: ProcessMemory = {
   // Without a container's limit, Node.js returns 0, undefined or a huge number, depending on its version.
   get limitBytes() {
     return Math.min(process.constrainedMemory?.() || Infinity, totalmem());
+  },
+  get heapLimitBytes() {
+    return v8.getHeapStatistics().heap_size_limit;
   },
   usedBytes: () => anonymousBytes() ?? process.memoryUsage.rss(),
   collectGarbage: () => collectGarbage("major"),

@@ -120,4 +120,12 @@ export const groupSettings = {
     min: 1,
     doc: "The time after its last batch at which a partition forgets the sequence of an idempotent producer, in milliseconds.",
   }),
+  producerStateMaxCount: int({
+    default: -1,
+    min: -1,
+    except: 0,
+    minMeans:
+      "automatic: one for each 6,000 bytes of `node.memory.bytes` above 96 MiB, or for each 3,000 bytes of the heap limit, whichever gives fewer",
+    doc: "The maximum number of producer states in this broker: one for each idempotent producer in each replica that it has written to. States that have been idle for five minutes are dropped to stay below it. At the limit, partitions reject producers that are new to them, with an error that clients retry.",
+  }),
 } as const;

@@ -267,7 +267,9 @@ export class Follower {
           `A batch of ${name} has leader epoch ${header.leaderEpoch}, but its leader is in epoch ${this.epoch}`,
         );
       log.replicate(batch, header);
-      producers.replay(header, batch, nowMs);
+      const isCatchingUp = !this.inSync && header.lastOffset < part.highWatermark;
+      if (isCatchingUp) producers.replayOld(header, batch, nowMs);
+      else producers.replay(header, batch, nowMs);
     }
     this.#committed.onAppended(batchBytes.length);
     this.#retry.resetBackoff();

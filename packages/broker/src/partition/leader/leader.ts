@@ -199,7 +199,7 @@ export class Leader {
       refusalUnlessDuplicate = null,
     }: ProduceOptions,
   ): AppendedBatch {
-    const { settings, log, producers, metrics, name } = this.replica;
+    const { settings, log, producers, producerAccount, environment, metrics, name } = this.replica;
     if (isMirror(settings)) throw readOnlyMirrorError(name);
     const { header, times } = validateBatch(batch, { maxBytes: settings.maxMessageBytes }, checked);
     if (times.keyless && isCompacted(settings))
@@ -224,6 +224,8 @@ export class Leader {
     this.#requireSpace();
     if (acks === -1 && this.#hasTooFewInSync)
       throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
+    if (header.producerId >= 0 && producers.get(header.producerId) === undefined)
+      environment.producerLimit.requireRoom(producerAccount, { header, timestamp: times.latest, refusedBefore }, name);
     // Batches carry no transaction number: an open transaction has the number of the producer's last end marker plus one. So the marker of
     // the previous transaction must precede this batch. Write it now if it is missing, because it was lost or that transaction wrote
     // nothing here. If `transaction` is null, the marker aborts an open transaction of an older producer epoch, and gets the number 0.

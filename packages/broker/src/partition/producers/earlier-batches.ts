@@ -36,7 +36,7 @@ export class EarlierBatches {
     const matches = (batch: ProducedBatch): boolean => batch.baseSequence === baseSequence && batch.lastSequence === lastSequence;
     const oldestOffset = (state.batches.at(-1)?.lastOffset ?? 0) - MAX_AGE_OFFSETS;
     // An earlier batch may be days old, and some clients can be made to number new records from 0 again. So the content must match too.
-    const isSame = (batch: ProducedBatch): boolean => matches(batch) && batch.crc === crc && batch.baseOffset > oldestOffset;
+    const isSame = (batch: ProducedBatch): boolean => matches(batch) && batch.crc === (crc | 0) && batch.baseOffset > oldestOffset;
     return state.batches.find(matches) ?? this.#batches.get(state)?.find(isSame) ?? null;
   }
 }

@@ -3,8 +3,11 @@
 import { type Disk, silentLogger } from "@ottla/host";
 import type { Log } from "@ottla/log";
 import { assert, type BatchHeader, encodeEndMarker, RECOVERED_MARKER_NUMBER, readEndMarker } from "@ottla/protocol";
-import { PRODUCERS_MAX, ProducerSnapshotFiles, type Snapshot } from "./producer-snapshot-files.ts";
+import { ProducerSnapshotFiles, type Snapshot } from "./producer-snapshot-files.ts";
+import { Producers } from "./producers.ts";
 import { type GapOffsets, walkLog } from "./walk-log.ts";
+
+const OFFLINE_PRODUCERS = 50_000;
 
 /** A producer's transactional batches with no marker of it and no gap between them, so that they have one outcome. */
 export interface TransactionPart {
@@ -50,7 +53,7 @@ export class GapMarkers {
 
   /** Reads the whole log, which must not be in use. */
   static async find(log: Log, disk: Disk): Promise<GapMarkers> {
-    const snapshots = new ProducerSnapshotFiles(disk, { withReserve: (write) => write() }, silentLogger, PRODUCERS_MAX);
+    const snapshots = new ProducerSnapshotFiles(disk, { withReserve: (write) => write() }, silentLogger, newestProducers);
     const parts = await partsBeforeGaps(log);
     for await (const snapshot of snapshots.usable(log))
       for (const part of parts) {
@@ -102,6 +105,14 @@ export class GapMarkers {
       return outcome === "open" || outcome === stateAfter(part, states) ? [] : { part, outcome };
     });
   }
+}
+
+/** A state that keeps only its newest producers. No broker runs, and the log may have had millions. */
+function newestProducers(): Producers {
+  const producers = new Producers(() => {
+    if (producers.size >= 2 * OFFLINE_PRODUCERS) producers.dropOldest(OFFLINE_PRODUCERS, 0);
+  });
+  return producers;
 }
 
 /** The state that a part has without a marker of its own. */

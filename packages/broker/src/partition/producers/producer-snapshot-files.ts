@@ -1,12 +1,10 @@
 import { DiskError, type Disk, type Logger, replaceFile, withFile } from "@ottla/host";
 import type { Log, LogDirectory } from "@ottla/log";
-import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
-import { Producers } from "./producers.ts";
+import { decodeProducerSnapshot, encodeProducerSnapshot, verifyProducerSnapshot } from "./producer-snapshot.ts";
+import type { Producers } from "./producers.ts";
 import { hasChanged } from "./unseen-gaps.ts";
 import { type GapOffsets, walkLog } from "./walk-log.ts";
 
-/** Limit on the producers whose state one partition keeps. Beyond it, the least recently active producer is evicted. */
-export const PRODUCERS_MAX = 5000;
 /** If the newest snapshot is damaged, the one before it is used, so that the whole log need not be read. */
 const SNAPSHOTS_KEPT = 2;
 const SUFFIX = ".snapshot";
@@ -23,17 +21,17 @@ export class ProducerSnapshotFiles {
   readonly #disk: Disk;
   readonly #directory: Pick<LogDirectory, "withReserve">;
   readonly #logger: Logger;
-  /** A loaded state evicts its least recently active producers when it has more than this many. */
-  readonly #maxProducers: number;
+  /** Returns the empty state into which a snapshot is read. */
+  readonly #newProducers: () => Producers;
   /** The offset of the newest snapshot on the disk; -1 for none. */
   #newestOffset = -1;
   #writing: Promise<void> | null = null;
 
-  constructor(disk: Disk, directory: Pick<LogDirectory, "withReserve">, logger: Logger, maxProducers: number) {
+  constructor(disk: Disk, directory: Pick<LogDirectory, "withReserve">, logger: Logger, newProducers: () => Producers) {
     this.#disk = disk;
     this.#directory = directory;
     this.#logger = logger;
-    this.#maxProducers = maxProducers;
+    this.#newProducers = newProducers;
   }
 
   /** A snapshot on the disk covers all batches below this offset, so the log may delete them. */
@@ -57,7 +55,7 @@ export class ProducerSnapshotFiles {
       onBatch(header, bytes) {
         batchesRead++;
         // The log does not record when the batch was appended. Using the current time ensures that no producer expires too early.
-        producers.replay(header, bytes, nowMs);
+        producers.replayOld(header, bytes, nowMs);
       },
     });
     return { producers, batchesRead };
@@ -92,9 +90,8 @@ export class ProducerSnapshotFiles {
    * @throws Error when the snapshot is damaged */
   async installSnapshot(log: Log, offset: number, bytes: Uint8Array): Promise<void> {
     await this.#writing?.catch(() => {});
-    const found = decodeProducerSnapshot(bytes, this.#maxProducers);
-    if (found.offset !== offset)
-      throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found.offset}`);
+    const found = verifyProducerSnapshot(bytes);
+    if (found !== offset) throw new Error(`Expected a producer snapshot for offset ${offset}, but received one for offset ${found}`);
     await this.#disk.makeDirectory(log.directory);
     // `withReserve` lets the write use reserved space if the disk is full.
     await this.#directory.withReserve(() => replaceFile(this.#disk, log.directory, snapshotName(offset), bytes));
@@ -125,7 +122,7 @@ export class ProducerSnapshotFiles {
       this.#newestOffset = snapshot.offset;
       return snapshot;
     }
-    return { producers: new Producers(this.#maxProducers), offset: 0 };
+    return { producers: this.#newProducers(), offset: 0 };
   }
 
   /**
@@ -137,7 +134,7 @@ export class ProducerSnapshotFiles {
     for (const offset of offsets.filter((each) => each >= log.startOffset && each <= log.endOffset)) {
       const path = snapshotPath(log.directory, offset);
       try {
-        const snapshot = decodeProducerSnapshot(await readWhole(this.#disk, path), this.#maxProducers);
+        const snapshot = decodeProducerSnapshot(await readWhole(this.#disk, path), this.#newProducers());
         if (snapshot.offset !== offset) throw new Error(`its content is for offset ${snapshot.offset}, which differs from its name`);
         if (!snapshot.producers.unseenGaps.some((gap) => hasChanged(gap, log))) yield snapshot;
       } catch (error) {

@@ -1,5 +1,5 @@
 import { crc32c } from "@ottla/protocol";
-import { Producers, type ProducedBatch, type ProducerState } from "./producers.ts";
+import { newState, type ProducedBatch, Producers } from "./producers.ts";
 import type { Transactions } from "./transactions.ts";
 import type { UnseenGap } from "./unseen-gaps.ts";
 
@@ -24,6 +24,8 @@ const ABORTED_BYTES = 32;
 const TRANSACTION_COUNTS_BYTES = 8;
 const GAP_COUNT_BYTES = 4;
 const GAP_BYTES = 24;
+/** The dropped producers come last in any version. Brokers that do not know them ignore these bytes. */
+const DROPPED_BYTES = 24;
 const CRC_BYTES = 4;
 const SEQUENCE_MODULUS = 2 ** 31;
 
@@ -32,7 +34,7 @@ const SEQUENCE_MODULUS = 2 ** 31;
  */
 export function encodeProducerSnapshot(offset: number, producers: Producers): Uint8Array {
   let batches = 0;
-  const { unseenGaps } = producers;
+  const { unseenGaps, dropped } = producers;
   let hasNoTransactions = producers.transactions.isEmpty && unseenGaps.length === 0;
   for (const [, state] of producers.entries()) {
     batches += state.batches.length;
@@ -44,7 +46,8 @@ export function encodeProducerSnapshot(offset: number, producers: Producers): Ui
     : producers.size * ENDED_BYTES + TRANSACTION_COUNTS_BYTES + undecided.length * UNDECIDED_BYTES + aborted.length * ABORTED_BYTES;
   const gapBytes = unseenGaps.length === 0 ? 0 : GAP_COUNT_BYTES + unseenGaps.length * GAP_BYTES;
   const producerBytes = producers.size * PRODUCER_BYTES + batches * BATCH_BYTES;
-  const bytes = new Uint8Array(HEADER_BYTES + producerBytes + transactionBytes + gapBytes + CRC_BYTES);
+  const droppedBytes = dropped === null ? 0 : DROPPED_BYTES;
+  const bytes = new Uint8Array(HEADER_BYTES + producerBytes + transactionBytes + gapBytes + droppedBytes + CRC_BYTES);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC);
   view.setUint16(4, hasNoTransactions ? 1 : gapBytes === 0 ? 2 : VERSION);
@@ -71,14 +74,15 @@ export function encodeProducerSnapshot(offset: number, producers: Producers): Ui
   }
   if (!hasNoTransactions) at = writeTransactions(view, at, producers.transactions);
   if (gapBytes > 0) at = writeGaps(view, at, unseenGaps);
+  if (dropped !== null) at = setInt64s(view, at, dropped.producerId, dropped.lastActiveMs, dropped.timestamp);
   view.setUint32(at, crc32c(bytes.subarray(0, at)));
   return bytes;
 }
 
-/** Reads a snapshot.
- * @param maxProducers the maximum number of producers that the state keeps
- * @throws Error that says what is wrong with the snapshot: the caller then uses an older one, or reads the log from its start */
-export function decodeProducerSnapshot(bytes: Uint8Array, maxProducers: number): { offset: number; producers: Producers } {
+/** Checks a snapshot without reading its producers.
+ * @returns its offset
+ * @throws Error that says what is wrong with the snapshot */
+export function verifyProducerSnapshot(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = bytes.length - CRC_BYTES;
   if (end < HEADER_BYTES) throw new Error(`${bytes.length} bytes are too few for a producer snapshot`);
@@ -86,24 +90,42 @@ export function decodeProducerSnapshot(bytes: Uint8Array, maxProducers: number):
   const version = view.getUint16(4);
   if (version < 1 || version > VERSION) throw new Error(`its version is ${version}, but this broker reads only versions 1 to ${VERSION}`);
   if (view.getUint32(end) !== crc32c(bytes.subarray(0, end))) throw new Error("its checksum does not match");
-  const producers = new Producers(maxProducers);
-  let at = HEADER_BYTES;
-  for (let count = view.getUint32(16); count > 0; count--) {
-    const batchCount = view.getUint8(at + 18);
-    const state: ProducerState = { epoch: view.getUint16(at + 16), lastActiveMs: getInt64(view, at + 8), batches: [], ended: null };
-    const producerId = getInt64(view, at);
-    at += PRODUCER_BYTES;
-    for (let i = 0; i < batchCount; i++, at += BATCH_BYTES) state.batches.push(readBatch(view, at));
-    if (version > 1) {
-      const number = view.getInt32(at);
-      if (number >= 0) state.ended = { number, offset: getInt64(view, at + 4) };
-      at += ENDED_BYTES;
-    }
-    producers.restore(producerId, state);
+  return getInt64(view, 8);
+}
+
+/** Reads a snapshot.
+ * @param producers an empty state to fill, which may drop producers as it grows
+ * @throws Error as {@link verifyProducerSnapshot}: the caller then uses an older one, or reads the log from its start */
+export function decodeProducerSnapshot(bytes: Uint8Array, producers = new Producers()): { offset: number; producers: Producers } {
+  const offset = verifyProducerSnapshot(bytes);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const version = view.getUint16(4);
+  const count = view.getUint32(16);
+  const endedBytes = version > 1 ? ENDED_BYTES : 0;
+  const nextProducerAt = (at: number): number => at + PRODUCER_BYTES + view.getUint8(at + 18) * BATCH_BYTES + endedBytes;
+  // The transactions follow the producers, but are read first, because they tell which producers must not be dropped.
+  let listsAt = HEADER_BYTES;
+  for (let index = 0; index < count; index++) listsAt = nextProducerAt(listsAt);
+  if (version > 1) listsAt = readTransactions(view, listsAt, producers.transactions);
+  if (version > 2) {
+    producers.unseenGaps = readGaps(view, listsAt);
+    listsAt += GAP_COUNT_BYTES + producers.unseenGaps.length * GAP_BYTES;
   }
-  if (version > 1) at = readTransactions(view, at, producers.transactions);
-  if (version > 2) producers.unseenGaps = readGaps(view, at);
-  return { offset: getInt64(view, 8), producers };
+  if (listsAt + DROPPED_BYTES + CRC_BYTES <= bytes.length)
+    producers.dropped = {
+      producerId: getInt64(view, listsAt),
+      lastActiveMs: getInt64(view, listsAt + 8),
+      timestamp: getInt64(view, listsAt + 16),
+    };
+  for (let index = 0, at = HEADER_BYTES; index < count; index++, at = nextProducerAt(at)) {
+    const batches = Array.from({ length: view.getUint8(at + 18) }, (_, i) => readBatch(view, at + PRODUCER_BYTES + i * BATCH_BYTES));
+    const state = newState(view.getUint16(at + 16), getInt64(view, at + 8), batches);
+    const endedAt = nextProducerAt(at) - endedBytes;
+    const number = version > 1 ? view.getInt32(endedAt) : -1;
+    if (number >= 0) state.ended = { number, offset: getInt64(view, endedAt + 4) };
+    producers.restore(getInt64(view, at), state);
+  }
+  return { offset, producers };
 }
 
 /** @returns the position after what was written */
@@ -162,7 +184,14 @@ function readBatch(view: DataView, at: number): ProducedBatch {
   const baseOffset = getInt64(view, at + 8);
   // The last offset is not stored: it is as far from the base offset as the last sequence is from the first. Sequences wrap around at 2^31.
   const lastOffsetDelta = (lastSequence - baseSequence + SEQUENCE_MODULUS) % SEQUENCE_MODULUS;
-  return { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + lastOffsetDelta, appendTimeMs: getInt64(view, at + 16) };
+  return {
+    baseSequence,
+    lastSequence,
+    baseOffset,
+    lastOffset: baseOffset + lastOffsetDelta,
+    appendTimeMs: getInt64(view, at + 16),
+    crc: null,
+  };
 }
 
 function setInt64(view: DataView, at: number, value: number): void {

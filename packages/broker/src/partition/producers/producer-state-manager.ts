@@ -8,7 +8,10 @@ import type { OpenTransaction, ProducedBatch, Producers, ProducerState } from ".
 import type { RefusedBatchLookup } from "./refused-batches.ts";
 import { hasChanged, type UnseenGap } from "./unseen-gaps.ts";
 
-/** A snapshot is written after this many batches or bytes, which limits how much of the log must be read to rebuild the state. */
+/**
+ * A snapshot is written after this many batches or bytes, which limits how much of the log must be read to rebuild the state. A state with
+ * more entries waits for as many batches, so that its snapshots do not outweigh the log.
+ */
 const SNAPSHOT_EVERY_BATCHES = 20_000;
 const SNAPSHOT_EVERY_BYTES = 256 * 1024 * 1024;
 /**
@@ -184,6 +187,12 @@ export class ProducerStateManager {
     this.#countUnsaved(header);
   }
 
+  /** Updates the state from a batch that was first appended at an unknown time: see {@link Producers.replayOld}. */
+  replayOld(header: BatchHeader, batch: Uint8Array, nowMs: number): void {
+    this.#producers.replayOld(header, batch, nowMs);
+    this.#countUnsaved(header);
+  }
+
   /** Call this when the log has skipped offsets. */
   onGap(gap: Gap): void {
     this.#files.passGap(this.#log, this.#producers, gap);
@@ -193,7 +202,8 @@ export class ProducerStateManager {
   #countUnsaved(header: BatchHeader): void {
     this.#unsavedBatches++;
     this.#unsavedBytes += header.sizeBytes;
-    if (this.#unsavedBatches < SNAPSHOT_EVERY_BATCHES && this.#unsavedBytes < SNAPSHOT_EVERY_BYTES) return;
+    const entries = this.#producers.size + this.#producers.transactions.aborted.length;
+    if (this.#unsavedBatches < Math.max(SNAPSHOT_EVERY_BATCHES, entries) && this.#unsavedBytes < SNAPSHOT_EVERY_BYTES) return;
     if (this.#isSaveQueued) return;
     this.#isSaveQueued = true;
     const saved = this.#slots.run(async () => {
@@ -245,8 +255,8 @@ export class ProducerStateManager {
    * A snapshot of the state below `offset`, for a follower whose log is reset to begin there. The follower gets the rest by replaying later
    * batches.
    */
-  snapshotAt(offset: number): Uint8Array {
-    return encodeProducerSnapshot(offset, this.#producers.stateBelow(offset));
+  snapshotAt(offset: number, nowMs: number): Uint8Array {
+    return encodeProducerSnapshot(offset, this.#producers.stateBelow(offset, nowMs));
   }
 
   /** Saves a snapshot that the log's batches do not yield, such as the leader's, durably. It is used once the log reaches `offset`.

@@ -5,7 +5,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { batchOf, type BatchOptions, endTransaction, openRig, recordOf, type Rig, transactional, valuesOf } from "../partition.test.kit.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
-import { Producers } from "./producers.ts";
+import { newState, Producers } from "./producers.ts";
 
 const LARGEST = 2_147_483_647;
 
@@ -95,7 +95,7 @@ describe("idempotence", () => {
   });
 
   test("a batch of an earlier leader epoch is no duplicate of one whose sequences have come round again", () => {
-    const producers = new Producers(10);
+    const producers = new Producers();
     const headerOf = (baseSequence: number, lastSequence: number, leaderEpoch = 1) =>
       ({
         producerId: 1,
@@ -242,24 +242,6 @@ describe("idempotence", () => {
     expect(send(rig, { producerId: 2, sequence: 5 })).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
     expect(send(rig, { producerId: 1, sequence: 5 })).toBe(2);
   });
-
-  test("beyond the limit, the producer that was silent for longest is forgotten", () => {
-    const producers = new Producers(2);
-    const header = (producerId: number, sequence: number) =>
-      ({
-        producerId,
-        producerEpoch: 0,
-        baseSequence: sequence,
-        lastSequence: sequence,
-        lastOffsetDelta: 0,
-        isControl: false,
-      }) as BatchHeader;
-    producers.record(header(1, 0), 0, 0, -1);
-    producers.record(header(2, 0), 1, 1, -1);
-    producers.record(header(1, 1), 2, 2, -1);
-    producers.record(header(3, 0), 3, 3, -1);
-    expect([...producers.entries()].map(([id]) => id)).toEqual([1, 3]);
-  });
 });
 
 test(
@@ -324,7 +306,7 @@ test(
 );
 
 test("the second batch of a transaction is not appended while the first one is refused for a temporary reason", () => {
-  const producers = new Producers(10);
+  const producers = new Producers();
   const batch = (baseSequence: number, isTransactional: boolean): BatchHeader =>
     ({ producerId: 1, producerEpoch: 0, baseSequence, lastSequence: baseSequence, isTransactional }) as BatchHeader;
   const refusedBefore = ({ baseSequence }: { baseSequence: number }) => (baseSequence > 0 ? batch(0, true) : null);
@@ -349,7 +331,7 @@ test("a snapshot decodes to what was encoded, and any flipped bit is detected", 
       fc.maxSafeNat(),
       fc.nat(),
       (producers, offset, flip) => {
-        const written = new Producers(10);
+        const written = new Producers();
         for (const { id, epoch, activeMs, sequences } of producers) {
           const batches = sequences.map((baseSequence, i) => ({
             baseSequence,
@@ -357,17 +339,18 @@ test("a snapshot decodes to what was encoded, and any flipped bit is detected", 
             baseOffset: 10 * i,
             lastOffset: 11 * i,
             appendTimeMs: i % 2 === 0 ? -1 : activeMs,
+            crc: null,
           }));
-          written.restore(id, { epoch, lastActiveMs: activeMs, batches, ended: null });
+          written.restore(id, newState(epoch, activeMs, batches));
         }
         const bytes = encodeProducerSnapshot(offset, written);
-        const read = decodeProducerSnapshot(bytes, 10);
+        const read = decodeProducerSnapshot(bytes);
         expect(read.offset).toBe(offset);
         expect([...read.producers.entries()]).toEqual([...written.entries()]);
         const bit = flip % (bytes.length * 8);
         bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-        expect(() => decodeProducerSnapshot(bytes, 10)).toThrow();
-        expect(() => decodeProducerSnapshot(bytes.subarray(0, flip % bytes.length), 10)).toThrow();
+        expect(() => decodeProducerSnapshot(bytes)).toThrow();
+        expect(() => decodeProducerSnapshot(bytes.subarray(0, flip % bytes.length))).toThrow();
       },
     ),
   );

@@ -1,4 +1,5 @@
 import { assert, type BatchHeader, type EndMarker, ProtocolError, readEndMarker } from "@ottla/protocol";
+import { type DroppedProducers, isRecent, RETRY_WINDOW_MS, withDropped } from "./dropped-producers.ts";
 import { EarlierBatches } from "./earlier-batches.ts";
 import type { RefusedBatchLookup } from "./refused-batches.ts";
 import { Transactions } from "./transactions.ts";
@@ -10,6 +11,8 @@ import type { GapOffsets } from "./walk-log.ts";
  * five batches (KIP-98).
  */
 const BATCHES_REMEMBERED = 5;
+/** The most idle producers that a replica keeps however much memory there is, so that its snapshots stay small. */
+export const SHARE_MAX = 5000;
 const LARGEST_SEQUENCE = 2_147_483_647;
 
 /** An appended batch of a producer: the sequences by which a duplicate is recognized, and the values for the response to a duplicate. */
@@ -20,8 +23,8 @@ export interface ProducedBatch {
   readonly lastOffset: number;
   /** -1 unless the topic has message.timestamp.type=LogAppendTime. */
   readonly appendTimeMs: number;
-  /** The batch's checksum. Snapshots do not have it. */
-  readonly crc?: number;
+  /** The batch's checksum as a signed integer, which V8 stores without an allocation. Snapshots do not have it. */
+  readonly crc: number | null;
 }
 
 /** What a partition knows of one producer. */
@@ -30,8 +33,10 @@ export interface ProducerState {
   epoch: number;
   /** When the last batch was appended, by the broker's wall clock. The records' own timestamps may be years old. */
   lastActiveMs: number;
+  /** Whether its batches were appended long before `lastActiveMs`, as far as their timestamps tell. Snapshots do not have this. */
+  seemsIdle: boolean;
   /** The producer's last five batches, oldest first. Empty if the epoch began with the end marker of a transaction. */
-  readonly batches: ProducedBatch[];
+  batches: ProducedBatch[];
   /** The last end marker of this epoch; null if there is none, or the replica has missed or forgotten it. */
   ended: EndedTransaction | null;
 }
@@ -58,20 +63,23 @@ export interface OpenTransaction {
 }
 
 /**
- * The state of a partition's idempotent producers and their transactions, derived from the batches in the log. Beyond `limit` producers,
- * the least recently active one is evicted. Producers with an open transaction are never evicted.
+ * The state of a partition's idempotent producers and their transactions, derived from the batches in the log. `ProducerLimit` decides how
+ * many producers it keeps. One with an open transaction is never dropped.
  */
 export class Producers {
   readonly transactions = new Transactions();
   /** In order of offset. */
   unseenGaps: readonly UnseenGap[] = [];
-  readonly #limit: number;
+  /** The producers that were dropped although they may retry; null if there are none. */
+  dropped: DroppedProducers | null = null;
+  readonly #onAdded: () => void;
   /** In order of activity, the least recently active producer first. Every producer with an open transaction is among them. */
   readonly #states = new Map<number, ProducerState>();
   readonly #earlier = new EarlierBatches();
 
-  constructor(limit: number) {
-    this.#limit = limit;
+  /** @param onAdded called after a producer was added; it may drop others */
+  constructor(onAdded: () => void = () => {}) {
+    this.#onAdded = onAdded;
   }
 
   get size(): number {
@@ -89,21 +97,25 @@ export class Producers {
   /**
    * The producer state as far as it comes from batches below `offset`. A replica whose log begins at `offset` needs it, because it lacks
    * those batches. Open transactions are left out: that replica treats a transaction as beginning at the first of its records that the
-   * replica has.
+   * replica has. So are the oldest of very many producers, because the result must fit into one message.
    */
-  stateBelow(offset: number): Producers {
-    const earlier = new Producers(this.#limit);
+  stateBelow(offset: number, nowMs: number): Producers {
+    const earlier = new Producers();
+    earlier.dropped = this.dropped;
     for (const [producerId, state] of this.#states) {
       const batches = state.batches.filter(({ lastOffset }) => lastOffset < offset);
       const ended = state.ended !== null && state.ended.offset < offset ? state.ended : null;
       if (batches.length > 0 || ended !== null) earlier.restore(producerId, { ...state, batches, ended });
     }
+    for (const [producerId, state] of earlier.#beyond(SHARE_MAX))
+      if (this.transactions.openSince(producerId) === -1) earlier.#drop(producerId, state, nowMs);
     return earlier;
   }
 
-  /** Sets the state of a producer, for example from a snapshot. */
+  /** Sets the state of a producer, for example from a snapshot. The open transactions must be restored first. */
   restore(producerId: number, state: ProducerState): void {
     this.#states.set(producerId, state);
+    this.#onAdded();
   }
 
   /** Call this at a gap, which may hide later markers of any producer. One that was given up has got those that matter (`GapMarkers`). */
@@ -230,7 +242,7 @@ export class Producers {
   recordEnd({ producerId, producerEpoch }: BatchHeader, { committed, number }: EndMarker, offset: number, nowMs: number): void {
     this.transactions.end(producerId, offset, committed);
     const existing = this.#states.get(producerId);
-    const state = existing?.epoch === producerEpoch ? existing : { epoch: producerEpoch, lastActiveMs: nowMs, batches: [], ended: null };
+    const state = existing?.epoch === producerEpoch ? existing : newState(producerEpoch, nowMs, []);
     // A marker that was written into a gap has no number.
     state.ended = { number: Math.max(0, number), offset };
     this.#store(producerId, state, nowMs);
@@ -247,26 +259,43 @@ export class Producers {
   /** Updates the state after a batch of records. Control batches are ignored.
    * @param leaderEpoch that of the batch in the log, if the header is the client's */
   record(header: BatchHeader, baseOffset: number, nowMs: number, appendTimeMs: number, leaderEpoch = header.leaderEpoch): void {
-    const { producerId, producerEpoch, baseSequence, lastSequence, lastOffsetDelta, crc } = header;
+    const { producerId, producerEpoch, baseSequence, lastSequence, lastOffsetDelta } = header;
     if (producerId < 0 || header.isControl) return;
     this.#earlier.onBatch(leaderEpoch, baseOffset);
     if (header.isTransactional && this.transactions.openSince(producerId) === -1) this.transactions.begin(producerId, baseOffset);
+    const crc = header.crc | 0;
     const batch: ProducedBatch = { baseSequence, lastSequence, baseOffset, lastOffset: baseOffset + lastOffsetDelta, appendTimeMs, crc };
     const state = this.#states.get(producerId);
-    if (state?.epoch !== producerEpoch)
-      return this.#store(producerId, { epoch: producerEpoch, lastActiveMs: nowMs, batches: [batch], ended: null }, nowMs);
+    if (state?.epoch !== producerEpoch) return this.#store(producerId, newState(producerEpoch, nowMs, [batch]), nowMs);
     const displaced = state.batches.length === BATCHES_REMEMBERED ? state.batches.shift() : undefined;
-    if (displaced !== undefined) this.#earlier.onDisplaced(state, displaced);
-    state.batches.push(batch);
+    // `push` would grow the array by 16 places, and `concat` grows it by one.
+    if (displaced === undefined) state.batches = state.batches.concat(batch);
+    else {
+      this.#earlier.onDisplaced(state, displaced);
+      state.batches.push(batch);
+    }
     this.#store(producerId, state, nowMs);
+  }
+
+  /**
+   * Like {@link replay}, for a batch that the log got at an unknown time. Its timestamp then tells whether the producer seems idle.
+   * Otherwise all producers of a long log would count as active, and leave no room for new ones.
+   */
+  replayOld(header: BatchHeader, batch: Uint8Array, nowMs: number): void {
+    const before = this.#states.get(header.producerId);
+    const wasIdle = before === undefined || !seemsActive(before, nowMs);
+    this.replay(header, batch, nowMs);
+    const state = this.#states.get(header.producerId);
+    if (state !== undefined) state.seemsIdle = wasIdle && header.maxTimestamp <= nowMs - RETRY_WINDOW_MS;
   }
 
   #store(producerId: number, state: ProducerState, nowMs: number): void {
     state.lastActiveMs = nowMs;
+    state.seemsIdle = false;
     // Deleting first moves the producer to the end of the map, which keeps the map in order of activity.
-    this.#states.delete(producerId);
+    const isKnown = this.#states.delete(producerId);
     this.#states.set(producerId, state);
-    if (this.#states.size > this.#limit) this.#forgetOldest();
+    if (!isKnown) this.#onAdded();
   }
 
   /** Forgets the producers that have been inactive since before `beforeMs`, except those with an open transaction. */
@@ -277,10 +306,51 @@ export class Producers {
     }
   }
 
-  #forgetOldest(): void {
-    for (const producerId of this.#states.keys())
-      if (this.transactions.openSince(producerId) === -1) return void this.#states.delete(producerId);
+  /** Drops idle producers, the least recently active first, but none of the newest `keep` producers. */
+  dropIdle(keep: number, nowMs: number): void {
+    if (this.dropped !== null && !isRecent(this.dropped.lastActiveMs, nowMs)) this.dropped = null;
+    if (this.#states.size <= keep) return;
+    for (const [producerId, state] of this.#beyond(keep)) {
+      if (seemsActive(state, nowMs)) return;
+      this.#drop(producerId, state, nowMs);
+    }
   }
+
+  /** Drops all but the newest `keep` producers.
+   * @returns whether one of them seemed active */
+  dropOldest(keep: number, nowMs: number): boolean {
+    let hadActive = false;
+    for (const [producerId, state] of this.#beyond(keep)) {
+      hadActive ||= seemsActive(state, nowMs);
+      this.#drop(producerId, state, nowMs);
+    }
+    return hadActive;
+  }
+
+  #drop(producerId: number, { lastActiveMs, seemsIdle }: ProducerState, nowMs: number): void {
+    this.#states.delete(producerId);
+    if (!isRecent(lastActiveMs, nowMs)) return;
+    // A producer that only seems idle may be sending records with old timestamps. Its retries have such timestamps too.
+    const timestamp = seemsIdle ? lastActiveMs - RETRY_WINDOW_MS : Number.MAX_SAFE_INTEGER;
+    this.dropped = withDropped(this.dropped, { producerId, lastActiveMs, timestamp }, nowMs);
+  }
+
+  /** The producers that are not among the newest `keep` and have no open transaction, the least recently active first. */
+  *#beyond(keep: number): Generator<[producerId: number, state: ProducerState]> {
+    let left = this.#states.size - keep;
+    for (const entry of this.#states) {
+      if (left-- <= 0) return;
+      if (this.transactions.openSince(entry[0]) === -1) yield entry;
+    }
+  }
+}
+
+export function newState(epoch: number, lastActiveMs: number, batches: ProducedBatch[]): ProducerState {
+  return { epoch, lastActiveMs, seemsIdle: false, batches, ended: null };
+}
+
+function seemsActive({ lastActiveMs, seemsIdle }: ProducerState, nowMs: number): boolean {
+  return !seemsIdle && isRecent(lastActiveMs, nowMs);
 }
 
 function invalidTransactionState(why: string): ProtocolError {

@@ -153,7 +153,7 @@ test(
 );
 
 test("a stored snapshot of version 3 keeps its unseen gap", () => {
-  const producers = new Producers(10);
+  const producers = new Producers();
   producers.record(readBatchHeader(batchOf(memoryHost(), { producerId: 5, isTransactional: true })), 1, 1_000, -1);
   producers.passGap({ from: 2, until: 4, accepted: false });
   const stored =
@@ -161,6 +161,18 @@ test("a stored snapshot of version 3 keeps its unseen gap", () => {
     "000000000001ffffffffffffffffffffffffffffffffffffffff000000010000000000000000000000050000000000000001" +
     "ffffffffffffffff000000010000000000000002000000000000000400000000000000019d0ecf39";
   expect(Buffer.from(encodeProducerSnapshot(4, producers)).toString("hex")).toBe(stored);
-  const read = decodeProducerSnapshot(Buffer.from(stored, "hex"), 10).producers;
+  const read = decodeProducerSnapshot(Buffer.from(stored, "hex")).producers;
   expect([read.unseenGaps, read.transactions.openSince(5)]).toEqual([[{ from: 2, until: 4, openFrom: 1 }], 1]);
+});
+
+test("a stored snapshot keeps what it knows of dropped producers, after the bytes that earlier brokers read", () => {
+  const producers = new Producers();
+  for (const producerId of [5, 6]) producers.record(readBatchHeader(batchOf(memoryHost(), { producerId })), producerId, 1_000, -1);
+  producers.dropOldest(1, 2_000);
+  const stored =
+    "4f50525300010000000000000000000700000001000000000000000600000000000003e80000010000000000000000000000" +
+    "000000000006ffffffffffffffff000000000000000500000000000003e8001fffffffffffffcdbe9a1d";
+  expect(Buffer.from(encodeProducerSnapshot(7, producers)).toString("hex")).toBe(stored);
+  const { dropped } = decodeProducerSnapshot(Buffer.from(stored, "hex")).producers;
+  expect(dropped).toEqual({ producerId: 5, lastActiveMs: 1_000, timestamp: Number.MAX_SAFE_INTEGER });
 });

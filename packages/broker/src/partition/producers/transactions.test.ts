@@ -20,7 +20,7 @@ test("a replica without readers forgets transactions whose end markers are commi
 });
 
 test("aborted transactions are found by their offsets, also after older ones are forgotten and a snapshot is read", () => {
-  const producers = new Producers(10);
+  const producers = new Producers();
   const all = Array.from({ length: 100 }, (_, at) => ({
     producerId: 2 ** 40 + at,
     firstOffset: 2 ** 52 + 2 * at,
@@ -35,7 +35,7 @@ test("aborted transactions are found by their offsets, also after older ones are
   abort(producers, all.slice(0, 50));
   producers.transactions.aborted.forgetBelow(2 ** 52 + 21);
   abort(producers, all.slice(50, 75));
-  const read = decodeProducerSnapshot(encodeProducerSnapshot(2 ** 52 + 150, producers), 10).producers;
+  const read = decodeProducerSnapshot(encodeProducerSnapshot(2 ** 52 + 150, producers)).producers;
   abort(read, all.slice(75));
   expect(read.transactions.abortedWithin(0, Infinity)).toMatchObject(all.slice(10));
   expect(read.transactions.abortedWithin(2 ** 52 + 41, 2 ** 52 + 46)).toMatchObject(all.slice(20, 23));
