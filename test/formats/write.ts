@@ -57,6 +57,7 @@ if (await hasLevel(node, METADATA_VERSION_WITH_SCHEMAS)) await registerSchemas(n
 if (await hasLevel(node, METADATA_VERSION_WITH_MIRRORS)) await mirror(node);
 const hasBackup = await hasLevel(node, METADATA_VERSION_WITH_REMOTE_STORAGE);
 await finish(node, folder);
+await dropProducers(folder);
 if (hasBackup) await backUp(folder);
 if (ending === "--crash") await crash(folder);
 // 4 MiB of zeros each, which a node makes anew.
@@ -66,6 +67,22 @@ async function finish(running: NodeProcess, formatFolder: string): Promise<void>
   await writeFile(join(formatFolder, "served.json"), `${JSON.stringify(await served(running), null, 2)}\n`);
   const { code } = await running.stop();
   if (code !== 0) throw new Error(`The node ended with ${code}: ${running.errors}`);
+}
+
+/** Starts the node again with room for fewer producers than it has, and leaves a producer snapshot that says which it has dropped. */
+async function dropProducers(formatFolder: string): Promise<void> {
+  for (const limit of [200, 60]) {
+    await using again = await NodeProcess.start({ ...options, settings: { ...options.settings, "producer.state.max.count": `${limit}` } });
+    await using ottla = new Ottla({ bootstrap: again.bootstrap });
+    const record = { key: null, value: "x", timestamp: Date.UTC(2020, 6, 1) };
+    if (limit === 200) await ottla.admin().createTopics([{ name: "crowd", partitions: 1, configs: { "retention.ms": "-1" } }]);
+    // Enough batches for a snapshot at the stop.
+    for (let at = 0; at < 80; at++) {
+      await using producer = ottla.producer({ lingerMs: 0, idempotent: limit === 200 });
+      await producer.send("crowd", record);
+    }
+    await finish(again, formatFolder);
+  }
 }
 
 /**
