@@ -7,8 +7,8 @@ import { clusterSettingRows, groupSettingReference, nodeSettingRows, topicSettin
 
 const packages = fileURLToPath(new URL("../packages", import.meta.url));
 const schema = path.join("settings", "src");
-/** The files in which the settings of a topic, of a group and of a listener fall back to the node's. */
-const inheritance = ["topic-settings.ts", "group-config.ts", "per-listener.ts"].map((file) => path.join(schema, file));
+/** The files that derive values from the node's settings: the settings of a topic, a group and a listener, and the limits of groups. */
+const inheritance = ["topic-settings.ts", "group-config.ts", "group-limits.ts", "per-listener.ts"].map((file) => path.join(schema, file));
 
 /**
  * Settings that accept a single form, so that a configuration made for Kafka that asks for another one is refused. Nothing else reads them.

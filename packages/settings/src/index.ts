@@ -8,6 +8,7 @@ export { ConfigError, type ConfigProblem } from "./config-error.ts";
 export { describeBrokerConfig, describeGroupConfig, describeNodeConfig, describeTopicConfig } from "./describe.ts";
 export type { FlushPolicy } from "./flush-policy.ts";
 export { checkGroupConfig, groupConfig, type GroupConfig, shareGroupStartMs } from "./group-config.ts";
+export { groupLimits } from "./group-limits.ts";
 export { httpApiRequiresAuthentication, httpApiScope } from "./http-api.ts";
 export { type InitialUser, initialUsers } from "./initial-users.ts";
 export { ignoredKafkaSetting } from "./kafka-names.ts";

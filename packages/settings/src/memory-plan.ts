@@ -25,6 +25,8 @@ const plannedSettings = {
   logJournalBytes: 16 * MiB,
   remoteStorageObjectBytes: 2 * MiB,
   remoteStorageCacheBytes: 8 * MiB,
+  offsetsMaxCount: 20_000,
+  transactionalIdMaxCount: 5_000,
 } as const satisfies Partial<Record<keyof NodeConfig, number>>;
 
 /** The other budgets: their full size, and the least that the plan gives them. */
@@ -123,7 +125,7 @@ export function withMemoryPlan(loaded: LoadedConfig, availableBytes: number | un
   return { ...loaded, config: { ...loaded.config, ...values }, entries };
 }
 
-/** All budgets in bytes, for the log. */
+/** All budgets, for the log. */
 export function describeMemoryPlan(config: NodeConfig): Record<string, number> {
   const ofSettings = (Object.keys(plannedSettings) as (keyof typeof plannedSettings)[]).map((key) => [dottedName(key), config[key]]);
   const others = (Object.keys({ ...budgets, ...rejectingBudgets }) as MemoryBudget[]).map((name) => [name, memoryBudget(config, name)]);

@@ -3,6 +3,11 @@ import { bool, int, long, string } from "../setting-types.ts";
 const minute = 60_000;
 const hour = 60 * minute;
 
+/** The range of a limit whose default `groupLimits` derives from the node's memory. */
+function followsMemory(full: string): { default: number; min: number; except: number; minMeans: string } {
+  return { default: -1, min: -1, except: 0, minMeans: `automatic: ${full}, and less with under 4 GiB of memory` };
+}
+
 /** The settings for groups, their committed offsets, transactions, and idempotent producers. */
 export const groupSettings = {
   groupMinSessionTimeoutMs: int({ default: 6_000, min: 1, doc: "The shortest session timeout that a member of a group may request." }),
@@ -17,6 +22,10 @@ export const groupSettings = {
     doc: "The maximum time that a new group waits for more members, in milliseconds. Its first rebalance begins earlier if nobody has joined for a tenth of a second.",
   }),
   groupMaxSize: int({ default: 2_147_483_647, min: 1, doc: "The maximum number of members of a group." }),
+  groupMaxCount: int({
+    ...followsMemory("100,000"),
+    doc: "The maximum number of consumer groups in the cluster, including empty groups whose offsets have not expired. At the limit, consumers can neither join a new group nor commit for one.",
+  }),
   groupConsumerSessionTimeoutMs: int({
     default: 45_000,
     min: 1,
@@ -48,6 +57,14 @@ export const groupSettings = {
     doc: "The maximum number of share sessions on one broker. A share group member that uses a Kafka client has one on each broker that it fetches from.",
   }),
   groupShareMaxSize: int({ default: 2_147_483_647, min: 1, doc: "The maximum number of members of a share group." }),
+  groupShareMaxCount: int({
+    ...followsMemory("10,000"),
+    doc: "The maximum number of share groups in the cluster. A share group stays until it is deleted. The progress of all share groups may have 20 times this many entries.",
+  }),
+  groupShareMaxUnfinishedRecords: int({
+    ...followsMemory("1,000,000"),
+    doc: "The maximum number of records that all share groups have read on one broker and not finished, such as delayed jobs. At the limit, partitions with many such records deliver no later ones.",
+  }),
   groupShareRecordLockDurationMs: int({
     default: 30_000,
     min: 1_000,
@@ -92,7 +109,7 @@ export const groupSettings = {
   offsetsMaxCount: int({
     default: 1_000_000,
     min: 1,
-    doc: "The maximum number of committed offsets of all groups together. The controllers hold them in memory.",
+    doc: "The maximum number of committed offsets of all groups together. The controllers hold them in memory, so the default is lower with under 4 GiB of memory.",
   }),
   offsetMetadataMaxBytes: int({
     default: 4096,
@@ -113,7 +130,7 @@ export const groupSettings = {
   transactionalIdMaxCount: int({
     default: 100_000,
     min: 1,
-    doc: "The maximum number of transactional ids in the cluster; the controllers hold them in memory. At the limit, a new id evicts the one that has been idle longest.",
+    doc: "The maximum number of transactional ids in the cluster; the controllers hold them in memory, so the default is lower with under 4 GiB of memory. At the limit, a new id evicts the one that has been idle longest.",
   }),
   producerIdExpirationMs: long({
     default: 24 * hour,
