@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "@ottla/host";
 import { pb } from "@ottla/protocol";
-import type { NodeConfig } from "@ottla/settings";
+import { groupLimits, type NodeConfig } from "@ottla/settings";
 import type { Proposer } from "../commands/proposer.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
@@ -9,6 +9,7 @@ import { reassignAfterTopicChange } from "./consumer/assign.ts";
 import { groupTimeLimits, sessionKey } from "./time-limits.ts";
 import type { MemberWatch } from "./members.ts";
 import { completeJoin } from "./rebalance.ts";
+import { trimHistories } from "./trim-histories.ts";
 
 /**
  * The first generation of a new group begins once no member has joined for this long, but at the latest group.initial.rebalance.delay.ms
@@ -107,6 +108,8 @@ export class GroupWatch implements MemberWatch {
     this.#timeLimits.tick();
     this.#expirePendingMemberIds();
     this.#reassignIfTopicsChanged();
+    const { historyEvents } = groupLimits(this.#config);
+    if (this.#state.groups.olderEventCount > historyEvents) this.#proposer.decide((entry) => trimHistories(entry, historyEvents));
   }
 
   #expirePendingMemberIds(): void {

@@ -372,23 +372,3 @@ test("the history ends with the latest hundred events, and a group that was neve
   expect(rig.history().at(-1)).toContain("generation 69:");
   expect(rig.ask("groupHistory", { group: "nobody" })).toBe("GROUP_ID_NOT_FOUND");
 });
-
-test("with very many events in the cluster a group keeps only its latest ten", { tags: "slow" }, () => {
-  const { rig, leader } = alone();
-  const group = rig.decisions.state.groups.get("g");
-  const event = group && [...group.history.after(0)][0];
-  if (!event) throw new Error("the group has no history");
-  for (let other = 0; other < 500; other++)
-    rig.decisions.entry((entry) => {
-      entry.write({ case: "group", value: { ...group.record, group: `${other}` } });
-      for (let number = 1; number <= 100; number++)
-        entry.write({ case: "groupEvent", value: { group: `${other}`, event: { ...event, number } } });
-    });
-  for (let generation = 2; generation < 12; generation++) {
-    rig.join(leader, { protocols: subscribed("orders") });
-    rig.sync(leader, generation, { [leader]: holding(0) });
-  }
-  expect(rig.history()).toHaveLength(10);
-  expect(rig.history().at(-1)).toContain("generation 11:");
-  expect(rig.decisions.state.groups.eventCount).toBe(50_010);
-});

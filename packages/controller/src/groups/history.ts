@@ -8,12 +8,6 @@ import { unknownGroup } from "./delete-groups.ts";
 const { ADMINISTERED, REBALANCED, REPLACED, TIMED_OUT } = pb.GroupEvent_Kind;
 /** Events that are ignored in calculating for how long a rebalance left partitions unread. */
 const kindsWithoutIdleTime: ReadonlySet<pb.GroupEvent_Kind> = new Set([ADMINISTERED, REPLACED]);
-/**
- * An event takes some 650 bytes of each controller's memory. Once all groups together have more than this many events, a group that gets a
- * new event keeps only its latest {@link MIN_KEPT_EVENTS}.
- */
-const MANY_EVENTS = 50_000;
-const MIN_KEPT_EVENTS = 10;
 /** The reason of an event, which may come from a client, is truncated to this length. */
 const MAX_REASON_LENGTH = 255;
 
@@ -51,10 +45,6 @@ export function writeGroupEvent(
     reason: (details.reason ?? "").slice(0, MAX_REASON_LENGTH),
   };
   entry.write({ case: "groupEvent", value: { group: groupId, event } });
-  if (entry.state.groups.eventCount <= MANY_EVENTS) return;
-  // Events are numbered from 1, so `after(0)` yields all of them, oldest first.
-  for (const { number } of [...group.history.after(0)].slice(0, -MIN_KEPT_EVENTS))
-    entry.write({ case: "removeGroupEvent", value: { group: groupId, number } });
 }
 
 /** Records in the group's history that a rebalance is complete: every member has its partitions.

@@ -8,6 +8,10 @@ export class EventHistory<E extends { readonly number: number }> {
     return this.#last;
   }
 
+  get size(): number {
+    return this.#byNumber.size;
+  }
+
   get(number: number): E | undefined {
     return this.#byNumber.get(number);
   }

@@ -24,7 +24,9 @@ interface MutableGroup extends Group {
 export class Groups {
   readonly #byId = new Map<string, MutableGroup>();
   readonly #rebalancing = new Set<string>();
-  #eventCount = 0;
+  #shareGroupCount = 0;
+  #memberCount = 0;
+  #olderEventCount = 0;
   #changes = 0;
 
   get(id: string): Group | undefined {
@@ -40,9 +42,22 @@ export class Groups {
     return this.#changes;
   }
 
-  /** How many events the histories of all groups have. */
-  get eventCount(): number {
-    return this.#eventCount;
+  get shareGroupCount(): number {
+    return this.#shareGroupCount;
+  }
+
+  get consumerGroupCount(): number {
+    return this.#byId.size - this.#shareGroupCount;
+  }
+
+  /** The members of all consumer groups. */
+  get memberCount(): number {
+    return this.#memberCount;
+  }
+
+  /** How many events the histories of all groups have, without the newest event of each. */
+  get olderEventCount(): number {
+    return this.#olderEventCount;
   }
 
   /** The ids of the groups in a classic rebalance: their members are rejoining or waiting for their assignments. */
@@ -54,8 +69,9 @@ export class Groups {
    * Applies the change of a group's record. As in the next two methods, `before` is null for a new record, `after` is null for a removed
    * one, and `value` is the new record, or the removed one.
    */
-  changeGroup({ value: { group: id, phase }, after }: FactChange<pb.GroupRecord>): void {
+  changeGroup({ value: { group: id, phase }, before, after }: FactChange<pb.GroupRecord>): void {
     this.#changes++;
+    this.#shareGroupCount += Number(after?.type === pb.GroupType.SHARE) - Number(before?.type === pb.GroupType.SHARE);
     const group = this.#byId.get(id);
     if (after === null) {
       assert(group?.members.size === 0, `group "${id}" is removed before its members`);
@@ -72,6 +88,7 @@ export class Groups {
     const group = this.#byId.get(id);
     assert(group !== undefined, `member ${memberId} belongs to group "${id}", which does not exist`);
     setOrDelete(group.members, memberId, after);
+    this.#memberCount += (after ? 1 : 0) - (before ? 1 : 0);
     // Only members of a group with the consumer protocol (KIP-848) have the field `consumer`, which lists their partitions.
     if (before?.consumer || after?.consumer) group.holdings.applyChange(before, after);
   }
@@ -79,8 +96,9 @@ export class Groups {
   changeEvent({ value: { group: id }, before, after }: FactChange<pb.GroupEventRecord>): void {
     const group = this.#byId.get(id);
     assert(group !== undefined, `an event belongs to group "${id}", which does not exist`);
-    this.#eventCount += (after ? 1 : 0) - (before ? 1 : 0);
+    this.#olderEventCount -= Math.max(0, group.history.size - 1);
     group.history.applyChange(before?.event ?? null, after?.event ?? null);
+    this.#olderEventCount += Math.max(0, group.history.size - 1);
   }
 }
 
@@ -89,7 +107,7 @@ function newGroup(record: pb.GroupRecord): MutableGroup {
   return { record, members, history: new EventHistory(), holdings: new Holdings(members) };
 }
 
-/** How many events the state keeps of each group at most; with many groups it is fewer, see history.ts. */
+/** How many events the state keeps of each group at most; with many groups it is fewer, see trim-histories.ts. */
 const MAX_GROUP_EVENTS = 100;
 
 // The state is stored as keys and values. The first letter of a key sets the order of the keys, so that a group comes before its members
