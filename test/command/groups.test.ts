@@ -164,3 +164,10 @@ test("asked for the offsets of a share group, it names the command that shows th
   );
   expect((await group(["offsets", "nobody"])).notes).toBe("Group nobody has committed nothing\n");
 });
+
+test("config --reset removes the settings that a deleted group has left, except those that it sets", async () => {
+  await group(["config", "gone", "--set", "share.order=key", "--set", "share.delivery.count.limit=9"]);
+  const { out } = await group(["config", "gone", "--reset", "--set", "share.delivery.count.limit=7"]);
+  expect([out.includes("share.order"), out.includes("share.delivery.count.limit 7")]).toEqual([false, true]);
+  expect((await group(["config", "gone", "--reset"])).out).not.toContain("share.");
+});
