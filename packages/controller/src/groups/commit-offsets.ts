@@ -8,6 +8,7 @@ import { checkLease } from "../transactions/check-lease.ts";
 import { joinTransaction } from "../transactions/join-transaction.ts";
 import { addPendingOffset, dropOlderPendingOffsets } from "../transactions/pending-offsets.ts";
 import { checkGroupId } from "./group-id.ts";
+import { makeRoomForConsumerGroup } from "./limits.ts";
 import { ensureGroupExists, writeOffsets } from "./write-offsets.ts";
 import { findMember, rebalanceInProgress, throwIfShareGroup } from "./members.ts";
 import { asCopied } from "./copied-offsets.ts";
@@ -68,6 +69,8 @@ class Commit {
     checkGroupId(group, allowEmptyGroup);
     if (call.copy) requireMetadataVersion(entry.state, METADATA_VERSION_WITH_MIRRORS, "Offsets can be copied");
     throwIfShareGroup(entry.state, group);
+    // A member's commit creates no group: it is rejected below if its group is unknown.
+    if (!member) makeRoomForConsumerGroup(context, group, "POLICY_VIOLATION");
     // A transactional commit adds the group to the producer's transaction.
     if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false, expectedNumber: 0 });
     // Older clients name no member in a transactional commit, so such a commit is not checked.

@@ -14,9 +14,16 @@ const MINUTE_MS = 60_000;
 export function expireOffsets(entry: PendingEntry, retentionMinutes: number): boolean {
   const expired = firstOf(expiredOffsets(entry.state, entry.decidedAtMs, retentionMinutes * MINUTE_MS), MAX_EXPIRED_PER_ENTRY);
   removeOffsets(entry, expired);
+  const hasMoreGroups = removeAbandonedGroups(entry);
+  return expired.length === MAX_EXPIRED_PER_ENTRY || hasMoreGroups;
+}
+
+/** Removes groups that have neither members nor offsets, as many as fit one entry of the log.
+ * @returns whether more may be left to remove */
+export function removeAbandonedGroups(entry: PendingEntry): boolean {
   const abandoned = firstOf(abandonedGroups(entry.state), MAX_EXPIRED_PER_ENTRY);
   for (const group of abandoned) entry.write({ case: "removeGroup", value: { group } });
-  return expired.length === MAX_EXPIRED_PER_ENTRY || abandoned.length === MAX_EXPIRED_PER_ENTRY;
+  return abandoned.length === MAX_EXPIRED_PER_ENTRY;
 }
 
 function firstOf<T>(items: Iterable<T>, limit: number): T[] {

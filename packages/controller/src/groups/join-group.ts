@@ -6,6 +6,7 @@ import type { Group } from "../state/groups.ts";
 import { checkGroupId } from "./group-id.ts";
 import { joinAsClassic, classicJoinResponse } from "./consumer/classic-member.ts";
 import { writeGroupEvent } from "./history.ts";
+import { makeRoomForConsumerGroup, requireRoomForMember } from "./limits.ts";
 import { throwIfShareGroup, requireMember, requireGroupNotFull, staticMember, retryAfterGroupChange } from "./members.ts";
 import { commonProtocols, completeIfAllJoined, prepareRebalance } from "./rebalance.ts";
 
@@ -106,7 +107,7 @@ function joinConsumerGroup(context: Context, call: pb.JoinGroupCommand, group: G
   checkCommonProtocol(call, classicMembers);
   // The static member with the same instance id, whose place the joining client takes.
   const former = call.instanceId === undefined ? undefined : staticMember(group, call.instanceId);
-  if (!former && !group.members.has(call.memberId)) requireGroupNotFull(group, context.config);
+  if (!former && !group.members.has(call.memberId)) requireGroupNotFull(context, group);
   // `knowsRequiredId`: the client understands MEMBER_ID_REQUIRED, so it can be told to join again with a new id (KIP-394).
   if (call.memberId === "" && call.instanceId === undefined && call.knowsRequiredId) return joinWithoutId(context, call);
   // An id that was not just issued must belong to a member; if it does not, requireMember throws.
@@ -141,6 +142,8 @@ function addMember(context: Context, call: pb.JoinGroupCommand, memberId: string
       "GROUP_MAX_SIZE_REACHED",
       `Group "${call.group}" has ${config.groupMaxSize} members, which is its limit (group.max.size)`,
     );
+  requireRoomForMember(context, call.group);
+  makeRoomForConsumerGroup(context, call.group, "GROUP_MAX_SIZE_REACHED");
   if (!before || before.record.phase === EMPTY) {
     const value = {
       group: call.group,

@@ -1,8 +1,8 @@
 import { pb, ProtocolError } from "@ottla/protocol";
-import type { NodeConfig } from "@ottla/settings";
 import { type Context, RetryLaterError } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
 import type { State } from "../state/state.ts";
+import { requireRoomForMember } from "./limits.ts";
 
 /**
  * Member state that is kept only in the leading controller's memory: each member's last heartbeat, and the ids of clients that have yet to
@@ -101,10 +101,12 @@ export function rebalanceInProgress(group: string): ProtocolError {
 
 /** Checks that a group whose partitions the controllers assign has room for another member, of either protocol.
  * @throws ProtocolError GROUP_MAX_SIZE_REACHED */
-export function requireGroupNotFull({ record, members }: Group, { groupConsumerMaxSize }: NodeConfig): void {
+export function requireGroupNotFull(context: Context, { record, members }: Group): void {
+  const { groupConsumerMaxSize } = context.config;
   if (members.size >= groupConsumerMaxSize)
     throw new ProtocolError(
       "GROUP_MAX_SIZE_REACHED",
       `Group "${record.group}" has ${groupConsumerMaxSize} members, which is its limit (group.consumer.max.size)`,
     );
+  requireRoomForMember(context, record.group);
 }

@@ -19,9 +19,18 @@ interface MutableProgress extends PartitionProgress {
 
 type GroupPartition = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition">;
 
+/** This many runs of unfinished records take as much memory as the progress of a group in one partition. */
+const RUNS_PER_ENTRY = 16;
+
 /** The progress of all share groups, by group and partition. */
 export class ShareProgress {
   readonly #byGroup = new Map<string, Map<string, MutableProgress>>();
+  #entryCount = 0;
+
+  /** The size of all progress, in entries that each take about 1 kB. */
+  get entryCount(): number {
+    return this.#entryCount;
+  }
 
   get({ group, topicId, partition }: GroupPartition): PartitionProgress | undefined {
     return this.#byGroup.get(group)?.get(partitionKey(uuidFromBytes(topicId), partition));
@@ -53,11 +62,13 @@ export class ShareProgress {
   }
 
   /** Stores or removes a progress record. */
-  changeProgress({ value, after }: FactChange<pb.ShareProgressRecord>): void {
+  changeProgress({ value, before, after }: FactChange<pb.ShareProgressRecord>): void {
+    this.#entryCount += (after ? 1 : 0) - (before ? 1 : 0);
     this.#change(value, (progress) => (progress.record = after));
   }
 
-  changeBlock({ value, after }: FactChange<pb.ShareBlockRecord>): void {
+  changeBlock({ value, before, after }: FactChange<pb.ShareBlockRecord>): void {
+    this.#entryCount += entriesOf(after) - entriesOf(before);
     this.#change(value, ({ blocks }) => {
       if (after) blocks.set(value.block, after);
       else blocks.delete(value.block);
@@ -74,6 +85,10 @@ export class ShareProgress {
     else partitions.delete(key);
     if (partitions.size === 0) this.#byGroup.delete(group);
   }
+}
+
+function entriesOf(block: pb.ShareBlockRecord | null): number {
+  return block ? Math.ceil(block.starts.length / RUNS_PER_ENTRY) : 0;
 }
 
 function partitionKey(topicId: Uuid, partition: number): string {

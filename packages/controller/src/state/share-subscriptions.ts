@@ -7,14 +7,20 @@ const NONE: ReadonlyMap<string, pb.ShareSubscriptionRecord> = new Map();
 /** The topic names to which share groups have subscribed. A subscription outlasts the group's members, and the topic itself. */
 export class ShareSubscriptions {
   readonly #byGroup = new Map<string, Map<string, pb.ShareSubscriptionRecord>>();
+  #count = 0;
+
+  get count(): number {
+    return this.#count;
+  }
 
   /** The subscriptions of a group, by topic name. */
   of(group: string): ReadonlyMap<string, pb.ShareSubscriptionRecord> {
     return this.#byGroup.get(group) ?? NONE;
   }
 
-  applyChange({ value: { group, topic }, after }: FactChange<pb.ShareSubscriptionRecord>): void {
+  applyChange({ value: { group, topic }, before, after }: FactChange<pb.ShareSubscriptionRecord>): void {
     putNested(this.#byGroup, group, topic, after);
+    this.#count += (after ? 1 : 0) - (before ? 1 : 0);
   }
 }
 

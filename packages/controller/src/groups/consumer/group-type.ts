@@ -3,6 +3,7 @@ import type { Context } from "../../commands/context.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";
 import type { Group } from "../../state/groups.ts";
 import type { State } from "../../state/state.ts";
+import { makeRoomForConsumerGroup } from "../limits.ts";
 import { throwIfShareGroup } from "../members.ts";
 import { commonProtocols, prepareRebalance } from "../rebalance.ts";
 
@@ -20,8 +21,10 @@ export const CONSUMER_PROTOCOL = "consumer";
  * members.
  * @throws ProtocolError GROUP_ID_NOT_FOUND, as in Kafka, for a group whose members are not consumers
  */
-export function groupToJoin({ entry }: Context, id: string): Group {
+export function groupToJoin(context: Context, id: string): Group {
+  const { entry } = context;
   throwIfShareGroup(entry.state, id);
+  makeRoomForConsumerGroup(context, id, "GROUP_MAX_SIZE_REACHED");
   const group = entry.state.groups.get(id);
   if (group?.record.type !== CONSUMER) {
     const members = [...(group?.members.values() ?? [])].map((member) => asConsumer(entry.state, member, group?.record.generation ?? 0));

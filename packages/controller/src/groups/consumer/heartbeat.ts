@@ -106,7 +106,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
       `Another process is static member "${call.instanceId}" of group "${call.group}"; give each process its own instance id`,
     );
   const existing = former ?? group.members.get(call.memberId);
-  if (!existing) requireGroupNotFull(group, config);
+  if (!existing) requireGroupNotFull(context, group);
   const member: pb.GroupMemberRecord = {
     group: call.group,
     memberId: call.memberId,

@@ -4,6 +4,7 @@ import { checkGroupConfig } from "@ottla/settings";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";
+import { requireRoomForShareGroup } from "../limits.ts";
 
 /** The protocol type of share groups, as in Kafka. */
 const SHARE_PROTOCOL = "share";
@@ -41,9 +42,11 @@ export function shareGroupExists({ state }: PendingEntry, group: string): boolea
 
 /** Creates a share group, with the settings that its first member sends. */
 export function createShareGroup(
-  entry: PendingEntry,
-  { group, initialConfigs }: Pick<pb.ShareHeartbeatCall, "group" | "initialConfigs">,
+  context: Context,
+  { group, topics, initialConfigs }: Pick<pb.ShareHeartbeatCall, "group" | "topics" | "initialConfigs">,
 ): void {
+  const { entry } = context;
+  requireRoomForShareGroup(context, group, topics);
   if (initialConfigs.length > MAX_INITIAL_CONFIGS)
     throw new ProtocolError(
       "INVALID_REQUEST",

@@ -2,6 +2,7 @@ import { ottlaCommand, type pb, ProtocolError } from "@ottla/protocol";
 import { type GroupConfig, groupConfig } from "@ottla/settings";
 import type { Context } from "../../commands/context.ts";
 import { checkGroupId } from "../group-id.ts";
+import { requireRoomForMember } from "../limits.ts";
 import { unknownMember } from "../members.ts";
 import { shareAssignment } from "./assign.ts";
 import { createShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
@@ -48,7 +49,8 @@ export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): p
   };
 }
 
-function join({ entry, config, requester, shareMembers }: Context, call: pb.ShareHeartbeatCall): ShareMember {
+function join(context: Context, call: pb.ShareHeartbeatCall): ShareMember {
+  const { entry, config, requester, shareMembers } = context;
   const { group, memberId, rack, topics } = call;
   if (topics.length === 0)
     throw new ProtocolError("INVALID_REQUEST", `Member "${memberId}" cannot join share group "${group}" without a topic`);
@@ -58,7 +60,9 @@ function join({ entry, config, requester, shareMembers }: Context, call: pb.Shar
       "GROUP_MAX_SIZE_REACHED",
       `Share group "${group}" has ${config.groupShareMaxSize} members, which is its limit (group.share.max.size)`,
     );
-  if (isNew) createShareGroup(entry, call);
+  // A member with an epoch was admitted before, by this controller or an earlier one, and may be running jobs.
+  if (call.memberEpoch === 0 && !shareMembers.get(group, memberId)) requireRoomForMember(context, group);
+  if (isNew) createShareGroup(context, call);
   // Only a first join is checked. A member that rejoins after a controller election continues, even if an administrator has changed
   // share.order meanwhile.
   if (call.memberEpoch === 0) requireOrder(groupConfig(config, entry.state.groupConfigs.of(group)), call);

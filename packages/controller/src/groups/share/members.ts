@@ -35,9 +35,15 @@ export class ShareMembers {
   /** By group, the members of the previous controller that have neither rejoined nor left. */
   readonly #expected = new Map<string, { readonly ids: Set<string>; readonly sinceMs: number }>();
   #sweptMs = -Infinity;
+  #count = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
     this.#clock = clock;
+  }
+
+  /** The members of all share groups. */
+  get count(): number {
+    return this.#count;
   }
 
   /** The members of a group whose session has not timed out. */
@@ -66,6 +72,7 @@ export class ShareMembers {
     const member = { ...joining, epoch: 0, lastHeartbeatMs: this.#clock.monotonicMs() };
     this.#expected.get(group)?.ids.delete(member.memberId);
     const isNew = !shareGroup.members.has(member.memberId);
+    if (isNew) this.#count++;
     shareGroup.members.set(member.memberId, member);
     if (isNew && shareGroup.subscribers) addSubscriber(shareGroup.subscribers, member);
     else shareGroup.subscribers = null;
@@ -77,6 +84,7 @@ export class ShareMembers {
     this.#expected.get(group)?.ids.delete(memberId);
     const shareGroup = this.#groups.get(group);
     if (!shareGroup?.members.delete(memberId)) return;
+    this.#count--;
     shareGroup.subscribers = null;
     shareGroup.epoch++;
     if (shareGroup.members.size === 0) this.#groups.delete(group);
@@ -147,6 +155,7 @@ export class ShareMembers {
   clear(): void {
     this.#groups.clear();
     this.#expected.clear();
+    this.#count = 0;
   }
 
   #groupOf(group: string): ShareGroup {

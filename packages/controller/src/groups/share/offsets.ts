@@ -85,7 +85,7 @@ export function alterShareOffsets(context: Context, { group, partitions, copies 
   const { entry, shareMembers } = context;
   requireShareGroupSupport(context);
   checkGroupId(group);
-  if (!shareGroupExists(entry, group)) createShareGroup(entry, { group, initialConfigs: [] });
+  if (!shareGroupExists(entry, group)) createShareGroup(context, { group, topics: [], initialConfigs: [] });
   requireNoShareMembers(shareMembers, group, `change the offsets of share group "${group}"`);
   const outcomes = partitions.map(({ topicId, partition, startOffset }) => ({
     topicId,
