@@ -60,7 +60,7 @@ function write({ entry, ...environment }: Context, target: ConfigTarget, changes
   const effective = changes.filter(({ name, value }) => target.configs.get(name) !== value);
   for (const { name, value } of effective) entry.write({ case: "config", value: target.record(name, value) });
   if (effective.some(({ name }) => name === MIN_IN_SYNC)) updateEligibleReplicas(entry, environment, target.partitions());
-  if (effective.length > 0) target.afterWrite?.();
+  if (changes.length > 0) target.afterWrite?.();
 }
 
 function withChanges(configs: ReadonlyMap<string, string>, changes: readonly Change[]): ReadonlyMap<string, string> {

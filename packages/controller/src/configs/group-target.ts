@@ -1,15 +1,11 @@
-import { bounds, groupConfigRecord } from "@ottla/metadata";
-import { ProtocolError } from "@ottla/protocol";
-import { checkGroupConfig, describeGroupConfig, groupConfig } from "@ottla/settings";
+import { groupConfigRecord } from "@ottla/metadata";
+import { ottlaCommand, ProtocolError } from "@ottla/protocol";
+import { checkGroupConfig, describeGroupConfig, groupConfig, groupLimits } from "@ottla/settings";
 import type { Context } from "../commands/context.ts";
 import { checkGroupId } from "../groups/group-id.ts";
+import type { State } from "../state/state.ts";
 import type { ConfigTarget } from "./config-target.ts";
-
-/**
- * How many groups may have settings. Limited because every node holds them in memory, and settings can be stored for groups that do not
- * exist.
- */
-const MAX_GROUPS = bounds.group_settings.limit;
+import { configuredGroupCount, isConfigured, markAsConfigured, withoutNote } from "./initial-group-settings.ts";
 
 /** Gives AlterConfigs access to the settings of a group. A group may have settings before its first member joins. */
 export function groupTarget({ entry, config }: Context, group: string): ConfigTarget {
@@ -17,7 +13,7 @@ export function groupTarget({ entry, config }: Context, group: string): ConfigTa
     throw new ProtocolError("INVALID_REQUEST", "There are no cluster-wide group settings: name the group whose settings to change");
   checkGroupId(group);
   const { groupConfigs, groups } = entry.state;
-  const configs = groupConfigs.of(group);
+  const configs = withoutNote(groupConfigs.of(group));
   return {
     record: (name, value) => groupConfigRecord(group, name, value),
     configs,
@@ -31,11 +27,7 @@ export function groupTarget({ entry, config }: Context, group: string): ConfigTa
     partitions: () => [],
     // Checks all settings of the group as they will be after the change.
     checkTogether(after) {
-      if (configs.size === 0 && after.size > 0 && groupConfigs.size >= MAX_GROUPS)
-        throw new ProtocolError(
-          "POLICY_VIOLATION",
-          `Cannot set anything for group "${group}": ${MAX_GROUPS} groups have settings, which is the limit; delete the settings of groups that are no longer used`,
-        );
+      if (after.size > 0 && !isConfigured(entry.state, group)) requireRoom(entry.state, group, groupLimits(config).configuredGroups);
       const { consumerSessionTimeoutMs: session, consumerHeartbeatIntervalMs: interval } = groupConfig(config, after);
       if (session <= interval)
         throw new ProtocolError(
@@ -45,6 +37,7 @@ export function groupTarget({ entry, config }: Context, group: string): ConfigTa
     },
     // Called after the settings are written: gives the current members the new session timeout, in the same log entry.
     afterWrite() {
+      markAsConfigured(entry, group);
       const { consumerSessionTimeoutMs: sessionTimeoutMs } = groupConfig(config, groupConfigs.of(group));
       for (const member of [...(groups.get(group)?.members.values() ?? [])]) {
         // Members of the classic protocol, which have `protocols`, choose their timeout themselves.
@@ -54,4 +47,18 @@ export function groupTarget({ entry, config }: Context, group: string): ConfigTa
       }
     },
   };
+}
+
+/** Every node holds the settings of groups in memory, and settings can be stored for groups that do not exist.
+ * @throws ProtocolError POLICY_VIOLATION */
+function requireRoom(state: State, group: string, limit: number): void {
+  const count = configuredGroupCount(state);
+  if (count < limit) return;
+  const isUnused = (id: string): boolean => isConfigured(state, id) && !state.groups.get(id) && !state.offsets.ofGroup(id);
+  const unused = [...state.groupConfigs.names()].find(isUnused);
+  const example = unused === undefined ? "" : `, such as "${unused}", which does not exist`;
+  throw new ProtocolError(
+    "POLICY_VIOLATION",
+    `Cannot set anything for group "${group}": ${count} groups have settings, and the limit is ${limit}; remove the settings of groups that are no longer used${example}: ${ottlaCommand("group config", [unused ?? "GROUP"], ["--reset"])}`,
+  );
 }

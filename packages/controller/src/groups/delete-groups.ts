@@ -1,13 +1,16 @@
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { pb, ProtocolError } from "@ottla/protocol";
+import { groupLimits } from "@ottla/settings";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
+import { dropSettingsOfDeletedGroups } from "../configs/initial-group-settings.ts";
 import { checkGroupId } from "./group-id.ts";
 import { requireNoShareMembers } from "./share/stored-members.ts";
 import { removeOffsets } from "./write-offsets.ts";
 import { forgetPendingOffsetsOf, hasPendingOffsets } from "../transactions/pending-offsets.ts";
 
 /** Deletes groups without members, together with all their committed offsets. The removals are written to the pending entry. */
-export function deleteGroups({ entry, allowEmptyGroup, shareMembers }: Context, call: pb.DeleteGroupsCall): pb.DeleteGroupsAnswer {
+export function deleteGroups({ entry, config, allowEmptyGroup, shareMembers }: Context, call: pb.DeleteGroupsCall): pb.DeleteGroupsAnswer {
+  const shareGroups: string[] = [];
   const groups = call.groups.map((group) => ({
     group,
     // `outcomeOf` turns a ProtocolError into the error code and message of this group alone.
@@ -25,11 +28,13 @@ export function deleteGroups({ entry, allowEmptyGroup, shareMembers }: Context, 
         if (record) entry.write({ case: "removeShareProgress", value: record });
       for (const topic of [...entry.state.shareSubscriptions.of(group).keys()])
         entry.write({ case: "removeShareSubscription", value: { group, topic } });
+      if (existing?.record.type === pb.GroupType.SHARE) shareGroups.push(group);
       if (existing) entry.write({ case: "removeGroup", value: { group } });
       removeOffsets(entry, [...(offsets ?? [])]);
       forgetPendingOffsetsOf(entry, group);
     }),
   }));
+  if (shareGroups.length > 0) dropSettingsOfDeletedGroups(entry, shareGroups, groupLimits(config).deletedGroupSettings);
   return { groups };
 }
 

@@ -7,10 +7,16 @@ const noConfigs: ReadonlyMap<string, string> = new Map();
 /** The dynamic settings of resources of one type (brokers or groups), by resource name. */
 export class ResourceConfigs {
   readonly #byResource = new Map<string, Map<string, string>>();
+  readonly #countByName = new Map<string, number>();
 
   /** How many resources have settings. */
   get size(): number {
     return this.#byResource.size;
+  }
+
+  /** How many resources have a setting with this name. */
+  countWith(name: string): number {
+    return this.#countByName.get(name) ?? 0;
   }
 
   /** The resources that have settings. */
@@ -23,6 +29,9 @@ export class ResourceConfigs {
   }
 
   set(resource: string, name: string, value: string | undefined): void {
+    const count = this.countWith(name) + Number(value !== undefined) - Number(this.of(resource).has(name));
+    if (count === 0) this.#countByName.delete(name);
+    else this.#countByName.set(name, count);
     putNested(this.#byResource, resource, name, value ?? null);
   }
 }

@@ -1,8 +1,9 @@
-import { groupConfigRecord, METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { checkGroupConfig } from "@ottla/settings";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
+import { writeInitialSettings } from "../../configs/initial-group-settings.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";
 import { requireRoomForShareGroup } from "../limits.ts";
 
@@ -40,7 +41,8 @@ export function shareGroupExists({ state }: PendingEntry, group: string): boolea
   );
 }
 
-/** Creates a share group, with the settings that its first member sends. */
+/** Creates a share group, with the settings that its first member sends.
+ * @throws ProtocolError GROUP_MAX_SIZE_REACHED, INVALID_REQUEST, INVALID_CONFIG */
 export function createShareGroup(
   context: Context,
   { group, topics, initialConfigs }: Pick<pb.ShareHeartbeatCall, "group" | "topics" | "initialConfigs">,
@@ -52,7 +54,7 @@ export function createShareGroup(
       "INVALID_REQUEST",
       `A new share group accepts at most ${MAX_INITIAL_CONFIGS} settings, not ${initialConfigs.length}`,
     );
-  const existingConfigs = entry.state.groupConfigs.of(group);
+  const settings = new Map<string, string>();
   for (const { name, value } of initialConfigs) {
     if (!name.startsWith("share.") || value === undefined)
       throw new ProtocolError(
@@ -60,8 +62,9 @@ export function createShareGroup(
         `A member cannot set "${name}" of share group "${group}": only settings that begin with "share." are allowed`,
       );
     checkGroupConfig(name, value);
-    if (!existingConfigs.has(name)) entry.write({ case: "config", value: groupConfigRecord(group, name, value) });
+    settings.set(name, value);
   }
+  writeInitialSettings(entry, group, settings);
   const record = { group, generation: 0, phase: pb.GroupRecord_Phase.EMPTY, protocolType: SHARE_PROTOCOL, protocol: "", leader: "" };
   entry.write({ case: "group", value: { ...record, changedMs: entry.decidedAtMs, type: pb.GroupType.SHARE } });
 }
