@@ -140,6 +140,11 @@ export class Deliveries {
     return this.#unfinished.size;
   }
 
+  /** How many records are neither available nor locked. Most of them wait for their time, for a retry, or behind another with their key. */
+  get waitingCount(): number {
+    return this.size - this.availableCount - this.lockedCount;
+  }
+
   /** How many records are locked by members. */
   get lockedCount(): number {
     return this.#locked.size;

@@ -43,15 +43,25 @@ export class RecordSearch {
    */
   get mayFindMore(): boolean {
     const { partition, isolation } = this.#source;
-    const { size, hasDueBacklog, firstUnseenOffset } = this.#deliveries;
-    return size < UNFINISHED_MAX && (hasDueBacklog || firstUnseenOffset < readableEnd(partition, isolation));
+    const { hasDueBacklog, firstUnseenOffset } = this.#deliveries;
+    return !this.#isFull && (hasDueBacklog || firstUnseenOffset < readableEnd(partition, isolation));
+  }
+
+  get #isFull(): boolean {
+    const { size } = this.#deliveries;
+    return size >= UNFINISHED_MAX || this.#components.unfinishedLimit.roomFor(size) === 0;
   }
 
   /** Why the group gets no later records, and the fix. Undefined unless the limit of unfinished records keeps some out. */
   get blockedReason(): string | undefined {
     const { partition, isolation } = this.#source;
-    const { size, delayedCount, pausedCount, firstUnseenOffset } = this.#deliveries;
-    if (size < UNFINISHED_MAX || firstUnseenOffset >= readableEnd(partition, isolation)) return undefined;
+    const { size, waitingCount, delayedCount, pausedCount, firstUnseenOffset } = this.#deliveries;
+    if (!this.#isFull || firstUnseenOffset >= readableEnd(partition, isolation)) return undefined;
+    // A partition in which no record waits is only slowed down by the broker's limit.
+    if (size < UNFINISHED_MAX && waitingCount === 0) return undefined;
+    const { count, max, reserve } = this.#components.unfinishedLimit;
+    const brokerLimit = `, or this broker has room: its share groups have ${count} unfinished records, and the limit is ${max} (group.share.max.unfinished.records)`;
+    const until = size < UNFINISHED_MAX ? `${reserve} are left${brokerLimit}` : `${UNFINISHED_MAX} are left`;
     const causes = [
       [delayedCount - pausedCount, "wait for their delivery time: send delayed records to a separate topic with enough partitions."],
       [pausedCount, "wait for a retry: the workers' logs say why."],
@@ -59,7 +69,7 @@ export class RecordSearch {
     ] as const;
     return [
       `Share group "${this.#group}" has ${size} unfinished records in partition ${partition.index} of topic "${partition.topicName}".`,
-      `It gets no records from offset ${firstUnseenOffset} on until fewer than ${UNFINISHED_MAX} are left.`,
+      `It gets no records from offset ${firstUnseenOffset} on until fewer than ${until}.`,
       ...causes.flatMap(([count, cause]) => (count === 0 ? [] : `${count} ${cause}`)),
       "If the workers cannot read them, start one that can, or skip them with ottla group reset-offsets",
     ].join(" ");
@@ -70,14 +80,14 @@ export class RecordSearch {
   async findUntil(wanted: number, requireOpen: () => void): Promise<void> {
     for (;;) {
       requireOpen();
-      while (this.#deliveries.hasDueBacklog && this.#deliveries.size < UNFINISHED_MAX) this.#deliveries.takeFromBacklog();
-      const { availableCount, size, firstUnseenOffset } = this.#deliveries;
+      while (this.#deliveries.hasDueBacklog && !this.#isFull) this.#addCounted(() => this.#deliveries.takeFromBacklog());
+      const { availableCount, firstUnseenOffset } = this.#deliveries;
       // Even if records are available: those that no worker can read become available again and again.
-      if (size >= UNFINISHED_MAX) return this.#warnOfLimit();
+      if (this.#isFull) return this.#warnOfLimit();
       if (availableCount === 0 && this.#source.isolation === "read_committed")
         this.#source.partition.leader?.requireBeforeInDoubt(firstUnseenOffset);
       if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
-      this.#runningScan ??= this.#findNext().finally(() => (this.#runningScan = null));
+      this.#runningScan ??= this.#findNext(wanted).finally(() => (this.#runningScan = null));
       try {
         await this.#runningScan;
       } catch (error) {
@@ -127,7 +137,7 @@ export class RecordSearch {
   }
 
   /** Scans the next part of the log, and adds its records to the deliveries. */
-  async #findNext(): Promise<void> {
+  async #findNext(wanted: number): Promise<void> {
     const { partition, isolation, keepsOrder } = this.#source;
     this.forgetRemoved();
     const from = this.#deliveries.firstUnseenOffset;
@@ -136,16 +146,28 @@ export class RecordSearch {
     const { records, until, unopened } = await this.#components.records.find(partition, isolation, from, end);
     for (const batch of unopened) this.#reportUnopened(batch);
     const wallMs = this.#components.clock.wallMs();
-    const found = records.map(({ offset, key, notBeforeMs }) => ({
+    // Reading ahead is limited to the reserve, or partitions with a backlog would use up the broker's limit with records that nobody has
+    // asked for yet. The scan of an unopened batch is never cut short, because the rest of that batch goes to the backlog.
+    const { unfinishedLimit } = this.#components;
+    const room = Math.min(unfinishedLimit.roomFor(this.#deliveries.size), Math.max(wanted, unfinishedLimit.reserve));
+    const keptCount = unopened.length > 0 ? records.length : Math.max(1, room);
+    const found = records.slice(0, keptCount).map(({ offset, key, notBeforeMs }) => ({
       offset,
       key: keepsOrder ? key : null,
       notBeforeMs: notBeforeMs > wallMs ? notBeforeMs : 0,
     }));
     // Advance by at least one offset, so that the loop in `findUntil` ends.
-    this.#deliveries.addScanned(found, Math.max(until, from + 1));
+    this.#addCounted(() => this.#deliveries.addScanned(found, Math.max(records[keptCount]?.offset ?? until, from + 1)));
     // The scan may have stopped inside a batch that this broker cannot open.
     const last = unopened.at(-1);
     if (last?.isCorrupt === false) this.#deliveries.addToBacklog(Math.min(end, last.header.lastOffset + 1));
+  }
+
+  /** Counts the records that `add` adds toward the broker's limit. */
+  #addCounted(add: () => void): void {
+    const before = this.#deliveries.size;
+    add();
+    this.#components.unfinishedLimit.add(this.#deliveries.size - before);
   }
 
   /** The offset at which a scan stops. Throws if this broker does not lead the partition. */

@@ -1,6 +1,7 @@
 import { BoundedMap, coalescedTimer, delay, NetworkError, type Timer } from "@ottla/host";
-import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
+import { type BoundUsage, METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { ProtocolError, pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { groupLimits } from "@ottla/settings";
 import { isMirror } from "../partition/mirror.ts";
 import type { Partition } from "../partition/partition.ts";
 import { DeadLetters, type DeadLetterComponents } from "./dead-letters.ts";
@@ -9,6 +10,7 @@ import { ProgressWriter } from "./progress-writer.ts";
 import { RemovedRecords } from "./removed-records.ts";
 import { SharePartition } from "./share-partition.ts";
 import type { ShareComponents } from "./share-components.ts";
+import { UnfinishedLimit } from "./unfinished-limit.ts";
 
 /** How often each share partition is checked for records that are due and for expired locks. */
 const TICK_MS = 100;
@@ -50,8 +52,9 @@ export class ShareGroups {
   #timer: Timer | null = null;
   #closed = false;
 
-  constructor(components: Omit<ShareComponents, "keyScans"> & DeadLetterComponents) {
-    this.#components = { ...components, keyScans: new BoundedMap(MAX_KEY_SCANS) };
+  constructor(components: Omit<ShareComponents, "keyScans" | "unfinishedLimit"> & DeadLetterComponents) {
+    const unfinishedLimit = new UnfinishedLimit(groupLimits(components.config).unfinishedRecords);
+    this.#components = { ...components, keyScans: new BoundedMap(MAX_KEY_SCANS), unfinishedLimit };
     this.removedRecords = new RemovedRecords(components.logger);
     this.#writer = new ProgressWriter(components.controllerLink);
     this.#deadLetters = new DeadLetters(components);
@@ -180,6 +183,13 @@ export class ShareGroups {
       if (type === pb.GroupType.SHARE && !this.#closed) await check(group).catch(logFailure);
   }
 
+  /** Records that are locked or available count toward the limit too. They are left out here, because a healthy broker may have many. */
+  get usage(): BoundUsage {
+    let used = 0;
+    for (const { waitingCount } of this.#open.values()) used += waitingCount;
+    return { name: "waiting_jobs", used, limit: this.#components.unfinishedLimit.max };
+  }
+
   /** The share partitions that are in memory. */
   all(): Iterable<SharePartition> {
     return this.#open.values();
@@ -212,6 +222,7 @@ export class ShareGroups {
     }
     this.#open.get(key)?.close(idleOrNotLeader());
     this.#open.set(key, opened);
+    this.#recount();
     this.removedRecords.watch(opened);
     this.#timer ??= this.#tickLater();
     return opened;
@@ -224,6 +235,10 @@ export class ShareGroups {
     if (this.#lastFetch.get(group)?.member === member) this.#lastFetch.delete(group);
   }
 
+  #recount(): void {
+    if (this.#components.unfinishedLimit.recount(this.#open.values())) for (const share of this.#open.values()) share.wakeNext();
+  }
+
   #tickLater(): Timer {
     return coalescedTimer(this.#components.clock, TICK_MS, () => {
       const nowMs = this.#components.clock.monotonicMs();
@@ -234,6 +249,7 @@ export class ShareGroups {
         this.removedRecords.collect(share);
         // "Dead" records are those that the group has given up. They go to the dead-letter topic.
         if (share.hasDead) this.#deadLetters.startWriting(share, () => this.writeSoon(share));
+        if (share.isOpen) share.closeIfDeleted(nowMs, EVICT_AFTER_MS);
         if (share.isOpen && share.idleMs(nowMs) < EVICT_AFTER_MS) continue;
         if (share.isOpen && share.hasUnreportedChanges) {
           // The controllers have not confirmed all changes. Write before dropping the share partition, or the next fetch would load a state
@@ -244,6 +260,7 @@ export class ShareGroups {
         share.close(idleOrNotLeader());
         this.#open.delete(key);
       }
+      this.#recount();
       this.#timer = this.#open.size === 0 || this.#closed ? null : this.#tickLater();
     });
   }

@@ -80,6 +80,8 @@ export class SharePartition implements WaitingFetch {
   #checkedMs = 0;
   /** When a member last fetched. */
   #fetchedMs: number;
+  /** When {@link closeIfDeleted} last asked the controllers. */
+  #askedMs = Number.NEGATIVE_INFINITY;
   #closed: ProtocolError | null = null;
   /** If the last scan needed tiered records that had not arrived: the partition's `downloadsEnded` at which to try again. */
   #awaitedDownload: number | null = null;
@@ -174,6 +176,10 @@ export class SharePartition implements WaitingFetch {
   /** How many records are in memory: those that the group has seen and not finished. */
   get size(): number {
     return this.#deliveries.size;
+  }
+
+  get waitingCount(): number {
+    return this.#deliveries.waitingCount;
   }
 
   /**
@@ -314,6 +320,24 @@ export class SharePartition implements WaitingFetch {
     this.#resetCheck = null;
   }
 
+  /**
+   * Waiting records keep a share partition in memory, possibly for months, and a broker is not told when a group is deleted or reset. So
+   * while nobody fetches, this asks the controllers once in each `intervalMs`.
+   */
+  closeIfDeleted(nowMs: number, intervalMs: number): void {
+    if (this.waitingCount === 0 || nowMs - Math.max(this.#fetchedMs, this.#askedMs) < intervalMs) return;
+    this.#askedMs = nowMs;
+    this.#closeIfReset().catch((error: unknown) => {
+      // After any other error, the next interval brings another attempt.
+      if (error instanceof ProtocolError && error.error === "GROUP_ID_NOT_FOUND") this.#closeAsOutdated();
+    });
+  }
+
+  #closeAsOutdated(): void {
+    const message = `Share group "${this.group}" was reset or deleted, so its state must be reloaded: try again`;
+    this.close(new ProtocolError("NOT_LEADER_OR_FOLLOWER", message));
+  }
+
   /** @throws ProtocolError of the controllers */
   async #closeIfReset(): Promise<void> {
     try {
@@ -328,12 +352,7 @@ export class SharePartition implements WaitingFetch {
       // A different `reset` means that the offsets were reset. No stored write means that the group was deleted, because at least one write
       // was stored by the time this share partition was opened.
       if (progress?.reset === reset && progress.write > 0) return;
-      this.close(
-        new ProtocolError(
-          "NOT_LEADER_OR_FOLLOWER",
-          `Share group "${this.group}" was reset or deleted, so its state must be reloaded: try again`,
-        ),
-      );
+      this.#closeAsOutdated();
     } catch (error) {
       this.#resetCheck = null;
       throw error;
