@@ -121,3 +121,22 @@ test("a gRPC client is told why there is no room for its connection", async () =
   await Promise.all(clients.map((each) => each.close()));
   await expect.poll(() => used("grpc_connections")).toBe(0);
 });
+
+test("share groups and their waiting jobs need attention from 80 % on, and a worker of one group too many is told how to make room", async () => {
+  const { client, admin, run, used } = await startNode({ "group.share.max.count": 1, "group.share.max.unfinished.records": 200 });
+  await admin.createTopic({ name: "jobs", partitions: 1 });
+  const delayed = Array.from({ length: 160 }, () => ({ value: "later", deliverAt: Date.now() + 3_600_000 }));
+  await client.producer().sendAll("jobs", [...delayed, { value: "now" }]);
+  const runOneJob = async (shareGroup: string): Promise<void> => {
+    const done = new AbortController();
+    await using worker = client.consumer({ shareGroup, topics: ["jobs"] });
+    await worker.run({ signal: done.signal, eachRecord: () => done.abort() });
+  };
+  await runOneJob("first");
+  const { nearLimits } = await admin.describeHealth();
+  expect(nearLimits?.map(({ name }) => name).sort()).toEqual(["share_groups", "waiting_jobs"]);
+  expect([used("share_groups"), used("waiting_jobs"), used("group_settings")]).toEqual([1, 160, 0]);
+  await expect(runOneJob("second")).rejects.toThrow("ottla group delete");
+  await run("group", "delete", "first");
+  expect(used("share_groups")).toBe(0);
+});

@@ -334,6 +334,7 @@ export class Broker implements AsyncDisposable {
     const { producerLimit } = this.#partitions;
     return [
       { name: "replicas", used: replicas.length, limit: replicasWithinMemory(config) },
+      this.#shareGroups.usage,
       ...this.#groupLag.usages(),
       { name: "producer_states", used: producerLimit.states, limit: producerLimit.maxStates },
       { name: "aborted_transactions", used: producerLimit.aborted, limit: abortedTransactionsWithinMemory(config) },

@@ -145,8 +145,9 @@ export class Controller implements AsyncDisposable {
 
   /** What the cluster has of everything that grows. Empty unless this controller leads, so that each usage is reported once. */
   boundUsages(): BoundUsage[] {
-    const replica = this.#components?.replica;
-    return replica?.proposer.leading === true ? boundUsages(replica.state, this.#options.config) : [];
+    if (this.#components?.replica.proposer.leading !== true) return [];
+    const { replica, server } = this.#components;
+    return boundUsages(replica.state, server.shareMembers, this.#options.config);
   }
 
   /** Hands over leadership, ends all sessions and waits for pending writes.

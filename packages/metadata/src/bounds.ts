@@ -12,7 +12,7 @@ export interface Bound {
   readonly unit?: "bytes";
   /** The active controller reports what the cluster has; each node reports its own. */
   readonly scope: "cluster" | "node";
-  /** The limit, or for the manual what it follows from. */
+  /** The limit, or for the manual what it follows from. A number in parentheses is the limit with 256 MB of memory. */
   readonly limit: number | string;
   /** The memory that one item takes: an estimate, unless it says "measured". */
   readonly cost: string;
@@ -28,26 +28,67 @@ export const bounds = {
   committed_offsets: {
     items: "committed offsets",
     scope: "cluster",
-    limit: "`offsets.max.count`, by default 1,000,000",
-    cost: "0.1 kB, and 1 kB for each group",
+    limit: "`offsets.max.count`, by default 1,000,000 (40,000)",
+    cost: "0.1 kB and its metadata, and 1 kB for each group",
     atLimit: "a group cannot commit for a partition that is new to it, and reads that partition again after each restart",
     remedy: "Delete unused groups with `ottla group delete --idle-for 1d`, or raise `offsets.max.count`",
   },
   transactional_ids: {
     items: "transactional ids",
     scope: "cluster",
-    limit: "`transactional.id.max.count`, by default 100,000",
-    cost: "1 kB",
+    limit: "`transactional.id.max.count`, by default 100,000 (5,000)",
+    cost: "0.6 kB (measured)",
     atLimit: "the id that has been idle longest is forgotten",
     remedy: null,
   },
-  group_settings: {
-    items: "groups with settings",
+  consumer_groups: {
+    items: "consumer groups",
     scope: "cluster",
-    limit: 10_000,
-    cost: "1 kB",
-    atLimit: "no other group can get settings",
-    remedy: "Remove those of unused groups with `ottla group config GROUP --delete NAME`",
+    limit: "`group.max.count`, by default 100,000 (4,000)",
+    cost: "1.4 kB (measured)",
+    atLimit: "consumers can neither join a new group nor commit for one",
+    remedy: "Delete unused groups with `ottla group delete --idle-for 1d`, or raise `group.max.count`",
+  },
+  group_members: {
+    items: "members of consumer groups and share groups",
+    scope: "cluster",
+    limit: "100,000 (4,000)",
+    cost: "1.4 kB (measured)",
+    atLimit: "no further member can join",
+    remedy:
+      "Find the groups with many members with `ottla group list` and stop the consumers that are not needed, or give the controllers more memory",
+  },
+  group_history: {
+    items: "events in the histories of groups, besides the newest of each",
+    scope: "cluster",
+    limit: "50,000 (2,000)",
+    cost: "0.6 kB (measured)",
+    atLimit: "old events are dropped, those of empty groups first",
+    remedy: null,
+  },
+  share_groups: {
+    items: "share groups",
+    scope: "cluster",
+    limit: "`group.share.max.count`, by default 10,000 (400)",
+    cost: "3.5 kB (measured)",
+    atLimit: "new share groups are rejected",
+    remedy: "Find unused share groups with `ottla group list` and delete them with `ottla group delete`, or raise `group.share.max.count`",
+  },
+  share_progress: {
+    items: "entries in the progress of share groups",
+    scope: "cluster",
+    limit: "20 times `group.share.max.count`",
+    cost: "1 kB (measured)",
+    atLimit: "new share groups are rejected, and existing ones still store their progress",
+    remedy: "Find unused share groups with `ottla group list` and delete them with `ottla group delete`, or raise `group.share.max.count`",
+  },
+  group_settings: {
+    items: "groups whose settings an administrator has changed",
+    scope: "cluster",
+    limit: "10,000 (2,000)",
+    cost: "2 kB on each node",
+    atLimit: "the settings of other groups cannot be changed",
+    remedy: "Remove the settings of unused groups with `ottla group config GROUP --reset`",
   },
   partitions: {
     items: "partitions",
@@ -156,6 +197,15 @@ export const bounds = {
     atLimit: "new connections are refused",
     remedy:
       "Look for a program that does not close its clients, each of which has up to three connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
+  },
+  waiting_jobs: {
+    items: "waiting jobs",
+    scope: "node",
+    limit: "`group.share.max.unfinished.records`, by default 1,000,000 (40,000)",
+    cost: "0.1 to 0.2 kB (measured)",
+    atLimit: "partitions with many waiting jobs deliver no later jobs, which stay in the log",
+    remedy:
+      "Find out why jobs wait with `ottla group describe`, delete unused share groups with `ottla group delete`, or raise `group.share.max.unfinished.records`",
   },
   lag_offsets: {
     items: "offsets of active groups in the lag metrics",

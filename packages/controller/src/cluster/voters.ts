@@ -27,10 +27,10 @@ export function writeVoters(entry: PendingEntry, { nodeId }: Pick<QuorumView, "n
   writeEvent(entry, "voters", { nodeId }, `The voters are [${after.join(", ")}] instead of [${before.join(", ")}]: ${why}`);
 }
 
-export function describeQuorum({ quorum, entry, config }: Context): pb.DescribeQuorumAnswer {
+export function describeQuorum({ quorum, entry, config, shareMembers }: Context): pb.DescribeQuorumAnswer {
   const { nodeId, term, commitIndex, firstIndex } = quorum;
   const members = quorum.members();
   const laggingIds = members.map((member) => member.nodeId).filter((id) => quorum.lagging.has(id));
-  const near = nearLimits(boundUsages(entry.state, config), nodeId);
+  const near = nearLimits(boundUsages(entry.state, shareMembers, config), nodeId);
   return { leaderId: nodeId, term, commitIndex, firstIndex, members, laggingIds, nearLimits: near };
 }

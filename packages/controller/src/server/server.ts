@@ -152,6 +152,10 @@ export class Server {
     this.#scheduleTick();
   }
 
+  get shareMembers(): Pick<ShareMembers, "count"> {
+    return this.#shareMembers;
+  }
+
   get sessionCount(): number {
     return this.#sessions.size;
   }
