@@ -13,6 +13,8 @@ export class TestCluster implements AsyncDisposable {
   readonly driver: MemoryHost;
   readonly trace: Trace;
   readonly ottla: Ottla;
+  /** Whether `decisions` is kept up to date. It holds every entry of the controllers' log, which would hide a leak in the heap. */
+  tracksDecisions = true;
 
   #fail: (error: Error) => void = () => {};
   readonly #ended = new Promise<never>((_, reject) => (this.#fail = reject));
@@ -30,7 +32,9 @@ export class TestCluster implements AsyncDisposable {
       flushPolicy: "commit",
       racks: false,
       observer: () => unobserved,
-      onReplayed: (...entry) => this.decisions.onReplayed(...entry),
+      onReplayed: (...entry) => {
+        if (this.tracksDecisions) this.decisions.onReplayed(...entry);
+      },
       onEnded: (nodeId, error) => this.#fail(new Error(`Node ${nodeId} has ended by itself`, { cause: error })),
     });
     this.ottla = new Ottla({ host: this.client, ...this.cluster.grpcAccess });

@@ -62,7 +62,7 @@ export class Cluster {
   readonly spare: Machine;
   /** `machines` and the spare one. */
   readonly allMachines: readonly Machine[];
-  readonly clients: readonly (Host & { readonly network: MachineNetwork })[];
+  readonly clients: readonly (Host & Pick<MemoryHost, "disk"> & { readonly network: MachineNetwork })[];
   readonly programMachines: readonly ProgramMachine[];
   /** The host names of `clients` and `programMachines`. */
   readonly clientNames: readonly string[];

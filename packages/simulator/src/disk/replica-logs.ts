@@ -237,6 +237,11 @@ export class ReplicaLogs implements DiskObserver {
     this.#removedBatches.clear();
   }
 
+  /** Frees memory in a long run. A replay that brings back one of these batches is then not noticed. */
+  forgetRemovedBatches(): void {
+    this.#removedBatches.clear();
+  }
+
   #forgetFiles(): void {
     this.logs.clear();
     this.journal.clear();

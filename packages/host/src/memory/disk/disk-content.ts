@@ -168,6 +168,11 @@ export class DiskContent {
     for (const change of this.#journal.splice(0, until)) applyDurably(change);
   }
 
+  /** Makes all changes of names durable. Those inside a removed directory otherwise stay in the journal, and keep its files in memory. */
+  commitAllNames(): void {
+    this.commitUpTo(this.#journal.at(-1));
+  }
+
   /** Whether the node is an open file, or a directory with one below it. */
   isOpen(node: Node): boolean {
     return node.kind === "file" ? this.open.has(node) : [...node.cached.values()].some((child) => this.isOpen(child));
