@@ -384,13 +384,14 @@ class Simulation {
   }
 
   /**
-   * Waits for a group to catch up. If readers take turns, no fixed time suffices, so the limit starts again whenever the group gets further.
+   * Waits for a group to catch up. If readers take turns or links are slow, no fixed time suffices, so the limit starts again whenever the
+   * group gets further.
    * @param progress a number that rises as the group gets closer to its target
    */
   async #untilCaughtUp(invariant: string, isReached: () => boolean, progress: () => number, missing: () => string): Promise<void> {
     await this.#health.untilCaughtUp(invariant, SHARED_WITHIN_MS, {
       isReached,
-      progress: this.#readersTakeTurns ? progress : () => 0,
+      progress: this.#readersTakeTurns || hasSlowLinks(this.#scenario.links) ? progress : () => 0,
       missing,
     });
   }
