@@ -1,11 +1,20 @@
 import { resolve } from "node:path";
 import type { Node } from "@ottla/node";
 import { shellQuote, version } from "@ottla/protocol";
-import { clientAuthOf, configOfListener, httpApiScope, type LoadedConfig, type NodeConfig, speaksTls } from "@ottla/settings";
+import {
+  clientAuthOf,
+  configOfListener,
+  httpApiScope,
+  type LoadedConfig,
+  memoryLimitOf,
+  type NodeConfig,
+  speaksTls,
+} from "@ottla/settings";
 import { Command } from "commander";
-import { messageOf } from "@ottla/host";
+import { messageOf, nodeHost } from "@ottla/host";
 import { backupLine } from "../backup/banner.ts";
 import { exitCodes } from "../exit-codes.ts";
+import { tuneHeap } from "../heap-tuning.ts";
 import { createTopics } from "../kafka-emulation/environment/create-topics.ts";
 import { kafkaReadyLine, translateKafkaEnvironment } from "../kafka-emulation/environment/kafka-environment.ts";
 import { untilAborted } from "../interrupt.ts";
@@ -63,6 +72,7 @@ export function startCommand(context: CommandContext): Command {
         : createQuietStartLogger(loaded.config, context.terminal);
       const advice = runtimeAdvice(process.versions.node, loaded.config);
       if (advice !== null) logger.warn({}, advice);
+      tuneHeap(memoryLimitOf(loaded.config, nodeHost().memory?.limitBytes));
       const { signal } = context;
       signal.addEventListener("abort", () => logger.info({}, `Node ${loaded.config.nodeId} stops: ${abortReason(signal)}`), { once: true });
       await using node = await Node.start({ loaded, logger, signal }).finally(endStart);
