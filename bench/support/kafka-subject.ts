@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { ClusterProcesses } from "../../test/rigs/cluster-processes.ts";
 import { KafkaCluster } from "../../test/rigs/kafka/kafka-cluster.ts";
 import { KafkaProcess } from "../../test/rigs/kafka/kafka-process.ts";
+import { command } from "../../test/rigs/node-process.ts";
 import { usage } from "./process-usage.ts";
 
 /** `commit`: records are synced before their acknowledgement; `os`: they are not. */
@@ -27,10 +28,15 @@ export interface SubjectOptions {
   readonly directory: string;
 }
 
-export async function ottla({ nodes, policy, directory }: SubjectOptions): Promise<Subject> {
+export async function ottla({
+  nodes,
+  policy,
+  directory,
+  launcher = command,
+}: SubjectOptions & { readonly launcher?: string }): Promise<Subject> {
   const settings = { "log.flush.policy": policy };
   const place = join(directory, "ottla");
-  const cluster = await ClusterProcesses.start({ directory: place, nodes, settings });
+  const cluster = await ClusterProcesses.start({ directory: place, nodes, settings, launcher: () => launcher });
   return {
     bootstrap: cluster.kafkaBootstrap.join(","),
     pids: Array.from({ length: nodes }, (_, at) => cluster.node(at + 1).pid),

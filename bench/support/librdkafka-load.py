@@ -83,7 +83,7 @@ if mode in ("latency", "spread"):
         json.dumps(
             {
                 "recordsPerSecond": (warmup + records) / elapsed,
-                "latencyMs": {"p50": at(0.5), "p99": at(0.99), "max": latencies[-1]},
+                "latencyMs": {"p50": at(0.5), "p99": at(0.99), "p999": at(0.999), "max": latencies[-1]},
             }
         )
     )

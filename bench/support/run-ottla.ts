@@ -19,7 +19,7 @@ export async function capture(program: string, args: readonly string[]): Promise
 
 export interface Throughput {
   readonly recordsPerSecond: number;
-  readonly latencyMs?: { readonly p50: number; readonly p99: number; readonly max: number };
+  readonly latencyMs?: { readonly p50: number; readonly p99: number; readonly p999?: number; readonly max: number };
 }
 
 export async function throughput(bootstrap: readonly string[], args: readonly string[]): Promise<Throughput> {

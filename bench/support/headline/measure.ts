@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
 import { kafka, ottla, type Subject } from "../kafka-subject.ts";
 import { createKafkaTopic } from "../kafka-topic.ts";
-import { kcatProduce, LibrdkafkaGapMeter, linesOf1KiB, pacedLatency } from "../librdkafka.ts";
+import { kcatConsume, kcatProduce, LibrdkafkaGapMeter, linesOf1KiB, pacedLatency } from "../librdkafka.ts";
 import { timed } from "../many-partitions.ts";
 import { usage } from "../process-usage.ts";
 import { machine } from "../report.ts";
@@ -14,9 +14,18 @@ export const RATES = [1_000, 5_000, 10_000, 20_000] as const;
 const RECORDS = 300_000;
 const WARMUP_SECONDS = 46;
 const LATENCY_SECONDS = 6;
+const BACKLOG_PARTS = 2;
+const WARMUP_READS = 3;
 
 export type Server = "Ottla" | "Kafka" | "Kafka, synced";
-export type Figure = "produced" | `${"p50" | "p99"} at ${(typeof RATES)[number]}` | "failover" | "start" | "memory" | "test cluster";
+export type Figure =
+  | "produced"
+  | "consumed"
+  | `${"p50" | "p99"} at ${(typeof RATES)[number]}`
+  | "failover"
+  | "start"
+  | "memory"
+  | "test cluster";
 type Note = (server: Server, figure: Figure, value: number) => void;
 
 export interface Recording {
@@ -85,6 +94,18 @@ async function measureLoads(servers: readonly Server[], { bootstrap }: Subject, 
     await capture("sync", []);
     note(server, "produced", await kcatProduce(bootstrap, topic, lines, RECORDS));
   }
+  // Syncing makes no difference to a consumer.
+  for (const server of servers.filter((each) => each !== "Kafka, synced")) note(server, "consumed", await backlogRate(bootstrap, lines));
+}
+
+/** Reads a topic of its own, so that both servers have the same batches. */
+async function backlogRate(bootstrap: string, lines: string): Promise<number> {
+  const topic = "backlog";
+  await createKafkaTopic(bootstrap, topic, 6, {}, 3);
+  for (let part = 0; part < BACKLOG_PARTS; part += 1) await kcatProduce(bootstrap, topic, lines, RECORDS);
+  await capture("sync", []);
+  for (let read = 0; read < WARMUP_READS; read += 1) await kcatConsume(bootstrap, topic, BACKLOG_PARTS * RECORDS);
+  return await kcatConsume(bootstrap, topic, BACKLOG_PARTS * RECORDS);
 }
 
 async function failoverMs({ bootstrap, pids }: Subject): Promise<number> {
