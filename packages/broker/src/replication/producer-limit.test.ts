@@ -4,9 +4,9 @@ import { expect, test } from "vitest";
 import { RETRY_WINDOW_MS } from "../partition/producers/dropped-producers.ts";
 import { ReplicationCluster } from "./replication.test.kit.ts";
 
-/** Sends a producer's first batch, with a timestamp of long ago, and returns its offset. */
-function send(cluster: ReplicationCluster, nodeId: number, index: number, producerId: number): number {
-  const batch = encodeBatchSync([{ key: null, value: null, timestamp: 1 }], { producerId, producerEpoch: 0, baseSequence: 0 });
+/** Sends a batch, by default the producer's first, with a timestamp of long ago, and returns its offset. */
+function send(cluster: ReplicationCluster, nodeId: number, index: number, producerId: number, baseSequence = 0): number {
+  const batch = encodeBatchSync([{ key: null, value: null, timestamp: 1 }], { producerId, producerEpoch: 0, baseSequence });
   return cluster.partition(nodeId, index).produce(batch, { acks: -1, timeoutMs: 30_000, nowMs: cluster.clock.wallMs() }).baseOffset;
 }
 
@@ -25,6 +25,24 @@ test("P17: a follower that had to drop recent producers rejects their retries wh
   expect(() => send(cluster, 3, 0, 13)).toThrow("might not recognize a duplicate");
   expect([send(cluster, 3, 0, 14), send(cluster, 3, 0, 21)]).toEqual([13, 20]);
 });
+
+test(
+  "P17: a follower that dropped a producer between two of its batches does not report the first as missing",
+  { tags: "slow" },
+  async () => {
+    const cluster = await ReplicationCluster.start(3, { producerStateMaxCount: 20 });
+    await cluster.createTopic([{ replicas: [1, 3] }, { replicas: [2, 3] }]);
+    for (const index of [0, 1]) for (let id = 1; id <= 20; id++) send(cluster, index + 1, index, id);
+    await cluster.until(() => [0, 1].every((index) => cluster.partition(3, index).highWatermark === 20));
+    send(cluster, 1, 0, 1, 1);
+    await cluster.until(() => cluster.partition(3, 0).highWatermark === 21);
+    cluster.elect(3, [3]);
+    await cluster.clock.advance(1000);
+    // After OUT_OF_ORDER_SEQUENCE_NUMBER, clients send the records again with a new producer id or epoch.
+    expect(() => send(cluster, 3, 0, 1, 0)).toThrow("might not recognize a duplicate");
+    expect([send(cluster, 3, 0, 1, 1), send(cluster, 3, 0, 1, 2)]).toEqual([20, 21]);
+  },
+);
 
 test("the old producers that a follower finds as it catches up leave room for new ones", { tags: "slow" }, async () => {
   const cluster = await ReplicationCluster.start(2, { producerStateMaxCount: 20 });

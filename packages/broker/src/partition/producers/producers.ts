@@ -135,7 +135,7 @@ export class Producers {
   /** Decides whether a batch comes next in its producer's sequence.
    * @returns the original batch if this one is a duplicate, else null
    * @param refusedBefore finds an earlier batch of the producer that this broker has refused
-   * @throws ProtocolError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER
+   * @throws ProtocolError INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER, NOT_ENOUGH_REPLICAS
    * @see KIP-98, KIP-360 and KAFKA-15591 for a producer without state */
   checkSequence(header: BatchHeader, logEndOffset: number, refusedBefore: RefusedBatchLookup): ProducedBatch | null {
     const { producerId, producerEpoch, baseSequence } = header;
@@ -167,6 +167,14 @@ export class Producers {
     const last = state.batches.at(-1)?.lastSequence ?? -1;
     const expected = last === LARGEST_SEQUENCE ? 0 : last + 1;
     if (baseSequence === expected) return null;
+    // A follower may have dropped the state between two batches. Clients would react to OUT_OF_ORDER_SEQUENCE_NUMBER by sending the earlier
+    // one again with a new sequence.
+    if (baseSequence < expected && this.dropped !== null && producerId <= this.dropped.producerId)
+      throw new ProtocolError(
+        "NOT_ENOUGH_REPLICAS",
+        `Cannot accept sequence ${baseSequence} of producer ${producerId}: this broker had to drop recent producer states at producer.state.max.count, and might not recognize a duplicate`,
+        { notAppended: true },
+      );
     throw outOfOrder(header, `after sequence ${last}`, expected);
   }
 
