@@ -144,3 +144,14 @@ test("a broker that has dropped recent producers rejects their batches after a r
   await rig.host.clock.advance(RETRY_WINDOW_MS);
   expect(send(rig, { producerId: 100, sequence: 1 })).toBe(201);
 });
+
+test("a batch with a new timestamp does not overtake an earlier one that was rejected as a possible retry", async () => {
+  const before = await openRig();
+  const old = { timestamp: before.host.clock.wallMs() - 2 * RETRY_WINDOW_MS };
+  flood(before, 15, old);
+  await before.host.clock.advance(1000);
+  const rig = await openRig(before.host.restart(), limitOf(20));
+  const refused = new RefusedBatches();
+  expect(send(rig, { producerId: 100, ...old }, { refused })).toBe(REJECTED);
+  expect(send(rig, { producerId: 100, sequence: 1 }, { refused })).toBe(REJECTED);
+});

@@ -95,10 +95,12 @@ export class ProducerLimit {
       this.#warn("rejected", error.message);
       throw error;
     }
-    if (mayBeRetry(account.producers.dropped, header.producerId, timestamp, nowMs))
+    if (mayBeRetry(account.producers.dropped, header.producerId, timestamp, nowMs)) {
+      account.rejectedMs = nowMs;
       throw rejection(
         `this broker had to drop recent producer states, and might not recognize a duplicate. It had too many, ${this.#advice}`,
       );
+    }
     if (isRecent(account.rejectedMs, nowMs) && !isEarliestUnappended(header, refusedBefore))
       throw rejection("an earlier batch of it may have been rejected at producer.state.max.count, and must come first. Try again");
   }
@@ -149,7 +151,7 @@ export class ProducerLimit {
 export class ProducerAccount {
   producers = new Producers();
   isLeading: () => boolean = () => false;
-  /** When the replica last rejected a producer for lack of room. */
+  /** When the replica last rejected a producer for lack of room, or as a possible retry. */
   rejectedMs = -Infinity;
   readonly #onAdded: () => void;
 
