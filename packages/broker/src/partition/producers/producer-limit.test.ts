@@ -155,3 +155,13 @@ test("a batch with a new timestamp does not overtake an earlier one that was rej
   expect(send(rig, { producerId: 100, ...old }, { refused })).toBe(REJECTED);
   expect(send(rig, { producerId: 100, sequence: 1 }, { refused })).toBe(REJECTED);
 });
+
+test.each([1, -1])("when the wall clock jumps by %i hour, the states of active producers stay for five minutes", async (hours) => {
+  const rig = await openRig(memoryHost(), limitOf(20));
+  flood(rig, 15);
+  rig.host.clock.shiftWall(hours * 3_600_000);
+  expect([send(rig, { producerId: 1 }), send(rig, { producerId: 100 })]).toEqual([15, 0]);
+  await rig.host.clock.advance(RETRY_WINDOW_MS);
+  send(rig, { producerId: 2 });
+  expect(rig.environment.producerLimit.states).toBeLessThanOrEqual(11);
+});

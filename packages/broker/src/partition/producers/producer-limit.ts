@@ -17,9 +17,11 @@ const CEILING = 1.2;
 const TRIM_EVERY_MS = 1000;
 const TRIM_EVERY_GROWTH = 0.03;
 const WARN_EVERY_MS = 60_000;
+/** The wall clock counts as set if it has gained or lost this much against the monotonic clock since the last trimming. */
+const CLOCK_JUMP_MS = 10_000;
 
 export interface ProducerLimitOptions {
-  readonly clock: Pick<Clock, "wallMs">;
+  readonly clock: Pick<Clock, "wallMs" | "monotonicMs">;
   readonly logger: Logger;
   readonly config: Pick<NodeConfig, "nodeMemoryBytes" | "producerStateMaxCount">;
   readonly memory?: Pick<ProcessMemory, "heapLimitBytes"> | undefined;
@@ -47,10 +49,15 @@ export class ProducerLimit {
   #kept = 0;
   #added = 0;
   #trimmedMs = -Infinity;
+  /** The wall clock minus the monotonic clock, at the last trimming. */
+  #clockOffsetMs: number;
+  /** The monotonic time at which a jump of the wall clock was noticed. */
+  #clockJumpedMs = -Infinity;
   readonly #warnedMs = { rejected: -Infinity, dropped: -Infinity };
 
   constructor({ clock, logger, config, memory }: ProducerLimitOptions) {
     this.#clock = clock;
+    this.#clockOffsetMs = clock.wallMs() - clock.monotonicMs();
     this.#logger = logger;
     this.maxStates = producerStatesWithinMemory(config, memory?.heapLimitBytes);
   }
@@ -111,13 +118,22 @@ export class ProducerLimit {
     if (this.#added < this.maxStates * TRIM_EVERY_GROWTH && isWithin(TRIM_EVERY_MS, this.#trimmedMs, nowMs)) return;
     const accounts = [...this.#accounts];
     this.#share = largestShare(accounts, this.maxStates * IDLE_UP_TO, SHARE_MAX);
-    for (const { producers } of accounts) producers.dropIdle(this.#share, nowMs);
+    // After a jump of the wall clock, active producers look idle.
+    if (!this.#hasClockJumped(nowMs)) for (const { producers } of accounts) producers.dropIdle(this.#share, nowMs);
     // A follower needs its states only if it becomes the leader, so followers lose theirs first.
     const followers = accounts.filter((account) => !account.isLeading());
     for (const candidates of [followers, accounts]) this.#dropAboveCeiling(candidates, nowMs);
     this.#kept = countStates(accounts);
     this.#added = 0;
     this.#trimmedMs = nowMs;
+  }
+
+  /** Whether the wall clock was set within the retry window. */
+  #hasClockJumped(nowMs: number): boolean {
+    const monotonicMs = this.#clock.monotonicMs();
+    if (!isWithin(CLOCK_JUMP_MS, this.#clockOffsetMs, nowMs - monotonicMs)) this.#clockJumpedMs = monotonicMs;
+    this.#clockOffsetMs = nowMs - monotonicMs;
+    return isRecent(this.#clockJumpedMs, monotonicMs);
   }
 
   #onAdded(): void {
