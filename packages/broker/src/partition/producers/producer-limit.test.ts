@@ -10,11 +10,15 @@ const REJECTED = "NOT_ENOUGH_REPLICAS";
 const limitOf = (producerStateMaxCount: number) => ({ config: { producerStateMaxCount } });
 
 /** Sends a batch and says how it ended: its offset, or the name of the error. */
-function send({ host, partition: first }: Rig, options: BatchOptions, { partition = first, refused = new RefusedBatches() } = {}) {
+function send(
+  { host, partition: first }: Rig,
+  options: BatchOptions,
+  { partition = first, refused = new RefusedBatches(), transaction = null as number | null } = {},
+) {
   const batch = batchOf(host, options);
   const refusedBefore = refused.lookupFor("orders", partition.index);
   try {
-    return partition.produce(batch, { acks: -1, timeoutMs: 60_000, nowMs: host.clock.wallMs(), refusedBefore }).baseOffset;
+    return partition.produce(batch, { acks: -1, timeoutMs: 60_000, nowMs: host.clock.wallMs(), refusedBefore, transaction }).baseOffset;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     refused.add("orders", partition.index, batch);
@@ -164,4 +168,29 @@ test.each([1, -1])("when the wall clock jumps by %i hour, the states of active p
   await rig.host.clock.advance(RETRY_WINDOW_MS);
   send(rig, { producerId: 2 });
   expect(rig.environment.producerLimit.states).toBeLessThanOrEqual(11);
+});
+
+describe("a transactional producer whose idle state was dropped continues its sequence", () => {
+  async function afterFirstTransaction(): Promise<Rig> {
+    const rig = await openRig(memoryHost(), limitOf(20));
+    await beginTransaction(rig, 1);
+    await endTransaction(rig, 1, true);
+    flood(rig, 15);
+    return rig;
+  }
+
+  async function dropIdleStates(rig: Rig): Promise<void> {
+    await rig.host.clock.advance(RETRY_WINDOW_MS);
+    rig.environment.producerLimit.trimIfDue();
+    expect(rig.partition.producers.get(transactional.producerId)).toBeUndefined();
+  }
+
+  const second = { ...transactional, sequence: 1, isTransactional: true };
+
+  test("after a transaction that had no records in this partition", async () => {
+    const rig = await afterFirstTransaction();
+    await dropIdleStates(rig);
+    await endTransaction(rig, 2, false);
+    expect(send(rig, second, { transaction: 3 })).toBe(19);
+  });
 });

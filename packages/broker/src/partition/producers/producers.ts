@@ -141,7 +141,7 @@ export class Producers {
     const { producerId, producerEpoch, baseSequence } = header;
     if (producerId < 0) return null;
     const state = this.#states.get(producerId);
-    if (state === undefined) {
+    if (state === undefined || this.#knowsOnlyMarkers(state, producerEpoch)) {
       // An unknown producer may begin at any sequence: its state may have expired, or the topic may have been deleted and created again.
       // But a batch must not overtake an earlier one that was refused, or every retry of the refused batch would be out of order. That
       // check is skipped if the log has records, because the partition may merely have forgotten the producer. A transactional batch is
@@ -176,6 +176,14 @@ export class Producers {
         { notAppended: true },
       );
     throw outOfOrder(header, `after sequence ${last}`, expected);
+  }
+
+  /**
+   * Whether a state has only end markers from the middle of this epoch. The producer's earlier batches may then have been in a state that
+   * was dropped, so its sequence is unknown. While {@link dropped} is set, a late duplicate of those batches must still be rejected.
+   */
+  #knowsOnlyMarkers({ epoch, batches, ended }: ProducerState, producerEpoch: number): boolean {
+    return epoch === producerEpoch && batches.length === 0 && ended !== null && ended.number > 0 && this.dropped === null;
   }
 
   /**
