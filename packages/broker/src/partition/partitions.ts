@@ -33,7 +33,7 @@ export interface PartitionTaskOptions {
  */
 export class Partitions {
   /** Remembers which batches of producers were refused, so that their later batches are not accepted out of order. */
-  readonly refusedBatches = new RefusedBatches();
+  readonly refusedBatches: RefusedBatches;
   readonly #environment: PartitionEnvironment;
   readonly #config: NodeConfig;
   readonly #image: ClusterImage;
@@ -66,6 +66,7 @@ export class Partitions {
   #closed: ProtocolError | null = null;
 
   constructor(environment: PartitionEnvironment, config: NodeConfig, image: ClusterImage) {
+    this.refusedBatches = new RefusedBatches(environment.clock);
     this.#environment = environment;
     this.#config = config;
     this.#image = image;

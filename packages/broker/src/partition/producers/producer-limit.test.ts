@@ -13,7 +13,7 @@ const limitOf = (producerStateMaxCount: number) => ({ config: { producerStateMax
 function send(
   { host, partition: first }: Rig,
   options: BatchOptions,
-  { partition = first, refused = new RefusedBatches(), transaction = null as number | null } = {},
+  { partition = first, refused = new RefusedBatches(host.clock), transaction = null as number | null } = {},
 ) {
   const batch = batchOf(host, options);
   const refusedBefore = refused.lookupFor("orders", partition.index);
@@ -76,7 +76,7 @@ describe("a leader at the limit", () => {
     { first: 7, isRemembered: false },
   ])("lets no batch overtake a rejected one when room appears (%o)", async ({ first, isRemembered }) => {
     const rig = await openRig(memoryHost(), limitOf(20));
-    const refused = new RefusedBatches();
+    const refused = new RefusedBatches(rig.host.clock);
     const attempt = (sequence: number) => send(rig, { producerId: 1, sequence }, { refused });
     flood(rig, 20);
     await rig.host.clock.advance(RETRY_WINDOW_MS - 1000);
@@ -155,7 +155,7 @@ test("a batch with a new timestamp does not overtake an earlier one that was rej
   flood(before, 15, old);
   await before.host.clock.advance(1000);
   const rig = await openRig(before.host.restart(), limitOf(20));
-  const refused = new RefusedBatches();
+  const refused = new RefusedBatches(rig.host.clock);
   expect(send(rig, { producerId: 100, ...old }, { refused })).toBe(REJECTED);
   expect(send(rig, { producerId: 100, sequence: 1 }, { refused })).toBe(REJECTED);
 });
@@ -192,5 +192,13 @@ describe("a transactional producer whose idle state was dropped continues its se
     await dropIdleStates(rig);
     await endTransaction(rig, 2, false);
     expect(send(rig, second, { transaction: 3 })).toBe(19);
+  });
+
+  test("at a broker that rejected an earlier batch of it long ago, while another broker was the leader", async () => {
+    const rig = await afterFirstTransaction();
+    const refused = new RefusedBatches(rig.host.clock);
+    refused.add("orders", 0, batchOf(rig.host, { ...second, sequence: 0 }));
+    await dropIdleStates(rig);
+    expect(send(rig, second, { refused, transaction: 2 })).toBe(18);
   });
 });

@@ -1,10 +1,18 @@
+import type { Clock } from "@ottla/host";
 import { BATCH_HEADER_BYTES, type BatchHeader, ProtocolError, readBatchHeader } from "@ottla/protocol";
+import { isRecent } from "./dropped-producers.ts";
 
 /** Limit on the remembered pairs of producer and partition. Beyond it, the topic whose first refusal is the oldest is forgotten. */
 const REMEMBERED_MAX = 10_000;
 const SEQUENCE_MODULUS = 2 ** 31;
 
 type BatchSequence = Pick<BatchHeader, "producerId" | "producerEpoch" | "baseSequence">;
+
+interface Refusal {
+  readonly batch: BatchSequence;
+  /** The monotonic time at which this batch was last refused. */
+  readonly refusedMs: number;
+}
 
 /** Finds a refused batch of the same producer that must be appended before this one, if there is any. */
 export type RefusedBatchLookup = (batch: BatchSequence) => BatchSequence | null;
@@ -15,14 +23,19 @@ export type RefusedBatchLookup = (batch: BatchSequence) => BatchSequence | null;
  * A producer has several batches in flight. The first may be refused for a temporary reason, such as unreachable controllers, and the
  * second may arrive when that reason is gone. A partition that has no state for the producer would accept the second batch. Every retry of
  * the first would then be out of order.
+ *
+ * A refusal no longer counts once the batch has not been retried within the retry window. Another leader may have accepted that batch, and
+ * the partition may have dropped the producer's state since.
  */
 export class RefusedBatches {
+  readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #limit: number;
   /** The earliest refused batch, by topic and then by {@link keyOf}. */
-  readonly #topics = new Map<string, Map<string, BatchSequence>>();
+  readonly #topics = new Map<string, Map<string, Refusal>>();
   #size = 0;
 
-  constructor(limit = REMEMBERED_MAX) {
+  constructor(clock: Pick<Clock, "monotonicMs">, limit = REMEMBERED_MAX) {
+    this.#clock = clock;
     this.#limit = limit;
   }
 
@@ -34,9 +47,10 @@ export class RefusedBatches {
     const topicRefusals = this.#topics.get(topic);
     const key = keyOf(partition, refused.producerId);
     const first = topicRefusals?.get(key);
-    if (first !== undefined && !precedes(refused, first)) return;
-    if (topicRefusals === undefined) this.#topics.set(topic, new Map([[key, refused]]));
-    else topicRefusals.set(key, refused);
+    if (first !== undefined && this.#holdsBack(first, refused)) return;
+    const refusal = { batch: refused, refusedMs: this.#clock.monotonicMs() };
+    if (topicRefusals === undefined) this.#topics.set(topic, new Map([[key, refusal]]));
+    else topicRefusals.set(key, refusal);
     if (first !== undefined || ++this.#size <= this.#limit) return;
     const oldest = this.#topics.keys().next();
     if (!oldest.done) this.forgetTopic(oldest.value);
@@ -46,8 +60,12 @@ export class RefusedBatches {
   lookupFor(topic: string, partition: number): RefusedBatchLookup {
     return (batch) => {
       const first = this.#topics.get(topic)?.get(keyOf(partition, batch.producerId));
-      return first !== undefined && precedes(first, batch) ? first : null;
+      return first !== undefined && this.#holdsBack(first, batch) ? first.batch : null;
     };
+  }
+
+  #holdsBack({ batch, refusedMs }: Refusal, later: BatchSequence): boolean {
+    return precedes(batch, later) && isRecent(refusedMs, this.#clock.monotonicMs());
   }
 
   /**
