@@ -133,7 +133,9 @@ test("a producer with old timestamps that seemed idle in a replay cannot store a
   await before.host.clock.advance(1000);
   const rig = await openRig(before.host.restart(), limitOf(20));
   expect(send(rig, { producerId: 100, ...old })).toBe(REJECTED);
-  expect([send(rig, { producerId: 101, sequence: 1 }), send(rig, { producerId: 200, ...old })]).toEqual([15, 16]);
+  const refused = new RefusedBatches(rig.host.clock);
+  const attempt = () => send(rig, { producerId: 101, sequence: 1 }, { refused });
+  expect([attempt(), attempt(), send(rig, { producerId: 200, ...old })]).toEqual([REJECTED, 15, 16]);
 });
 
 test("a broker that has dropped recent producers rejects their batches after a restart too, until they no longer retry", async () => {
