@@ -124,7 +124,7 @@ To recognize duplicates, each replica keeps a state for each idempotent producer
 | The limit | Partitions reject producers that are new to them with \`NOT_ENOUGH_REPLICAS\`, which clients retry, and the broker logs a warning. Known producers continue. Partitions with few producers may use a reserve of 10 %. |
 | 20 % more, from replication or from its logs at a start | Replicas drop their oldest states even if those are not idle, followers first. If such a replica leads within five minutes, it rejects the producers that it may have dropped. |
 
-A state with an open transaction is never dropped. After a jump of the broker's clock, no state counts as idle for five minutes. A producer whose idle state was dropped continues without an error. But a batch that is retried more than five minutes after it was stored may then be stored twice. So keep the producer's delivery timeout at five minutes or less, as it is by default in Ottla's client, Java's and librdkafka.
+A state with an open transaction is never dropped. After a jump of the broker's clock, no state counts as idle for five minutes. A producer whose idle state was dropped continues without an error. But a batch that is retried more than five minutes after it was stored may then be stored twice. Ottla's client and \`@ottla/kafkajs\` fail such a send instead of retrying it. In other clients, keep the delivery timeout or the sum of all retries at five minutes or less, as it is by default in Java's, librdkafka and kafkajs.
 
 A replica that replays its log or catches up judges by the records' timestamps which producers are idle. If it drops any of them, it may reject records with timestamps older than five minutes from producers that it does not know, for up to five minutes.
 

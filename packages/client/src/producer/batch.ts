@@ -51,6 +51,8 @@ export class Batch {
   waitsFor: Batch | null = null;
   /** Whether the batch may already be in the log, because the outcome of an attempt is unknown. */
   maybeAppended = false;
+  /** When the first such attempt with the present sequence was sent. */
+  unconfirmedSinceMs = Number.POSITIVE_INFINITY;
   /** Whether the batch was split from one that may be in the log. */
   isPartOfUnconfirmed = false;
   /** Whether an earlier sequence is certainly missing in the log, so that no attempt of this batch can have been appended. */
@@ -106,6 +108,7 @@ export class Batch {
     this.encoded = null;
     this.inFlight = false;
     this.wasSent = false;
+    this.unconfirmedSinceMs = Number.POSITIVE_INFINITY;
     this.waitsFor = null;
     this.followsGap = false;
     this.attempt++;
@@ -136,6 +139,7 @@ export class Batch {
     part.hasLingered = true;
     part.sequence = this.sequence === -1 ? -1 : advanceSequence(this.sequence, from);
     part.maybeAppended = this.maybeAppended;
+    part.unconfirmedSinceMs = this.unconfirmedSinceMs;
     part.isPartOfUnconfirmed = this.maybeAppended;
     part.wasSent = this.maybeAppended; // so that it keeps its sequence
     part.lastError = this.lastError;

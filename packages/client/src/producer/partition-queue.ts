@@ -156,7 +156,9 @@ export class PartitionQueue {
   markForRetry(batch: Batch, error: ProtocolError, maybeAppended: boolean): void {
     batch.inFlight = false;
     batch.lastError = error;
-    if (maybeAppended) batch.maybeAppended = true;
+    if (!maybeAppended) return;
+    batch.maybeAppended = true;
+    batch.unconfirmedSinceMs = Math.min(batch.unconfirmedSinceMs, batch.sentMs);
   }
 
   /** Handles a batch that the broker refused as out of order, because earlier records are missing. If it is the oldest one, it must be

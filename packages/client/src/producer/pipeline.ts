@@ -13,6 +13,9 @@ import { Sender } from "./sender.ts";
 import type { ProducerSettings } from "./settings.ts";
 import type { TransactionalId } from "./transactions/transactional-id.ts";
 
+/** An Ottla broker may drop the state of a producer five minutes after its last batch. This leaves time for the retry to arrive. */
+const RECOGNIZED_FOR_MS = 290_000;
+
 export interface PipelineOptions {
   readonly cluster: Cluster;
   readonly settings: ProducerSettings;
@@ -177,12 +180,23 @@ export class Pipeline {
     }
     for (;;) {
       const batch = queue.take(this.#cluster.host.clock.monotonicMs(), wantedBytes);
+      if (batch !== null && this.#mayBeForgotten(queue, batch)) {
+        const why = `not acknowledged within ${RECOGNIZED_FOR_MS} ms after it was sent, so the broker might not recognize a retry as a duplicate`;
+        this.#responses.fail(queue, batch, "REQUEST_TIMED_OUT", why, { maybeAppended: true, cause: batch.lastError });
+        continue;
+      }
       if (batch === null || batch.encoded !== null) return batch;
       this.#encode(queue, batch);
       // Without compression the batch is encoded by now. If it is still being compressed, or has failed (`settled`), try the next batch of
       // the queue.
       if (batch.encoded !== null && !batch.settled) return batch;
     }
+  }
+
+  /** Whether the batch may be in the log, and the broker may have dropped the producer's state. It keeps that of an open transaction. */
+  #mayBeForgotten(queue: PartitionQueue, batch: Batch): boolean {
+    const isLate = batch.maybeAppended && this.#cluster.host.clock.monotonicMs() - batch.unconfirmedSinceMs > RECOGNIZED_FOR_MS;
+    return isLate && queue.producerId?.isTransactional === false && this.#cluster.isOttla;
   }
 
   #encode(queue: PartitionQueue, batch: Batch): void {
