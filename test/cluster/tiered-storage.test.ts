@@ -221,6 +221,24 @@ test("retention.bytes and retention.ms apply to the whole log", async () => {
   expect(await t.offsets("earliest", "earliest-local", "latest-tiered", 0)).toEqual([300, 300, -1, -1]);
 });
 
+test("the status names a timestamp in the future once it keeps expired records in the object store", async () => {
+  await using t = await tiered({ ...FREES_ALL, "retention.ms": "60000", "message.timestamp.after.max.ms": "9223372036854775807" });
+  const warnings = async () => (await t.clock.run(t.admin.describeHealth())).nearLimits?.map(({ message }) => message) ?? [];
+  await t.clock.run(t.ottla.producer().send("t", { value: "microseconds", timestamp: t.startMs * 1000 }));
+  await t.settle();
+  await t.send(1, 301);
+  await t.settle();
+  expect(await warnings()).toEqual([]);
+  await t.clock.advance(60_000);
+  expect(await t.offsets("earliest")).toEqual([0]);
+  const [, before] = /ottla topic trim t --partition 0 --before (\d+)/.exec((await warnings()).join()) ?? [];
+  expect(Number(before)).toBeLessThan(30);
+  await t.clock.run(t.admin.deleteRecords([{ topic: "t", partition: 0, before: Number(before) }]));
+  expect(await warnings()).toEqual([]);
+  await t.settle();
+  expect(await t.offsets("earliest")).toEqual([301]);
+});
+
 test("tiering can be turned on for a topic with records, and turning it off deletes those that are not local", async () => {
   await using t = await tiered({ "segment.bytes": "1024" });
   await t.send(0, 100);

@@ -338,7 +338,7 @@ export class Broker implements AsyncDisposable {
       ...this.#groupLag.usages(),
       { name: "producer_states", used: producerLimit.states, limit: producerLimit.maxStates },
       { name: "aborted_transactions", used: producerLimit.aborted, limit: abortedTransactionsWithinMemory(config) },
-      stalledRetention(replicas, host.clock.wallMs()),
+      stalledRetention(replicas, this.#tiering, host.clock.wallMs()),
     ];
   }
 

@@ -10,7 +10,12 @@ import { changeRemoteLog } from "./change-remote-log.ts";
 import { withConfirmedLoss } from "./confirmed-loss.ts";
 import { RemoteReadError } from "../partition/reading/download-errors.ts";
 import { firstAtOrAfter, largestTimestamp } from "./find-time.ts";
-import { localLimits, localStartAfterRetention, startAfterRetention } from "../partition/cleanup/tiered-retention.ts";
+import {
+  extentKeptByFutureTimestamp,
+  localLimits,
+  localStartAfterRetention,
+  startAfterRetention,
+} from "../partition/cleanup/tiered-retention.ts";
 import { type ReaderComponents, TieredReader } from "./tiered-reader.ts";
 import { waitUntil } from "../partition/reading/after-downloads.ts";
 import { hasRetention } from "../partition/mirror.ts";
@@ -30,6 +35,7 @@ export class TieredLeader {
   readonly reader: TieredReader;
   readonly #leader: Leader;
   readonly #components: TieredLeaderComponents;
+  #keptExtent: pb.Extent | null = null;
 
   constructor(leader: Leader, components: TieredLeaderComponents) {
     this.reader = new TieredReader(leader.replica, components, (offsets) => this.#reportLost(offsets));
@@ -41,6 +47,13 @@ export class TieredLeader {
   get #isWanted(): boolean {
     const { settings } = this.#leader.replica;
     return settings.remoteStorageEnable && !isCompacted(settings);
+  }
+
+  /** The extent at which a timestamp in the future stopped the last {@link applyRetention}; null if none did, or it is deleted by now. */
+  get extentKeptByFutureTimestamp(): pb.Extent | null {
+    const { settings, startOffset } = this.#leader.replica;
+    const isKept = this.#keptExtent !== null && this.#keptExtent.endOffset > startOffset;
+    return isKept && hasRetention(settings) && settings.retentionMs >= 0 ? this.#keptExtent : null;
   }
 
   /** Turns tiering on or off, as the topic's settings say.
@@ -104,7 +117,9 @@ export class TieredLeader {
     const limits = { ms: settings.retentionMs, bytes: upload.sizeBytes > settings.retentionBytes ? settings.retentionBytes : -1 };
     if ((limits.ms < 0 && limits.bytes < 0) || !continuesLog(upload, log)) return false;
     const { read } = this.#components.cache;
-    const start = await startAfterRetention(read, (await readManifest(read, upload)).log.extents, startOffset, limits, nowMs);
+    const { extents } = (await readManifest(read, upload)).log;
+    const start = await startAfterRetention(read, extents, startOffset, limits, nowMs);
+    this.#keptExtent = await extentKeptByFutureTimestamp(read, extents, start, limits, nowMs);
     if (start <= startOffset) return false;
     await this.commitStart(start, COMMAND_TIMEOUT_MS);
     return true;

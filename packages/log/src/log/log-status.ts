@@ -6,7 +6,7 @@ import type { EpochEnd, EpochEntry } from "./epoch-cache.ts";
 import { newestMs } from "./maintenance.ts";
 
 /** A producer whose clock is ahead by up to this much, which topics accept by default, only delays retention a little. */
-const MAX_CLOCK_LEAD_MS = 3_600_000;
+export const MAX_CLOCK_LEAD_MS = 3_600_000;
 
 /** A range of offsets that cannot be read. */
 export interface DamagedOffsets {

@@ -1,6 +1,6 @@
 // What the retention settings of a tiered topic delete.
 
-import type { SegmentSummary } from "@ottla/log";
+import { MAX_CLOCK_LEAD_MS, type SegmentSummary } from "@ottla/log";
 import type { pb } from "@ottla/protocol";
 import { type BlobReader, readPage, sizeFrom } from "@ottla/remote";
 import type { TopicSettings } from "@ottla/settings";
@@ -71,4 +71,25 @@ export async function startAfterRetention(
   };
   await deleteFrom(extents);
   return offset;
+}
+
+/**
+ * The extent that has the offset `start`, if a timestamp in the future keeps retention from deleting it, and a later extent has expired.
+ * Otherwise null. The later extent has to show the age, because an extent does not store when its records were written.
+ */
+export async function extentKeptByFutureTimestamp(
+  read: BlobReader,
+  extents: readonly pb.Extent[],
+  start: number,
+  { ms }: Limits,
+  nowMs: number,
+): Promise<pb.Extent | null> {
+  let hasLaterExpired = false;
+  for (let page = extents; ;) {
+    const [oldest, ...later] = page.filter(({ endOffset }) => endOffset > start);
+    if (ms < 0 || oldest === undefined || oldest.maxTimestamp <= nowMs + MAX_CLOCK_LEAD_MS) return null;
+    hasLaterExpired ||= later.some(({ newestMs }) => nowMs - newestMs > ms);
+    if (oldest.level === 0) return hasLaterExpired ? oldest : null;
+    page = await readPage(read, oldest);
+  }
 }
