@@ -30,7 +30,7 @@ test("at the broker's limit delayed jobs stay in the log, other groups continue,
   expect((await progress("later"))?.blockedReason ?? null).toBeNull();
   await send("later", 1, { deliverAt });
   await clock.advance(2_000);
-  expect((await progress("later"))?.blockedReason).toMatch(/has 400 unfinished records.*limit is 400 \(group.share.max.unfinished.records/);
+  expect((await progress("later"))?.blockedReason).toMatch(/has 400 unfinished records.*limit is 400\./);
 
   await send("later", 599, { deliverAt });
   await send("now", 1000);
@@ -68,4 +68,28 @@ test("deleting a group whose jobs wait for a long time makes room for the jobs o
   await clock.advance(61_000);
   expect(served).toEqual(["unused", "second"]);
   await second;
+});
+
+test("the status names the limit when due jobs of a group without workers fill it, and block another group", async () => {
+  await using cluster = await startCluster({ "group.share.max.unfinished.records": 1000 });
+  const { clock, ottla } = cluster;
+  const admin = ottla.admin();
+  await clock.run(admin.createTopics(["stopped", "running"].map((name) => ({ name, assignments: [[1, 2, 3]] }))));
+  const jobs = (length: number, delayMs: number) => Array.from({ length }, () => ({ value: "job", deliverAt: clock.wallMs() + delayMs }));
+  const runOneJob = async (topic: string, done = new AbortController()): Promise<void> => {
+    await using worker = ottla.consumer({ shareGroup: topic, topics: [topic] });
+    await worker.run({ signal: done.signal, eachRecord: () => done.abort() });
+  };
+  // The job for tomorrow keeps the others in the broker's memory after they have become due.
+  await clock.run(ottla.producer().sendAll("stopped", [...jobs(1, 86_400_000), ...jobs(900, DELAY_MS), { value: "now" }]));
+  await clock.run(runOneJob("stopped"));
+  await clock.advance(DELAY_MS);
+  await clock.run(ottla.producer().sendAll("running", [...jobs(200, 86_400_000), { value: "now" }]));
+  const stop = new AbortController();
+  const blocked = runOneJob("running", stop);
+  await clock.advance(5_000);
+  expect(await clock.run(admin.describeHealth())).toMatchObject({ headline: "Needs attention", nearLimits: [{ name: "waiting_jobs" }] });
+  expect((await clock.run(admin.shareProgress(["running"])))[0]?.blockedReason).toContain("raise group.share.max.unfinished.records");
+  stop.abort();
+  await clock.run(blocked);
 });

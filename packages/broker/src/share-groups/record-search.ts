@@ -60,16 +60,22 @@ export class RecordSearch {
     // A partition in which no record waits is only slowed down by the broker's limit.
     if (size < UNFINISHED_MAX && waitingCount === 0) return undefined;
     const { count, max, reserve } = this.#components.unfinishedLimit;
-    const brokerLimit = `, or this broker has room: its share groups have ${count} unfinished records, and the limit is ${max} (group.share.max.unfinished.records)`;
-    const until = size < UNFINISHED_MAX ? `${reserve} are left${brokerLimit}` : `${UNFINISHED_MAX} are left`;
+    // More partitions help only against the limit of one partition.
+    const [until, whereToDelay] =
+      size < UNFINISHED_MAX
+        ? [
+            `${reserve} are left, or the broker has room. All share groups on the broker have ${count} unfinished records, and the limit is ${max}. To make room, start or delete groups that have no workers, or raise group.share.max.unfinished.records. Of the records in this partition,`,
+            "a separate topic",
+          ]
+        : [`${UNFINISHED_MAX} are left.`, "a separate topic with enough partitions"];
     const causes = [
-      [delayedCount - pausedCount, "wait for their delivery time: send delayed records to a separate topic with enough partitions."],
+      [delayedCount - pausedCount, `wait for their delivery time: send delayed records to ${whereToDelay}.`],
       [pausedCount, "wait for a retry: the workers' logs say why."],
       [size - delayedCount, "are in progress, or wait for a worker, an earlier record with their key or the dead-letter topic."],
     ] as const;
     return [
       `Share group "${this.#group}" has ${size} unfinished records in partition ${partition.index} of topic "${partition.topicName}".`,
-      `It gets no records from offset ${firstUnseenOffset} on until fewer than ${until}.`,
+      `It gets no records from offset ${firstUnseenOffset} on until fewer than ${until}`,
       ...causes.flatMap(([count, cause]) => (count === 0 ? [] : `${count} ${cause}`)),
       "If the workers cannot read them, start one that can, or skip them with ottla group reset-offsets",
     ].join(" ");

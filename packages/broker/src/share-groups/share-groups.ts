@@ -183,11 +183,16 @@ export class ShareGroups {
       if (type === pb.GroupType.SHARE && !this.#closed) await check(group).catch(logFailure);
   }
 
-  /** Records that are locked or available count toward the limit too. They are left out here, because a healthy broker may have many. */
+  /**
+   * Records that are locked or available count toward the limit too. A healthy broker may have many of them, so they are reported only
+   * while the limit blocks a group.
+   */
   get usage(): BoundUsage {
-    let used = 0;
-    for (const { waitingCount } of this.#open.values()) used += waitingCount;
-    return { name: "waiting_jobs", used, limit: this.#components.unfinishedLimit.max };
+    const { count, max } = this.#components.unfinishedLimit;
+    const shares = [...this.#open.values()];
+    const isBlocking = count >= max && shares.some(({ activity }) => activity.blockedReason !== undefined);
+    const used = isBlocking ? count : shares.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
+    return { name: "waiting_jobs", used, limit: max };
   }
 
   /** The share partitions that are in memory. */
