@@ -220,7 +220,7 @@ export const bounds = {
     scope: "node",
     limit: 10_000,
     cost: "1 kB in each scrape",
-    atLimit: "further [active groups](metrics.md#consumer-group-metrics) get only their totals, and idle groups no lag metrics",
+    atLimit: "further groups get [only their total lag](metrics.md#consumer-group-metrics), and no series for each partition",
     remedy: null,
   },
   stalled_retention: {

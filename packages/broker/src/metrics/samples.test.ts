@@ -118,7 +118,7 @@ test("groups have the names and labels of both lag exporters, with the age of th
   expect(numberOf(rig, "kafka_partition_latest_offset")).toBe(3);
 });
 
-test("groups with members have their lag however many others there are", { tags: "slow" }, async () => {
+test("groups with members get their lag first, and leave room for groups whose consumers have stopped", { tags: "slow" }, async () => {
   const rig = await startBroker();
   const topicId = uuidToBytes(rig.controller.createTopic("orders", 20));
   await rig.host.clock.advance(500);
@@ -132,9 +132,10 @@ test("groups with members have their lag however many others there are", { tags:
   rig.broker.samples();
   await rig.host.clock.advance(5_000);
   const watched = valuesOf(rig, "kafka_consumergroup_group_max_lag_seconds");
-  expect(watched.map(({ labels }) => labels)).toMatchObject(Array.from(rig.controller.groupsWithMembers, (group) => ({ group })));
+  const stopped = Array.from({ length: 500 }, (_, n) => `dead-${n}`);
+  expect(watched.map(({ labels }) => labels)).toMatchObject([...rig.controller.groupsWithMembers, ...stopped].map((group) => ({ group })));
   expect(valuesOf(rig, "kafka_consumergroup_lag")).toHaveLength(10_000);
-  expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(600);
+  expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(100);
 });
 
 test("a small node reports when active groups have more offsets than its lag metrics hold", { tags: "slow" }, async () => {
