@@ -122,7 +122,7 @@ test("a gRPC client is told why there is no room for its connection", async () =
   await expect.poll(() => used("grpc_connections")).toBe(0);
 });
 
-test("share groups and their waiting jobs need attention from 80 % on, and a worker of one group too many is told how to make room", async () => {
+test("share groups and their waiting jobs need attention from 80 % on, and the error for a further group says how to make room", async () => {
   const { client, admin, run, used } = await startNode({ "group.share.max.count": 1, "group.share.max.unfinished.records": 200 });
   await admin.createTopic({ name: "jobs", partitions: 1 });
   const delayed = Array.from({ length: 160 }, () => ({ value: "later", deliverAt: Date.now() + 3_600_000 }));

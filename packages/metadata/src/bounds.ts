@@ -12,7 +12,7 @@ export interface Bound {
   readonly unit?: "bytes";
   /** The active controller reports what the cluster has; each node reports its own. */
   readonly scope: "cluster" | "node";
-  /** The limit, or for the manual what it follows from. A number in parentheses is the limit with 256 MB of memory. */
+  /** The limit if it is fixed; otherwise a text for the manual. A number in parentheses is the limit with 256 MB of memory. */
   readonly limit: number | string;
   /** The memory that one item takes: an estimate, unless it says "measured". */
   readonly cost: string;
@@ -22,6 +22,9 @@ export interface Bound {
   readonly remedy: string | null;
 }
 
+const DELETE_SHARE_GROUPS =
+  "Find unused share groups with `ottla group list` and delete them with `ottla group delete`, or raise `group.share.max.count`";
+const ALLOW_CONNECTIONS = "To allow more, raise `max.connections`, and also `ulimit -n` if the open files are what limits them";
 const DELETE_SUBJECTS = "Delete unused subjects in the registry with `DELETE /subjects/NAME`, and then again with `?permanent=true`";
 
 export const bounds = {
@@ -72,7 +75,7 @@ export const bounds = {
     limit: "`group.share.max.count`, by default 10,000 (400)",
     cost: "3.5 kB (measured)",
     atLimit: "new share groups are rejected",
-    remedy: "Find unused share groups with `ottla group list` and delete them with `ottla group delete`, or raise `group.share.max.count`",
+    remedy: DELETE_SHARE_GROUPS,
   },
   share_progress: {
     items: "entries in the progress of share groups",
@@ -80,10 +83,10 @@ export const bounds = {
     limit: "20 times `group.share.max.count`",
     cost: "1 kB (measured)",
     atLimit: "new share groups are rejected, and existing ones still store their progress",
-    remedy: "Find unused share groups with `ottla group list` and delete them with `ottla group delete`, or raise `group.share.max.count`",
+    remedy: DELETE_SHARE_GROUPS,
   },
   group_settings: {
-    items: "groups whose settings an administrator has changed",
+    items: "groups with permanent settings",
     scope: "cluster",
     limit: "10,000 (2,000)",
     cost: "2 kB on each node",
@@ -187,7 +190,7 @@ export const bounds = {
     limit: "`max.connections`, by default 10,000, or [less](#connections)",
     cost: "24 kB while idle (measured), and an open file",
     atLimit: "new connections are refused",
-    remedy: "Look for a client that leaks connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
+    remedy: `Look for a client that leaks connections. ${ALLOW_CONNECTIONS}`,
   },
   grpc_connections: {
     items: "connections of gRPC clients",
@@ -195,22 +198,21 @@ export const bounds = {
     limit: "`max.connections`, by default 10,000, or [less](#connections)",
     cost: "33 kB while idle (measured), and an open file",
     atLimit: "new connections are refused",
-    remedy:
-      "Look for a program that does not close its clients, each of which has up to three connections, or raise whichever of `max.connections`, `ulimit -n` and the memory sets the limit",
+    remedy: `Look for a program that does not close its clients; each client has up to three connections. ${ALLOW_CONNECTIONS}`,
   },
   waiting_jobs: {
     items: "waiting jobs",
     scope: "node",
     limit: "`group.share.max.unfinished.records`, by default 1,000,000 (40,000)",
     cost: "0.1 to 0.2 kB (measured)",
-    atLimit: "partitions with many waiting jobs deliver no later jobs, which stay in the log",
+    atLimit: "partitions with many waiting jobs deliver no later jobs, even those that are due. No job is lost",
     remedy:
       "Find out why jobs wait with `ottla group describe`, delete unused share groups with `ottla group delete`, or raise `group.share.max.unfinished.records`",
   },
   lag_offsets: {
     items: "offsets of active groups in the lag metrics",
     scope: "node",
-    limit: "200,000 from 4 GiB of memory on, and at least 20,000",
+    limit: "200,000 (20,000)",
     cost: "1 kB in each scrape",
     atLimit: "further groups have no lag metrics, so no alert on their lag can fire",
     remedy: "Give the node more memory, or move partitions to another broker with `ottla partition reassign`",
@@ -229,7 +231,7 @@ export const bounds = {
     limit: 0,
     cost: "Disk space",
     atLimit: "`retention.ms` deletes neither the segment with that timestamp nor any later one",
-    remedy: "Delete that segment with `ottla topic trim`",
+    remedy: "Run the `ottla topic trim` command that `ottla cluster status` shows",
   },
 } as const satisfies Record<string, Bound>;
 

@@ -14,7 +14,7 @@ export interface GroupLimits {
   readonly historyEvents: number;
   /** The entries in which the controllers store the progress of share groups. */
   readonly shareProgress: number;
-  /** The groups whose settings an administrator has changed. */
+  /** The groups with permanent settings: all settings except those that only the first member of a share group has set. */
   readonly configuredGroups: number;
   /** The deleted share groups that keep the settings of their first member. */
   readonly deletedGroupSettings: number;

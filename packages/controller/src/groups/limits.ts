@@ -10,7 +10,10 @@ import type { ShareMembers } from "./share/members.ts";
 const DELETE_SHARE_GROUPS =
   'share groups never expire, so find unused ones with "ottla group list" and remove them with "ottla group delete"';
 
-/** A group has a record, offsets or both, and the state does not count the union. So the limit applies to each of the two. */
+/**
+ * The state counts the groups that have a group record and the groups that have offsets, but not how many have both. So the limit applies
+ * to the larger count.
+ */
 export function consumerGroupCount({ groups, offsets }: State): number {
   return Math.max(groups.consumerGroupCount, offsets.groupCount);
 }
