@@ -1,7 +1,8 @@
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type CodecName, DecompressionLimitError } from "../../codecs.ts";
 import { codecsContract } from "../../contract/codecs-contract.ts";
+import { loadAddon } from "./addons.ts";
 import { checkLz4 } from "./lz4-size.ts";
 import { nodeCodecs } from "./node-codecs.ts";
 import { checkZstd } from "./zstd-size.ts";
@@ -76,4 +77,21 @@ test("zstd data may have several frames, and a frame whose window is too large d
   expect(String(Buffer.from(await codecs.decompress("zstd", Buffer.concat([skippable, ...frames]), 7)))).toBe("one two");
   const gibibyteWindow = Uint8Array.of(0x28, 0xb5, 0x2f, 0xfd, 0, 20 << 3, 9, 0, 0, 65);
   await expect(codecs.decompress("zstd", gibibyteWindow, 1000)).rejects.toBeInstanceOf(DecompressionLimitError);
+});
+
+test("with little memory, the add-ons of snappy and lz4 never run on the thread pool, where each thread would keep its buffers", async () => {
+  const [snappy, lz4] = [loadAddon("snappy"), loadAddon("lz4-napi")];
+  const onPool = [
+    ...(snappy === null ? [] : [vi.spyOn(snappy, "compress"), vi.spyOn(snappy, "uncompress")]),
+    ...(lz4 === null ? [] : [vi.spyOn(lz4, "compressFrame"), vi.spyOn(lz4, "decompressFrame")]),
+  ];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const codecs = nodeCodecs(256 << 20);
+  const data = Buffer.alloc(1_000_000, "abc");
+  for (const name of ["snappy", "lz4"] as const) {
+    const compressed = await codecs.compress(name, data);
+    expect(data.equals(await codecs.decompress(name, compressed, data.length))).toBe(true);
+    await expect(codecs.decompress(name, compressed, 1_000)).rejects.toThrow(DecompressionLimitError);
+  }
+  for (const call of onPool) expect(call.mock.calls.length).toBe(0);
 });
