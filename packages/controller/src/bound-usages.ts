@@ -1,5 +1,5 @@
 import { type BoundUsage, usageOfFixed } from "@ottla/metadata";
-import { groupLimits, type NodeConfig } from "@ottla/settings";
+import { groupLimits, metadataLimits, type NodeConfig } from "@ottla/settings";
 import { configuredGroupCount } from "./configs/initial-group-settings.ts";
 import { consumerGroupCount, memberCount, shareProgressCount } from "./groups/limits.ts";
 import type { ShareMembers } from "./groups/share/members.ts";
@@ -9,8 +9,10 @@ import type { State } from "./state/state.ts";
 export function boundUsages(state: State, shareMembers: Pick<ShareMembers, "count">, config: NodeConfig): BoundUsage[] {
   const { schemas } = state;
   const limits = groupLimits(config);
+  const stored = metadataLimits(config);
   return [
     { name: "committed_offsets", used: state.offsets.count, limit: config.offsetsMaxCount },
+    { name: "offset_metadata_bytes", used: state.offsets.metadataBytes, limit: stored.offsetMetadataBytes },
     { name: "transactional_ids", used: state.transactions.count, limit: config.transactionalIdMaxCount },
     { name: "consumer_groups", used: consumerGroupCount(state), limit: limits.consumerGroups },
     { name: "group_members", used: memberCount(state, shareMembers), limit: limits.members },
@@ -19,11 +21,11 @@ export function boundUsages(state: State, shareMembers: Pick<ShareMembers, "coun
     { name: "share_progress", used: shareProgressCount(state), limit: limits.shareProgress },
     { name: "group_settings", used: configuredGroupCount(state), limit: limits.configuredGroups },
     usageOfFixed("partitions", state.topics.partitionCount),
-    usageOfFixed("acls", state.acls.size),
-    usageOfFixed("quotas", state.quotas.size),
-    usageOfFixed("users", state.credentials.userCount),
-    usageOfFixed("schema_subjects", schemas.subjectCount),
-    usageOfFixed("schema_versions", schemas.totals.versions),
-    usageOfFixed("schema_bytes", schemas.totals.bytes),
+    { name: "acls", used: state.acls.size, limit: stored.acls },
+    { name: "quotas", used: state.quotas.size, limit: stored.quotas },
+    { name: "users", used: state.credentials.userCount, limit: stored.users },
+    { name: "schema_subjects", used: schemas.subjectCount, limit: stored.schemaSubjects },
+    { name: "schema_versions", used: schemas.totals.versions, limit: stored.schemaVersions },
+    { name: "schema_bytes", used: schemas.totals.bytes, limit: stored.schemaBytes },
   ];
 }

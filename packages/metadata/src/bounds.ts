@@ -1,7 +1,6 @@
 // Everything that grows in a running cluster, with its limit. The metrics, the warnings in the log and in the cluster's status, and a
 // section of docs/reference/limits.md are all made from this table.
 import type { pb } from "@ottla/protocol";
-import { catalogLimits } from "./schemas/limits.ts";
 
 /** From this share of a limit on, an operator is told. The alert OttlaNearLimit has the same number. */
 const NEAR_SHARE = 0.8;
@@ -25,7 +24,8 @@ export interface Bound {
 const DELETE_SHARE_GROUPS =
   "Find unused share groups with `ottla group list` and delete them with `ottla group delete`, or raise `group.share.max.count`";
 const ALLOW_CONNECTIONS = "To allow more, raise `max.connections`, and also `ulimit -n` if the open files are what limits them";
-const DELETE_SUBJECTS = "Delete unused subjects in the registry with `DELETE /subjects/NAME`, and then again with `?permanent=true`";
+const DELETE_SUBJECTS =
+  "Delete unused subjects in the registry with `DELETE /subjects/NAME`, and then again with `?permanent=true`, or give the controllers more memory";
 
 export const bounds = {
   committed_offsets: {
@@ -34,6 +34,15 @@ export const bounds = {
     limit: "`offsets.max.count`, by default 1,000,000 (40,000)",
     cost: "0.1 kB and its metadata, and 1 kB for each group",
     atLimit: "a group cannot commit for a partition that is new to it, and reads that partition again after each restart",
+    remedy: "Delete unused groups with `ottla group delete --idle-for 1d`, or raise `offsets.max.count`",
+  },
+  offset_metadata_bytes: {
+    items: "metadata in committed offsets",
+    unit: "bytes",
+    scope: "cluster",
+    limit: "250 bytes times `offsets.max.count`, and at least 4 MiB",
+    cost: "Its size",
+    atLimit: "a group cannot commit with metadata for a partition that is new to it, and reads that partition again after each restart",
     remedy: "Delete unused groups with `ottla group delete --idle-for 1d`, or raise `offsets.max.count`",
   },
   transactional_ids: {
@@ -104,31 +113,31 @@ export const bounds = {
   acls: {
     items: "ACLs",
     scope: "cluster",
-    limit: 50_000,
+    limit: "50,000 (5,000)",
     cost: "2 kB (measured)",
     atLimit: "new ACLs are rejected",
-    remedy: "Remove some with `ottla acl remove`, or replace several with one prefixed ACL",
+    remedy: "Remove some with `ottla acl remove`, replace several with one prefixed ACL, or give the controllers more memory",
   },
   quotas: {
     items: "quotas",
     scope: "cluster",
-    limit: 10_000,
+    limit: "10,000 (2,000)",
     cost: "2 kB (measured)",
     atLimit: "new quotas are rejected",
-    remedy: "Remove some with `ottla quota remove`, or set a default quota instead",
+    remedy: "Remove some with `ottla quota remove`, set a default quota instead, or give the controllers more memory",
   },
   users: {
     items: "users",
     scope: "cluster",
-    limit: 100_000,
+    limit: "100,000 (4,000)",
     cost: "5 kB (measured)",
     atLimit: "new users are rejected",
-    remedy: "Delete some with `ottla user delete`",
+    remedy: "Delete some with `ottla user delete`, or give the controllers more memory",
   },
   schema_subjects: {
     items: "schema subjects",
     scope: "cluster",
-    limit: catalogLimits.subjects,
+    limit: "50,000 (2,000)",
     cost: "4 kB with its first version (measured)",
     atLimit: "new subjects are rejected",
     remedy: DELETE_SUBJECTS,
@@ -136,7 +145,7 @@ export const bounds = {
   schema_versions: {
     items: "schema versions",
     scope: "cluster",
-    limit: catalogLimits.versions,
+    limit: "100,000 (10,000)",
     cost: "1 kB",
     atLimit: "new versions are rejected",
     remedy: DELETE_SUBJECTS,
@@ -145,7 +154,7 @@ export const bounds = {
     items: "schemas",
     unit: "bytes",
     scope: "cluster",
-    limit: catalogLimits.bytes,
+    limit: "64 MiB (8 MiB)",
     cost: "Their size",
     atLimit: "new schemas are rejected",
     remedy: DELETE_SUBJECTS,

@@ -9,6 +9,7 @@ export { describeBrokerConfig, describeGroupConfig, describeNodeConfig, describe
 export type { FlushPolicy } from "./flush-policy.ts";
 export { checkGroupConfig, groupConfig, type GroupConfig, shareGroupStartMs } from "./group-config.ts";
 export { groupLimits } from "./group-limits.ts";
+export { metadataLimits } from "./metadata-limits.ts";
 export { httpApiRequiresAuthentication, httpApiScope } from "./http-api.ts";
 export { type InitialUser, initialUsers } from "./initial-users.ts";
 export { ignoredKafkaSetting } from "./kafka-names.ts";

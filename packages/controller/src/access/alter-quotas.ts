@@ -1,11 +1,10 @@
-import { bounds, METADATA_VERSION_WITH_ACLS, parseAddress } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS, parseAddress } from "@ottla/metadata";
 import { addressQuotaKinds, clientQuotaKinds, type pb, ProtocolError } from "@ottla/protocol";
+import { metadataLimits } from "@ottla/settings";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 
-/** Limited because every broker holds all quotas in memory. */
-const MAX_QUOTAS = bounds.quotas.limit;
 const MAX_NAME_LENGTH = 1024;
 
 /** The quotas that each combination of entity types can have. */
@@ -17,19 +16,20 @@ const quotaKinds: ReadonlyMap<string, readonly string[]> = new Map<string, reado
 ]);
 
 /** Sets and removes the quotas of users, client ids and addresses. If one change of an entity is invalid, none of its changes is made. */
-export function alterQuotas({ entry }: Context, { changes, validateOnly }: pb.AlterQuotasCall): pb.AlterQuotasAnswer {
+export function alterQuotas({ entry, config }: Context, { changes, validateOnly }: pb.AlterQuotasCall): pb.AlterQuotasAnswer {
   // Quotas need the metadata.version that introduced access control.
   requireMetadataVersion(entry.state, METADATA_VERSION_WITH_ACLS, "Quotas are supported");
+  const limit = metadataLimits(config).quotas;
   return {
     outcomes: changes.map((change) =>
       outcomeOf(() => {
         const { entity } = change;
         const before = entry.state.quotas.get(entity);
         const values = changedValues(checkEntity(entity), before?.values ?? [], change);
-        if (before === undefined && values.length > 0 && entry.state.quotas.size >= MAX_QUOTAS)
+        if (before === undefined && values.length > 0 && entry.state.quotas.size >= limit)
           throw new ProtocolError(
             "POLICY_VIOLATION",
-            `The cluster allows at most ${MAX_QUOTAS} quotas: remove some with "ottla quota remove", or set a default quota instead`,
+            `The cluster allows at most ${limit} quotas: remove some with "ottla quota remove", set a default quota instead, or give the controllers more memory`,
           );
         if (validateOnly) return;
         if (values.length > 0) entry.write({ case: "quota", value: { entity, values } });

@@ -1,15 +1,15 @@
 import { checkUserName, type pb, ProtocolError, SCRAM_ITERATIONS, scramKeys, type ScramMechanism, scramMechanisms } from "@ottla/protocol";
-import { bounds, METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
+import { metadataLimits } from "@ottla/settings";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 
-const USERS_MAX = bounds.users.limit;
 const SALT_BYTES_MAX = 256;
 
 /** Sets and removes the SCRAM credentials of users. Each change succeeds or fails independently of the others. */
-export function alterUsers({ entry }: Context, { changes }: pb.AlterUsersCall): pb.AlterUsersAnswer {
+export function alterUsers({ entry, config }: Context, { changes }: pb.AlterUsersCall): pb.AlterUsersAnswer {
   requireMetadataVersion(entry.state, METADATA_VERSION_WITH_ACLS, "User credentials are supported");
   const changeCounts = new Map<string, number>();
   const keyOf = ({ user, mechanism }: pb.CredentialChange): string => `${mechanism}/${user}`;
@@ -19,7 +19,7 @@ export function alterUsers({ entry }: Context, { changes }: pb.AlterUsersCall): 
     outcomeOf(() => {
       if (changeCounts.get(keyOf(change)) !== 1)
         throw new ProtocolError("DUPLICATE_RESOURCE", `The request changes a credential of user "${change.user}" more than once`);
-      alterCredential(entry, change);
+      alterCredential(entry, change, metadataLimits(config).users);
     }),
   );
   return { outcomes };
@@ -29,7 +29,7 @@ export function alterUsers({ entry }: Context, { changes }: pb.AlterUsersCall): 
  * Writes the record that sets or removes one credential.
  * @throws ProtocolError when the change is not possible
  */
-export function alterCredential(entry: PendingEntry, change: pb.CredentialChange): void {
+export function alterCredential(entry: PendingEntry, change: pb.CredentialChange, maxUsers = Infinity): void {
   const { user, remove } = change;
   const mechanism = scramMechanisms.find(({ id }) => id === change.mechanism);
   if (mechanism === undefined)
@@ -45,10 +45,10 @@ export function alterCredential(entry: PendingEntry, change: pb.CredentialChange
   }
   checkUserName(user);
   checkCredential(change, mechanism);
-  if (credentials.of(user) === undefined && credentials.userCount >= USERS_MAX)
+  if (credentials.of(user) === undefined && credentials.userCount >= maxUsers)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot add user "${user}": there are ${USERS_MAX} users, which is the limit; delete some with "ottla user delete"`,
+      `Cannot add user "${user}": the cluster allows at most ${maxUsers} users; delete some with "ottla user delete", or give the controllers more memory`,
     );
   const { iterations, salt, saltedPassword } = change;
   entry.write({

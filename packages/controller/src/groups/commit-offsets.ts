@@ -1,5 +1,6 @@
 import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_MIRRORS, type Topic } from "@ottla/metadata";
 import { NO_OFFSET, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { metadataLimits } from "@ottla/settings";
 import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
@@ -95,6 +96,7 @@ class Commit {
         "OFFSET_METADATA_TOO_LARGE",
         `Cannot commit an offset of group "${group}" with ${bytes} bytes of metadata: offset.metadata.max.bytes=${config.offsetMetadataMaxBytes}`,
       );
+    if (bytes > 0 && offset !== NO_OFFSET) this.#requireRoomForMetadata(topicId, partition);
     // NO_OFFSET removes the committed offset of the partition, so it cannot exceed offsets.max.count.
     if (this.#mayExceedLimit && offset !== NO_OFFSET) this.#countIfNew(topicId, partition);
     const { decidedAtMs: commitTimeMs } = entry;
@@ -126,6 +128,20 @@ class Commit {
       this.#topicId = topicId;
     }
     return this.#topic;
+  }
+
+  /** An offset that exists can always be committed again, or a running consumer would lose its progress.
+   * @throws ProtocolError POLICY_VIOLATION if the offset is new, and the metadata of all offsets has reached its limit */
+  #requireRoomForMetadata(topicId: Uint8Array, partition: number): void {
+    const { entry, config } = this.#context;
+    const { group } = this.#call;
+    const { offsets } = entry.state;
+    const limit = metadataLimits(config).offsetMetadataBytes;
+    if (offsets.metadataBytes >= limit && !offsets.get(group, uuidFromBytes(topicId), partition))
+      throw new ProtocolError(
+        "POLICY_VIOLATION",
+        `Cannot commit another offset with metadata for group "${group}": the cluster stores at most ${limit} bytes of such metadata; delete unused groups with "ottla group delete --idle-for 1d", or raise offsets.max.count`,
+      );
   }
 
   /**

@@ -25,8 +25,8 @@ function decideChange(context: Context, { subject, basis, change }: pb.ChangeSch
   const { entry } = context;
   if (change.case === "register") return registerSchema(context, subject, basis, change.value);
   checkBasis(entry.state.schemas, subject, basis, []);
-  if (change.case === "delete") return { id: 0, versions: deleteVersions(entry, subject, change.value) };
-  if (change.case === "configure") configureSubject(entry, subject, change.value);
+  if (change.case === "delete") return { id: 0, versions: deleteVersions(context, subject, change.value) };
+  if (change.case === "configure") configureSubject(context, subject, change.value);
   else if (change.case === "clear") entry.write({ case: "removeAllSchemas", value: {} });
   else throw new ProtocolError("UNSUPPORTED_VERSION", "This controller does not know the change; run nodes of the same version");
   return { id: 0, versions: [] };

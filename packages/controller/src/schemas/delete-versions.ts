@@ -1,11 +1,13 @@
 import { catalogLimits, SchemaChangeRefused, type SchemaTables, type SubjectVersion } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
+import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { writeSubject } from "./subjects.ts";
 
 /** Deletes one version of a subject, or all. A soft-deleted version's schema can still be read by its id.
  * @returns the numbers of the deleted versions */
-export function deleteVersions(entry: PendingEntry, subject: string, request: pb.DeleteVersions): number[] {
+export function deleteVersions(context: Context, subject: string, request: pb.DeleteVersions): number[] {
+  const { entry } = context;
   const { schemas } = entry.state;
   const { permanent } = request;
   const versions = versionsToDelete(schemas, subject, request);
@@ -15,7 +17,7 @@ export function deleteVersions(entry: PendingEntry, subject: string, request: pb
     else entry.write({ case: "subjectVersion", value: { ...each, deleted: true } });
   }
   if (permanent && request.version === undefined)
-    writeSubject(entry, { subject, lastVersion: schemas.subjectRecords.get(subject)?.lastVersion ?? 0, settings: undefined });
+    writeSubject(context, { subject, lastVersion: schemas.subjectRecords.get(subject)?.lastVersion ?? 0, settings: undefined });
   forgetDeletedSchemas(entry);
   return versions.map(({ version }) => version);
 }

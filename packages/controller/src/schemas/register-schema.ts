@@ -1,19 +1,15 @@
 import { catalogLimits, contentBytes, SchemaChangeRefused, type SchemaChangeResult, type SchemaTables } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
+import { metadataLimits } from "@ottla/settings";
 import { unusedSchemaId } from "../cluster/clock-counters.ts";
 import type { Context } from "../commands/context.ts";
-import type { PendingEntry } from "../state/pending-entry.ts";
 import { checkBasis, writeSubject } from "./subjects.ts";
 
 const MAKE_ROOM = "delete unused subjects or versions permanently";
 
 /** Adds a version to a subject. Subjects with the same schema share its id, and an id never means another schema (invariant I1). */
-export function registerSchema(
-  { entry, mayBeRestored }: Context,
-  subject: string,
-  basis: string,
-  schema: pb.RegisterSchema,
-): SchemaChangeResult {
+export function registerSchema(context: Context, subject: string, basis: string, schema: pb.RegisterSchema): SchemaChangeResult {
+  const { entry, config, mayBeRestored } = context;
   const { schemas } = entry.state;
   const fingerprint = schemas.fingerprint(schema);
   const sameIds = schemas.withFingerprint(fingerprint).map(({ id }) => id);
@@ -29,12 +25,12 @@ export function registerSchema(
   checkReferences(schemas, schema);
 
   const id = schema.id ?? sameIds[0] ?? (mayBeRestored ? unusedSchemaId(schemas.lastId + 1, entry.decidedAtMs) : schemas.lastId + 1);
-  if (!sameIds.includes(id)) addSchema(entry, id, fingerprint, schema);
+  if (!sameIds.includes(id)) addSchema(context, id, fingerprint, schema);
   const record = schemas.subjectRecords.get(subject);
   const lastVersion = record?.lastVersion ?? 0;
   const version = schema.version ?? lastVersion + 1;
-  if (!existing) checkNewVersion(schemas, subject, version);
-  if (version > lastVersion) writeSubject(entry, { subject, lastVersion: version, settings: record?.settings });
+  if (!existing) checkNewVersion(schemas, subject, version, metadataLimits(config).schemaVersions);
+  if (version > lastVersion) writeSubject(context, { subject, lastVersion: version, settings: record?.settings });
   entry.write({ case: "subjectVersion", value: { subject, version, id, deleted: false } });
   return { id, versions: [version] };
 }
@@ -50,7 +46,7 @@ function checkReferences(schemas: SchemaTables, { id, references }: pb.RegisterS
   }
 }
 
-function addSchema(entry: PendingEntry, id: number, fingerprint: string, schema: pb.RegisterSchema): void {
+function addSchema({ entry, config }: Context, id: number, fingerprint: string, schema: pb.RegisterSchema): void {
   const { schemas } = entry.state;
   if (id > catalogLimits.number)
     throw new SchemaChangeRefused("limit", `Schema id ${catalogLimits.number}, the highest, is given; import the schema with an unused id`);
@@ -60,10 +56,11 @@ function addSchema(entry: PendingEntry, id: number, fingerprint: string, schema:
   if (owner && owner.fingerprint !== fingerprint)
     throw new SchemaChangeRefused("taken", `The guid ${guid} belongs to another schema, which has id ${owner.id}`);
   const bytes = contentBytes(schema);
-  if (schemas.totals.bytes + bytes > catalogLimits.bytes)
+  const limit = metadataLimits(config).schemaBytes;
+  if (schemas.totals.bytes + bytes > limit)
     throw new SchemaChangeRefused(
       "limit",
-      `The registry's schemas have ${schemas.totals.bytes} bytes and this one has ${bytes}, but the limit is ${catalogLimits.bytes}; ${MAKE_ROOM}`,
+      `The registry's schemas have ${schemas.totals.bytes} bytes and this one has ${bytes}, but the limit is ${limit}; ${MAKE_ROOM}, or give the controllers more memory`,
     );
   if (schemas.deleted.has(id)) entry.write({ case: "removeSchema", value: { id } });
   if (id > schemas.lastId) entry.write({ case: "schemaIds", value: { ...schemas.ids, lastId: id } });
@@ -81,8 +78,8 @@ function checkIdIsFree(schemas: SchemaTables, id: number, fingerprint: string): 
   if (former === undefined && id <= schemas.ids.forgottenId) refuse("may have belonged to another schema that was deleted");
 }
 
-function checkNewVersion(schemas: SchemaTables, subject: string, version: number): void {
-  const { number, versions, versionsPerSubject } = catalogLimits;
+function checkNewVersion(schemas: SchemaTables, subject: string, version: number, maxVersions: number): void {
+  const { number, versionsPerSubject } = catalogLimits;
   const other = schemas.version(subject, version);
   if (other)
     throw new SchemaChangeRefused("taken", `Version ${version} of subject "${subject}" exists already, with schema id ${other.id}`);
@@ -90,6 +87,9 @@ function checkNewVersion(schemas: SchemaTables, subject: string, version: number
     throw new SchemaChangeRefused("limit", `Subject "${subject}" has reached version ${number}, the highest; use another subject`);
   if (schemas.versions(subject).length >= versionsPerSubject)
     throw new SchemaChangeRefused("limit", `Subject "${subject}" has ${versionsPerSubject} versions, which is the limit; ${MAKE_ROOM}`);
-  if (schemas.totals.versions >= versions)
-    throw new SchemaChangeRefused("limit", `The registry has ${versions} versions, which is the limit; ${MAKE_ROOM}`);
+  if (schemas.totals.versions >= maxVersions)
+    throw new SchemaChangeRefused(
+      "limit",
+      `The registry has ${schemas.totals.versions} versions, and the limit is ${maxVersions}; ${MAKE_ROOM}, or give the controllers more memory`,
+    );
 }

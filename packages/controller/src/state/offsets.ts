@@ -16,11 +16,17 @@ export class Offsets {
   readonly #byGroup = new Map<string, Map<FactKey, OffsetsFact>>();
   readonly #byTopic = new Map<Uuid, Map<FactKey, OffsetsFact>>();
   #count = 0;
+  #metadataBytes = 0;
   /** How many offsets have a record of their own. Usually none has, and lookups then skip the search for one. */
   #ownRecordCount = 0;
 
   get count(): number {
     return this.#count;
+  }
+
+  /** The size of the metadata texts of all offsets, in UTF-8. */
+  get metadataBytes(): number {
+    return this.#metadataBytes;
   }
 
   get groupCount(): number {
@@ -62,6 +68,7 @@ export class Offsets {
     putNested(this.#byGroup, value.group, key, after);
     putNested(this.#byTopic, uuidFromBytes(value.topicId), key, after);
     this.#count += offsetCountOf(after) - offsetCountOf(before);
+    this.#metadataBytes += metadataBytesOf(after) - metadataBytesOf(before);
     if (!("partitions" in value)) this.#ownRecordCount += (after ? 1 : 0) - (before ? 1 : 0);
   }
 }
@@ -69,6 +76,11 @@ export class Offsets {
 function offsetCountOf(fact: OffsetsFact | null): number {
   if (!fact) return 0;
   return "partitions" in fact ? fact.partitions.length : 1;
+}
+
+function metadataBytesOf(fact: OffsetsFact | null): number {
+  if (!fact) return 0;
+  return "partitions" in fact ? fact.metadata.reduce((sum, text) => sum + Buffer.byteLength(text), 0) : Buffer.byteLength(fact.metadata);
 }
 
 function* offsetsIn(facts: Iterable<OffsetsFact>): Iterable<pb.OffsetRecord> {

@@ -1,4 +1,4 @@
-/** Every node holds the whole registry in memory, and a broker receives all of it when it connects. */
+/** The limits of the registry that do not depend on the memory. Its totals are in `metadataLimits`. */
 export const catalogLimits = {
   /** Of one schema's text, in UTF-8. */
   textBytes: 1 << 20,
@@ -6,13 +6,7 @@ export const catalogLimits = {
   references: 100,
   /** Of a subject, or of a reference's name, in UTF-8. */
   nameBytes: 500,
-  /** The texts and references of all schemas. */
-  bytes: 64 << 20,
-  /** Of all subjects, soft-deleted ones included. Every schema has at least one. */
-  versions: 100_000,
   versionsPerSubject: 5000,
-  /** Those that only have settings count too. */
-  subjects: 50_000,
   /** The permanently deleted schemas whose ids are remembered one by one. */
   deletedSchemas: 50_000,
   /** The highest id or version: clients read both as int32. */
