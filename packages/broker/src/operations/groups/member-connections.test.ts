@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { memoryHost, NetworkError, type Reason, silentLogger } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
@@ -13,7 +14,7 @@ function rig(isHeard: () => boolean = () => false) {
     asked.push({ atMs: clock.monotonicMs(), value });
     return Promise.resolve({ ended: !isHeard() } as never);
   };
-  const components = { timeouts: new Timeouts(clock), logger: silentLogger, controllerLink: { command } };
+  const components = { clock, timeouts: new Timeouts(clock), logger: silentLogger, controllerLink: { command } };
   const connections = new MemberConnections();
   const call: pb.ConsumerHeartbeatCall = {
     group: "g",
@@ -39,6 +40,7 @@ function rig(isHeard: () => boolean = () => false) {
     connect() {
       const connection = new AbortController();
       return {
+        listeners: () => getEventListeners(connection.signal, "abort").length,
         beat: (o: Partial<pb.ConsumerHeartbeatCall> = {}) => connections.recordHeartbeat(components, connection, { ...call, ...o }),
         end: (kind: Reason["kind"], code?: string) =>
           connection.abort(new NetworkError({ kind, ...(code !== undefined && { code }), message: "the connection has ended" })),
@@ -85,4 +87,18 @@ test("while the controllers refuse to end the session they are asked again, at m
   connection.end("reset");
   await pass(20_000);
   expect(asked).toHaveLength(3);
+});
+
+test("a connection that stays open does not accumulate the members that have left through another broker", async () => {
+  const { asked, connect, pass } = rig();
+  const connection = connect();
+  for (let minute = 0; minute < 600; minute++) {
+    connection.beat();
+    connection.beat({ memberId: `short-lived-${minute}` });
+    await pass(60_000);
+  }
+  expect(connection.listeners()).toBeLessThan(25);
+  connection.end("reset");
+  await pass(2_000);
+  expect(asked.map(({ value }) => value)).toContainEqual(expect.objectContaining({ memberId: "m" }));
 });

@@ -11,8 +11,11 @@ const ATTEMPTS = 3;
 const END_SESSION_TIMEOUT_MS = 5_000;
 /** Extra delay, so that a heartbeat that this broker was still relaying when the connection broke reaches the controllers first. */
 const RELAY_MARGIN_MS = 100;
+/** A member may leave through another broker while its connection to this one stays open. It is forgotten after this long without a
+ * heartbeat here. Should it still be in its group, its session timeout applies. */
+const FORGET_AFTER_MS = 600_000;
 
-interface MemberComponents extends Components<"timeouts" | "logger"> {
+interface MemberComponents extends Components<"clock" | "timeouts" | "logger"> {
   /** Sends commands to the controllers. */
   readonly controllerLink: Pick<BrokerComponents["controllerLink"], "command">;
 }
@@ -23,6 +26,7 @@ interface ConnectedMember {
   readonly onEnd: () => void;
   /** The member's latest heartbeat. */
   call: pb.ConsumerHeartbeatCall;
+  heardMs: number;
 }
 
 /**
@@ -32,6 +36,7 @@ interface ConnectedMember {
  */
 export class MemberConnections {
   readonly #members = new Map<string, ConnectedMember>();
+  #sweptMs = Number.NEGATIVE_INFINITY;
 
   /** Call this with each heartbeat of a consumer. */
   recordHeartbeat(components: MemberComponents, { signal }: Pick<RequestContext, "signal">, call: pb.ConsumerHeartbeatCall): void {
@@ -41,13 +46,25 @@ export class MemberConnections {
     const previous = this.#members.get(key);
     // A negative member epoch means that the member is leaving the group.
     const isWatched = call.disconnectTimeoutMs > 0 && call.memberEpoch >= 0 && !signal.aborted;
-    if (previous?.connection === signal && isWatched) return void (previous.call = call);
-    previous?.connection.removeEventListener("abort", previous.onEnd);
-    this.#members.delete(key);
+    const heardMs = components.clock.monotonicMs();
+    if (previous?.connection === signal && isWatched) return void Object.assign(previous, { call, heardMs });
+    if (previous !== undefined) this.#forget(key, previous);
     if (!isWatched) return;
+    this.#forgetSilentMembers(heardMs);
     const onEnd = (): void => this.#onConnectionClosed(components, key);
-    this.#members.set(key, { connection: signal, onEnd, call });
+    this.#members.set(key, { connection: signal, onEnd, call, heardMs });
     signal.addEventListener("abort", onEnd, { once: true });
+  }
+
+  #forgetSilentMembers(nowMs: number): void {
+    if (nowMs - this.#sweptMs < FORGET_AFTER_MS) return;
+    this.#sweptMs = nowMs;
+    for (const [key, member] of this.#members) if (nowMs - member.heardMs >= FORGET_AFTER_MS) this.#forget(key, member);
+  }
+
+  #forget(key: string, { connection, onEnd }: ConnectedMember): void {
+    connection.removeEventListener("abort", onEnd);
+    this.#members.delete(key);
   }
 
   #onConnectionClosed(components: MemberComponents, key: string): void {
