@@ -1,6 +1,7 @@
 // What it costs a broker to check compressed batches on produce, for each codec: processor time of all threads for each MiB of records, and
 // how much of it keeps the event loop busy. The records are JSON of about 250 bytes. Checking the same records without compression is the
 // baseline.
+import { MAX_DECOMPRESSED_BYTES } from "@ottla/protocol";
 import { performance } from "node:perf_hooks";
 import { BatchChecker } from "../packages/broker/src/operations/records/batch-checker.ts";
 import { nodeHost } from "../packages/host/src/index.ts";
@@ -15,7 +16,7 @@ const batchesPerTurn = 8;
 
 const { rounds } = await benchOptions();
 const { clock, codecs } = nodeHost();
-const checker = new BatchChecker(clock, codecs);
+const checker = new BatchChecker(clock, codecs, MAX_DECOMPRESSED_BYTES);
 const below = seeded(1);
 
 function order(): string {

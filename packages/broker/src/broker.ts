@@ -210,7 +210,10 @@ export class Broker implements AsyncDisposable {
       askBroker: this.#askBroker,
     });
     this.#lagSampler = new LagSampler({ ...taskOptions, controllerLink, askBroker: this.#askBroker });
-    this.#batchPreparation = new BatchPreparation({ clock, codecs: options.host.codecs, logger, image, controllerLink });
+    this.#batchPreparation = new BatchPreparation(
+      { clock, codecs: options.host.codecs, logger, image, controllerLink },
+      memoryBudget(config, "checkedBatch"),
+    );
     // The last argument returns the cluster id or, in `notYet`, why this broker cannot serve clients.
     this.#clients = new ClientConnections(this.#operationComponents(), options.kafka, () =>
       this.#membership.isReady && image.clusterId !== null ? image.clusterId : { notYet: "is starting" },

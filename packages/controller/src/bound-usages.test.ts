@@ -76,3 +76,11 @@ test("once the metadata of offsets fills its limit, only new offsets with metada
   expect([commit("g0", 4_000), commit("plain", 0)]).toEqual(["", ""]);
   expect([commit("h0", 0), commit("new", 1_000)]).toEqual(["", ""]);
 });
+
+test("a controller with 256 MB rejects more partitions than it could load again", () => {
+  const { decisions, warnings } = smallCluster();
+  decisions.create({ name: "many", partitions: 7_999 });
+  expect(decisions.create({ name: "two", partitions: 2 })[0]?.errorMessage).toContain("the limit is 8000");
+  expect(decisions.create({ name: "one", partitions: 1 })[0]?.errorMessage).toBe("");
+  expect(warnings()).toMatchObject([{ name: "partitions" }]);
+});

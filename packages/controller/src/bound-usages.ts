@@ -1,4 +1,4 @@
-import { type BoundUsage, usageOfFixed } from "@ottla/metadata";
+import type { BoundUsage } from "@ottla/metadata";
 import { groupLimits, metadataLimits, type NodeConfig } from "@ottla/settings";
 import { configuredGroupCount } from "./configs/initial-group-settings.ts";
 import { consumerGroupCount, memberCount, shareProgressCount } from "./groups/limits.ts";
@@ -20,7 +20,7 @@ export function boundUsages(state: State, shareMembers: Pick<ShareMembers, "coun
     { name: "share_groups", used: state.groups.shareGroupCount, limit: limits.shareGroups },
     { name: "share_progress", used: shareProgressCount(state), limit: limits.shareProgress },
     { name: "group_settings", used: configuredGroupCount(state), limit: limits.configuredGroups },
-    usageOfFixed("partitions", state.topics.partitionCount),
+    { name: "partitions", used: state.topics.partitionCount, limit: stored.partitions },
     { name: "acls", used: state.acls.size, limit: stored.acls },
     { name: "quotas", used: state.quotas.size, limit: stored.quotas },
     { name: "users", used: state.credentials.userCount, limit: stored.users },

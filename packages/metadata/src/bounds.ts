@@ -105,10 +105,10 @@ export const bounds = {
   partitions: {
     items: "partitions",
     scope: "cluster",
-    limit: 200_000,
+    limit: "200,000 (8,000)",
     cost: "1 kB on each node",
     atLimit: "new topics and partitions are rejected",
-    remedy: "Delete unused topics with `ottla topic delete`",
+    remedy: "Delete unused topics with `ottla topic delete`, or give the controllers more memory",
   },
   acls: {
     items: "ACLs",

@@ -1,4 +1,5 @@
 // Divides the memory that a node's process may use among its buffers, caches and state (docs/operations/sizing.md).
+import { MAX_DECOMPRESSED_BYTES } from "@ottla/protocol";
 import { brokerSettingTable } from "./broker-settings.ts";
 import type { LoadedConfig } from "./load.ts";
 import { type NodeConfig, nodeSettings } from "./node-settings.ts";
@@ -48,6 +49,8 @@ const rejectingBudgets = {
   httpBodies: 160 * MiB,
   /** Large decompressed batches for HTTP readers, in each of two threads. */
   httpReads: 256 * MiB,
+  /** What a produced batch may expand to while it is checked. */
+  checkedBatch: MAX_DECOMPRESSED_BYTES,
 } as const;
 const FULL_REJECTING_BYTES = 1024 * MiB;
 const LEAST_REJECTING_BYTES = 16 * MiB;
@@ -57,7 +60,7 @@ export type MemoryBudget = keyof typeof budgets | keyof typeof rejectingBudgets;
 type PlannedConfig = Pick<NodeConfig, "nodeMemoryBytes">;
 
 export function memoryBudget(config: PlannedConfig, name: MemoryBudget): number {
-  if (name === "httpBodies" || name === "httpReads")
+  if (name === "httpBodies" || name === "httpReads" || name === "checkedBatch")
     return Math.max(LEAST_REJECTING_BYTES, Math.floor(shareOf(config, FULL_REJECTING_BYTES) * rejectingBudgets[name]));
   const [fullBytes, leastBytes] = budgets[name];
   return scaledToMemory(config, fullBytes, leastBytes);

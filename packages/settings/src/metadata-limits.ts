@@ -8,6 +8,8 @@ const METADATA_BYTES_PER_OFFSET = 250;
 /** The limits on what the whole cluster stores in memory (docs/reference/limits.md). A node loads all of it at each start, so more than
  * fits would get the node killed again and again. */
 export interface MetadataLimits {
+  /** A single node could still load this many, although it warns of its replicas much earlier. */
+  readonly partitions: number;
   readonly acls: number;
   readonly quotas: number;
   readonly users: number;
@@ -23,6 +25,7 @@ export interface MetadataLimits {
 
 export function metadataLimits(config: NodeConfig): MetadataLimits {
   return {
+    partitions: scaledToMemory(config, 200_000, 4_000),
     acls: scaledToMemory(config, 50_000, 5_000),
     quotas: scaledToMemory(config, 10_000, 2_000),
     users: scaledToMemory(config, 100_000, 2_000),

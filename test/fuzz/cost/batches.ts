@@ -1,5 +1,6 @@
 import { type CodecName, nodeHost } from "@ottla/host";
 import {
+  MAX_DECOMPRESSED_BYTES,
   BATCH_HEADER_BYTES,
   decompress,
   limits,
@@ -16,7 +17,7 @@ import type { Draw } from "../draw.ts";
 import type { CostTarget } from "./target.ts";
 
 const { clock, codecs } = nodeHost();
-const checker = new BatchChecker(clock, codecs);
+const checker = new BatchChecker(clock, codecs, MAX_DECOMPRESSED_BYTES);
 const XERIAL_HEADER = Buffer.from("82534e41505059000000000100000001", "hex");
 /** The records of a case have this many times its size, up to a little more than is decompressed. */
 const EXPANSION = 200;

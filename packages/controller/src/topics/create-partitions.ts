@@ -1,7 +1,8 @@
+import { metadataLimits } from "@ottla/settings";
 import type { Topic } from "@ottla/metadata";
 import { assert, ProtocolError, type pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
-import { MAX_PARTITIONS_PER_CLUSTER, MAX_PARTITIONS_PER_COMMAND } from "./create-topics.ts";
+import { MAX_PARTITIONS_PER_COMMAND } from "./create-topics.ts";
 import { findTopic } from "./find-topic.ts";
 import { failedOutcome, successOutcome } from "../commands/outcome.ts";
 import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
@@ -27,7 +28,7 @@ export function createPartitions(context: Context, call: pb.CreatePartitionsCall
  * @param budget how many partitions this request may still create; it is reduced here
  */
 function addPartitions(
-  { entry }: Context,
+  { entry, config }: Context,
   topic: Topic,
   wanted: pb.NewPartitions,
   validateOnly: boolean,
@@ -51,10 +52,11 @@ function addPartitions(
       "POLICY_VIOLATION",
       `Cannot add ${added} partitions to topic "${topic.name}": one request may create at most ${MAX_PARTITIONS_PER_COMMAND} partitions; split the request`,
     );
-  if (state.topics.partitionCount + added > MAX_PARTITIONS_PER_CLUSTER)
+  const limit = metadataLimits(config).partitions;
+  if (state.topics.partitionCount + added > limit)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot add ${added} partitions to topic "${topic.name}": the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}; delete unused topics with "ottla topic delete"`,
+      `Cannot add ${added} partitions to topic "${topic.name}": the cluster has ${state.topics.partitionCount}, and the limit is ${limit}; delete unused topics with "ottla topic delete", or give the controllers more memory`,
     );
   const [first] = topic.partitions;
   assert(first !== undefined, `topic ${topic.name} has no partitions`);

@@ -1,6 +1,6 @@
-import { bounds, isActive } from "@ottla/metadata";
+import { isActive } from "@ottla/metadata";
 import { mirrorSettings, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
+import { metadataLimits, checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
 import { requireLevelOfSetting } from "../configs/required-level.ts";
 import { checkTiering } from "../configs/tiering.ts";
 import { LIVE_BROKERS, RetryLaterError, type Context } from "../commands/context.ts";
@@ -11,7 +11,6 @@ import { checkAssignment, newPartition, placeReplicas } from "./placement.ts";
 
 /** How many partitions one command may create, as in Kafka. */
 export const MAX_PARTITIONS_PER_COMMAND = 10_000;
-export const MAX_PARTITIONS_PER_CLUSTER = bounds.partitions.limit;
 /** A voter (a member of the controller quorum) counts as running if the leader has heard from it within this time, which is longer than the
  * heartbeat interval. */
 const MAX_VOTER_SILENCE_MS = 1000;
@@ -137,7 +136,7 @@ function countUnregisteredVoters({ entry, quorum }: Context): number {
     ).length;
 }
 
-function create({ entry }: Context, { topic, partitions, factor }: Plan, validateOnly: boolean): pb.CreatedTopic {
+function create({ entry, config }: Context, { topic, partitions, factor }: Plan, validateOnly: boolean): pb.CreatedTopic {
   const { state } = entry;
   const collision = state.topics.byMetricName(topic.name);
   if (collision)
@@ -145,10 +144,11 @@ function create({ entry }: Context, { topic, partitions, factor }: Plan, validat
       "INVALID_TOPIC_EXCEPTION",
       `Cannot create topic "${topic.name}": topic "${collision.name}" exists, and names that differ only in '.' and '_' would share their metrics; choose another name`,
     );
-  if (state.topics.partitionCount + partitions > MAX_PARTITIONS_PER_CLUSTER)
+  const limit = metadataLimits(config).partitions;
+  if (state.topics.partitionCount + partitions > limit)
     throw new ProtocolError(
       "POLICY_VIOLATION",
-      `Cannot create topic "${topic.name}" with ${partitions} partitions: the cluster has ${state.topics.partitionCount}, and the limit is ${MAX_PARTITIONS_PER_CLUSTER}; delete unused topics with "ottla topic delete"`,
+      `Cannot create topic "${topic.name}" with ${partitions} partitions: the cluster has ${state.topics.partitionCount}, and the limit is ${limit}; delete unused topics with "ottla topic delete", or give the controllers more memory`,
     );
   topic.assignments.forEach(({ nodes }, partition) => checkAssignment(state, partition, nodes, factor));
   const replicas = topic.assignments.length > 0 ? topic.assignments.map(({ nodes }) => nodes) : placeReplicas(state, partitions, factor);

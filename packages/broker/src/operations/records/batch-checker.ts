@@ -4,7 +4,6 @@ import {
   type BatchHeader,
   decompress,
   decompressSync,
-  MAX_DECOMPRESSED_BYTES,
   provesCorruption,
   RecordCheck,
   type RecordTimes,
@@ -32,9 +31,12 @@ export interface CheckedRecords {
 export class BatchChecker {
   readonly #clock: Clock;
   readonly #codecs: Codecs;
+  readonly #maxBytes: number;
   #inlineBytesLeft = INLINE_BYTES_PER_TURN;
 
-  constructor(clock: Clock, codecs: Codecs) {
+  /** @param maxBytes what a batch may expand to */
+  constructor(clock: Clock, codecs: Codecs, maxBytes: number) {
+    this.#maxBytes = maxBytes;
     this.#clock = clock;
     this.#codecs = codecs;
   }
@@ -63,7 +65,7 @@ export class BatchChecker {
    * @throws ProtocolError as {@link decompress} and {@link RecordCheck.advance} */
   async check(batch: Uint8Array, header: BatchHeader, schemaIds: SchemaIdScan | null = null): Promise<CheckedRecords> {
     const block = view(batch, BATCH_HEADER_BYTES, batch.length);
-    const bytes = header.codec === "none" ? block : await decompress(header.codec, block, this.#codecs, MAX_DECOMPRESSED_BYTES);
+    const bytes = header.codec === "none" ? block : await decompress(header.codec, block, this.#codecs, this.#maxBytes);
     const check = new RecordCheck(header, bytes, 0, schemaIds);
     while (!check.advance(STEP_BYTES)) await new Promise<void>((resolve) => this.#clock.soon(resolve));
     return { bytes, times: check.times };

@@ -107,6 +107,13 @@ test(
   },
 );
 
+test("with 256 MB of memory, a batch is checked only if it expands to at most 16 MiB", async () => {
+  const rig = await kafkaRig({ config: { nodeMemoryBytes: 256 << 20 } });
+  const ofZeros = (bytes: number) => rawBatch(gzipSync(Buffer.alloc(bytes), { level: 1 }), { timestamp });
+  expect(await sendAll(rig, ofZeros(16 << 20), ofZeros((16 << 20) + 1))).toEqual(["INVALID_RECORD", 0]);
+  expect(uncheckedCount(rig)).toBe(1);
+});
+
 test("a batch whose codec is missing is stored and counted", async () => {
   const missing = (): never => {
     throw new CodecUnavailableError("gzip", "zlib");

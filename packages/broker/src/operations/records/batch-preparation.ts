@@ -58,9 +58,9 @@ export class BatchPreparation {
   /** The last pending append of each partition. */
   readonly #queues = new Map<Partition, Promise<unknown>>();
 
-  constructor(components: Components<"clock" | "codecs" | "controllerLink" | "image" | "logger">) {
+  constructor(components: Components<"clock" | "codecs" | "controllerLink" | "image" | "logger">, maxCheckedBytes: number) {
     this.#components = components;
-    this.#checker = new BatchChecker(components.clock, components.codecs);
+    this.#checker = new BatchChecker(components.clock, components.codecs, maxCheckedBytes);
     this.#schemas = new SchemaValidation(components.clock, components.image, components.controllerLink);
     this.#warnings = new ClientWarnings(components.clock, components.logger, WARN_EVERY_MS);
   }
