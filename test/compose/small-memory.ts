@@ -104,6 +104,8 @@ async function runLoad(directory: string, peak: PeakMemory): Promise<void> {
     kcat(`consumer-${at}`, "done", "-C", "-t", "backlog", "-o", "beginning", "-c", String(BACKLOG_CALLS * LINES), "-q", "-f", ""),
   );
   const tableWriter = kcat("table", "restart", "-P", "-t", "table", "-K", ":", "-l", keys);
+  // The add-ons of these codecs have allocators of their own.
+  const compressing = ["lz4", "snappy", "zstd"].map((codec) => kcat(codec, "restart", "-P", "-t", "live", "-z", codec, "-l", lines));
   let isOver = false;
   const repeat = async (work: () => Promise<unknown>): Promise<void> => {
     while (!isOver) await work();
@@ -123,7 +125,7 @@ async function runLoad(directory: string, peak: PeakMemory): Promise<void> {
       programs.until("the consumers, a compaction and a backup", isAllDone, 600_000),
     ].map((work) => work.finally(() => (isOver = true))),
   );
-  await tableWriter.stop();
+  await Promise.all([tableWriter, ...compressing].map((writer) => writer.stop()));
 }
 
 async function readAll(ottla: Ottla): Promise<void> {
