@@ -15,6 +15,7 @@ export {
   type BatchHeader,
   correctMaxTimestamp,
   countRecords,
+  LATE_RETRY_EPOCH,
   readBatchHeader,
   tryReadBatchHeader,
   setBaseOffset,

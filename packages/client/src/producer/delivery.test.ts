@@ -136,20 +136,3 @@ describe("whatever happens to streams, answers and leaders", () => {
     );
   });
 });
-
-test.each([
-  { appended: true, outcome: "unknown" },
-  { appended: false, outcome: "delivered" },
-])("after five minutes, a batch is sent again only if it is certainly not in the log (%o)", async ({ appended, outcome }) => {
-  await using cluster = await FakeCluster.start();
-  cluster.addTopic("t", 1);
-  const untilMs = cluster.clock.monotonicMs() + 300_000;
-  cluster.onProduce = () => (cluster.clock.monotonicMs() < untilMs ? { kind: "error", error: "NOT_ENOUGH_REPLICAS", appended } : undefined);
-  const producer = cluster.client().producer({ deliveryTimeoutMs: 3_600_000 });
-  const sent = producer.send("t", { value: "late" }).then(
-    () => "delivered",
-    (error: unknown) => (error instanceof ProduceError ? error.outcome : error),
-  );
-  expect(await cluster.run(sent, 3_600_000)).toBe(outcome);
-  expect(await cluster.run(producer.send("t", { value: "next" }), 3_600_000)).toMatchObject({ offset: 1 });
-});

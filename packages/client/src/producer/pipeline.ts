@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/runtime";
-import { ProtocolError } from "@ottla/protocol";
+import { LATE_RETRY_EPOCH, ProtocolError, setLeaderEpoch } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { Batch } from "./batch.ts";
 import { encodeForSending } from "./encode.ts";
@@ -180,16 +180,13 @@ export class Pipeline {
     }
     for (;;) {
       const batch = queue.take(this.#cluster.host.clock.monotonicMs(), wantedBytes);
-      if (batch !== null && this.#mayBeForgotten(queue, batch)) {
-        const why = `not acknowledged within ${RECOGNIZED_FOR_MS} ms after it was sent, so the broker might not recognize a retry as a duplicate`;
-        this.#responses.fail(queue, batch, "REQUEST_TIMED_OUT", why, { maybeAppended: true, cause: batch.lastError });
-        continue;
-      }
-      if (batch === null || batch.encoded !== null) return batch;
-      this.#encode(queue, batch);
+      if (batch === null) return null;
+      if (batch.encoded === null) this.#encode(queue, batch);
       // Without compression the batch is encoded by now. If it is still being compressed, or has failed (`settled`), try the next batch of
       // the queue.
-      if (batch.encoded !== null && !batch.settled) return batch;
+      if (batch.encoded === null || batch.settled) continue;
+      if (this.#mayBeForgotten(queue, batch)) setLeaderEpoch(batch.encoded, LATE_RETRY_EPOCH);
+      return batch;
     }
   }
 

@@ -148,6 +148,12 @@ export function setBaseOffset(batch: Uint8Array, offset: number): void {
   writeInt64(dataView(batch), field.baseOffset, offset);
 }
 
+/**
+ * A producer puts this in place of the leader epoch when it sends a batch again so late that the broker may have dropped its state.
+ * Without that state, the leader rejects the batch, because it cannot tell whether it is a duplicate.
+ */
+export const LATE_RETRY_EPOCH = -2;
+
 /** Sets the leader epoch in place. The CRC does not cover it. */
 export function setLeaderEpoch(batch: Uint8Array, epoch: number): void {
   dataView(batch).setInt32(field.leaderEpoch, epoch);

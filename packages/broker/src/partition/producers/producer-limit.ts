@@ -1,7 +1,7 @@
 // Bounds the producer states of all replicas of a broker together (docs/reference/compatibility.md#producer-state).
 import type { Clock, Logger, ProcessMemory } from "@ottla/host";
 import { bounds } from "@ottla/metadata";
-import { type BatchHeader, ProtocolError } from "@ottla/protocol";
+import { type BatchHeader, LATE_RETRY_EPOCH, ProtocolError } from "@ottla/protocol";
 import { type NodeConfig, producerStatesWithinMemory } from "@ottla/settings";
 import { isRecent, mayBeRetry, RETRY_WINDOW_MS } from "./dropped-producers.ts";
 import { Producers, SHARE_MAX } from "./producers.ts";
@@ -87,6 +87,7 @@ export class ProducerLimit {
    * Decides whether a leader may append a batch of a producer for which it has no state.
    * @param partition its name in messages
    * @throws ProtocolError NOT_ENOUGH_REPLICAS, because every client retries that error and knows that nothing was appended
+   * @throws ProtocolError POLICY_VIOLATION for a late retry, which no further attempt can help
    */
   requireRoom(account: ProducerAccount, { header, timestamp, refusedBefore }: FirstBatch, partition: string): void {
     const nowMs = this.#clock.wallMs();
@@ -94,6 +95,11 @@ export class ProducerLimit {
       new ProtocolError("NOT_ENOUGH_REPLICAS", `Cannot accept producer ${header.producerId} in ${partition} yet: ${why}`, {
         notAppended: true,
       });
+    if (header.leaderEpoch === LATE_RETRY_EPOCH)
+      throw new ProtocolError(
+        "POLICY_VIOLATION",
+        `Cannot tell whether this batch is already in ${partition}: it was first sent over ${RETRY_WINDOW_MS / 60_000} minutes ago, and the broker has no state of producer ${header.producerId}`,
+      );
     this.trimIfDue();
     const count = this.#kept + this.#added;
     if (count >= this.maxStates * (account.producers.size < this.#share ? RESERVE_UP_TO : 1)) {
