@@ -9,6 +9,7 @@ import { KAFKA_PORT } from "../../packages/simulator/src/cluster/settings.ts";
 import { DATA_DIRECTORY } from "../../packages/simulator/src/machine/machine.ts";
 import { STORE_URL } from "../../packages/simulator/src/remote/remote-scenario.ts";
 import { Churn } from "./churn.ts";
+import { heapByOwner } from "./heap-owners.ts";
 import { countLiveObjects } from "./live-objects.ts";
 import type { Sample } from "./growth.ts";
 import { Load } from "./load.ts";
@@ -23,6 +24,12 @@ const ROUNDS_PER_SAMPLE = 4;
 /** The part of each round that is simulated. */
 const ROUND_MS = 3_000;
 const MEMORY_BYTES = 256 << 20;
+/** The heap that the three nodes and the clients may hold together at the end. It is less than the plan leaves to a single node. */
+const MAX_HEAP_BYTES = 48e6;
+/** How much it may grow in the last quarter of the run. Bounded things are still filling then, such as the cluster's 1,000 events. */
+const MAX_HEAP_GROWTH_BYTES = 1.5e6;
+/** The classes that hold the simulated disks and stores, and the history for the simulator's checks. */
+const SIMULATOR_CLASSES = /^(?:FileNode|DirectoryNode|StoreContent|JournalCopies|ReplicaLogs?|OperationLog)\./;
 /** Small enough for the churn to reach them again and again. */
 const MAX_SHARE_GROUPS = 12;
 const MAX_TRANSACTIONAL_IDS = 40;
@@ -63,6 +70,7 @@ async function main(): Promise<void> {
   const churn = new Churn(simulated.ottla);
   await simulated.run(() => churn.start());
   const startMs = clock.wallMs();
+  const heaps: Map<string, number>[] = [];
   for (let sample = 1; sample <= samples; sample += 1) {
     for (let round = 1; round <= ROUNDS_PER_SAMPLE; round += 1) {
       // The churn runs alone, because it takes the cluster to limits at which the other clients would be rejected too.
@@ -74,14 +82,31 @@ async function main(): Promise<void> {
     }
     dropSimulatorHistory(simulated);
     const measures = measure(simulated);
-    // `measure` has collected the garbage. The heap is not judged, because it still includes the simulated stores and the checks' view of
-    // each log, which cannot be told from a slow leak of a node.
-    const heap = `heap of all machines: ${(process.memoryUsage().heapUsed / 1e6).toFixed(1)} MB`;
+    // Nodes 2 and 3 restart in turn, so each heap is taken at the same point of that cycle.
+    if (sample === samples || sample === samples - 2 * Math.ceil(samples / 8)) heaps.push(await heapOfOttla());
     const facts = await simulated.run(() => restartAndCountFacts(simulated, 2 + (sample % 2)));
     appendSample(file, clock.wallMs(), { ...measures, ...facts });
-    console.log(`Day ${Math.round(sample * daysPerSample)}: ${[...loads, churn].map(({ summary }) => summary).join("; ")}; ${heap}`);
+    console.log(`Day ${Math.round(sample * daysPerSample)}: ${[...loads, churn].map(({ summary }) => summary).join("; ")}`);
     assertWithinLimits(facts);
   }
+  assertLevelledOff(heaps[0] ?? new Map(), heaps[1] ?? new Map());
+}
+
+/** What the three nodes and the clients hold together. */
+async function heapOfOttla(): Promise<Map<string, number>> {
+  return new Map([...(await heapByOwner())].filter(([owner]) => !SIMULATOR_CLASSES.test(owner)));
+}
+
+function assertLevelledOff(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): void {
+  const total = (heap: ReadonlyMap<string, number>): number => [...heap.values()].reduce((sum, bytes) => sum + bytes, 0);
+  const kB = (bytes: number): string => `${Math.round(bytes / 1000).toLocaleString("en-US")} kB`;
+  const growth = [...after]
+    .map(([owner, bytes]) => ({ owner, bytes: bytes - (before.get(owner) ?? 0) }))
+    .toSorted((one, other) => other.bytes - one.bytes);
+  const most = growth.slice(0, 5).map(({ owner, bytes }) => `${owner} by ${kB(bytes)}`);
+  const text = `In the last quarter, Ottla's heap went from ${kB(total(before))} to ${kB(total(after))}. These grew most: ${most.join(", ")}`;
+  assert(total(after) <= MAX_HEAP_BYTES && total(after) - total(before) <= MAX_HEAP_GROWTH_BYTES, text);
+  console.log(text);
 }
 
 /** A measure that levels off above its limit would pass as steady. */

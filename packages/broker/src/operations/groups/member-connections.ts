@@ -12,7 +12,7 @@ const END_SESSION_TIMEOUT_MS = 5_000;
 /** Extra delay, so that a heartbeat that this broker was still relaying when the connection broke reaches the controllers first. */
 const RELAY_MARGIN_MS = 100;
 /** A member may leave through another broker while its connection to this one stays open. It is forgotten after this long without a
- * heartbeat here. Should it still be in its group, its session timeout applies. */
+ * heartbeat here. If it is still in its group, its next heartbeat here is recorded again. */
 const FORGET_AFTER_MS = 600_000;
 
 interface MemberComponents extends Components<"clock" | "timeouts" | "logger"> {
@@ -46,7 +46,7 @@ export class MemberConnections {
     const previous = this.#members.get(key);
     // A negative member epoch means that the member is leaving the group.
     const isWatched = call.disconnectTimeoutMs > 0 && call.memberEpoch >= 0 && !signal.aborted;
-    const heardMs = components.clock.monotonicMs();
+    const heardMs = components.clock.wallMs();
     if (previous?.connection === signal && isWatched) return void Object.assign(previous, { call, heardMs });
     if (previous !== undefined) this.#forget(key, previous);
     if (!isWatched) return;
@@ -57,7 +57,7 @@ export class MemberConnections {
   }
 
   #forgetSilentMembers(nowMs: number): void {
-    if (nowMs - this.#sweptMs < FORGET_AFTER_MS) return;
+    if (Math.abs(nowMs - this.#sweptMs) < FORGET_AFTER_MS) return;
     this.#sweptMs = nowMs;
     for (const [key, member] of this.#members) if (nowMs - member.heardMs >= FORGET_AFTER_MS) this.#forget(key, member);
   }
