@@ -1,6 +1,5 @@
 import { type CodecName, nodeHost } from "@ottla/host";
 import {
-  MAX_DECOMPRESSED_BYTES,
   BATCH_HEADER_BYTES,
   decompress,
   limits,
