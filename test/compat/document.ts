@@ -146,7 +146,7 @@ A replica that replays its log or catches up judges by the records' timestamps w
 ### Transactions
 
 - A producer whose transaction timed out is told at commit that it was fenced, in both protocol versions. Kafka 4.4 returns \`INVALID_TXN_STATE\` in the newer one, as it does for any request to end a finished transaction the other way.
-- A replica keeps each aborted transaction in memory until its records are deleted, where Kafka has an index file. The broker [warns](limits.md#what-grows) when it has too many.
+- A replica keeps each aborted transaction in memory until its records are deleted, where Kafka has an index file. At the [limit](limits.md#what-grows), the partitions that have many reject new transactions.
 - In DescribeProducers, \`coordinatorEpoch\` is the number of the producer's last ended transaction.
 - \`kafka-transactions.sh abort\` aborts the whole transaction and fences its producer. Kafka aborts it only in the named partition, and the rest can still commit. \`list --duration-filter\` lists only open transactions.
 - With the older protocol, a producer leaves one extra offset without a record in a partition that was not part of its previous transaction.

@@ -3,7 +3,7 @@ import type { LogDirectory } from "@ottla/log";
 import { type Acls, type BoundUsage, ClusterImage } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { openObjectStore } from "@ottla/remote";
-import { abortedTransactionsWithinMemory, memoryBudget, replicasWithinMemory } from "@ottla/settings";
+import { memoryBudget, replicasWithinMemory } from "@ottla/settings";
 import { type AskBroker, createAskBroker } from "./ask-broker.ts";
 import { brokerIdentity } from "./authentication/identity.ts";
 import { Access } from "./access/access.ts";
@@ -340,7 +340,7 @@ export class Broker implements AsyncDisposable {
       this.#shareGroups.usage,
       ...this.#groupLag.usages(),
       { name: "producer_states", used: producerLimit.states, limit: producerLimit.maxStates },
-      { name: "aborted_transactions", used: producerLimit.aborted, limit: abortedTransactionsWithinMemory(config) },
+      { name: "aborted_transactions", used: producerLimit.aborted, limit: producerLimit.maxAborted },
       stalledRetention(replicas, this.#tiering, host.clock.wallMs()),
     ];
   }

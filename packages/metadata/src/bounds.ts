@@ -188,9 +188,9 @@ export const bounds = {
   aborted_transactions: {
     items: "aborted transactions",
     scope: "node",
-    limit: "What fits into a sixteenth of the memory above 96 MiB",
+    limit: "What fits into a sixteenth of the memory above 96 MiB, which is 218,000 with 256 MB",
     cost: "32 to 48 bytes outside the heap, in each replica",
-    atLimit: "nothing is rejected or forgotten, but the node may run out of memory under load",
+    atLimit: "the partitions that have many of them reject new transactions",
     remedy: "Look for a program that keeps aborting, delete old records with `ottla topic trim`, or give the node more memory",
   },
   kafka_connections: {

@@ -226,6 +226,7 @@ export class Leader {
       throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
     if (header.producerId >= 0 && producers.get(header.producerId) === undefined)
       environment.producerLimit.requireRoom(producerAccount, { header, timestamp: times.latest, refusedBefore }, name);
+    if (transaction !== null) environment.producerLimit.requireRoomForTransaction(producerAccount, name);
     // Batches carry no transaction number: an open transaction has the number of the producer's last end marker plus one. So the marker of
     // the previous transaction must precede this batch. Write it now if it is missing, because it was lost or that transaction wrote
     // nothing here. If `transaction` is null, the marker aborts an open transaction of an older producer epoch, and gets the number 0.

@@ -204,3 +204,18 @@ describe("a transactional producer whose idle state was dropped continues its se
     expect(send(rig, second, { refused, transaction: 2 })).toBe(18);
   });
 });
+
+test("at the limit of aborted transactions, their partition accepts no new transaction until they are deleted", async () => {
+  const rig = await openRig(memoryHost());
+  Object.assign(rig.environment.producerLimit, { maxAborted: 2 });
+  for (const number of [1, 2]) {
+    await beginTransaction(rig, number);
+    await endTransaction(rig, number, false);
+  }
+  await expect(beginTransaction(rig, 3)).rejects.toThrow(/remembers 2 aborted transactions.*ottla topic trim/);
+  expect(send(rig, { producerId: 1 })).toBe(4);
+  await rig.run(rig.partition.deleteRecords(2, 10_000));
+  await rig.partition.applyRetention(rig.host.clock.wallMs());
+  await beginTransaction(rig, 3);
+  expect(rig.partition.highWatermark).toBe(6);
+});

@@ -1,8 +1,9 @@
-// Bounds the producer states of all replicas of a broker together (docs/reference/compatibility.md#producer-state).
+// Bounds the producer states and aborted transactions of all replicas of a broker together
+// (docs/reference/compatibility.md#producer-state).
 import type { Clock, Logger, ProcessMemory } from "@ottla/host";
 import { bounds } from "@ottla/metadata";
 import { type BatchHeader, LATE_RETRY_EPOCH, ProtocolError } from "@ottla/protocol";
-import { type NodeConfig, producerStatesWithinMemory } from "@ottla/settings";
+import { abortedTransactionsWithinMemory, type NodeConfig, producerStatesWithinMemory } from "@ottla/settings";
 import { isRecent, mayBeRetry, RETRY_WINDOW_MS } from "./dropped-producers.ts";
 import { Producers, SHARE_MAX } from "./producers.ts";
 import type { RefusedBatchLookup } from "./refused-batches.ts";
@@ -41,6 +42,7 @@ interface FirstBatch {
  */
 export class ProducerLimit {
   readonly maxStates: number;
+  readonly maxAborted: number;
   readonly #clock: ProducerLimitOptions["clock"];
   readonly #logger: Logger;
   readonly #accounts = new Set<ProducerAccount>();
@@ -60,6 +62,7 @@ export class ProducerLimit {
     this.#clockOffsetMs = clock.wallMs() - clock.monotonicMs();
     this.#logger = logger;
     this.maxStates = producerStatesWithinMemory(config, memory?.heapLimitBytes);
+    this.maxAborted = abortedTransactionsWithinMemory(config);
   }
 
   /** The number of producer states in all replicas. */
@@ -69,7 +72,9 @@ export class ProducerLimit {
 
   /** The number of aborted transactions that all replicas remember. */
   get aborted(): number {
-    return [...this.#accounts].reduce((sum, { producers }) => sum + producers.transactions.aborted.length, 0);
+    let count = 0;
+    for (const { producers } of this.#accounts) count += producers.transactions.aborted.length;
+    return count;
   }
 
   /** Counts a replica's states from now on, until {@link closeAccount}. */
@@ -116,6 +121,23 @@ export class ProducerLimit {
     }
     if (isRecent(account.rejectedMs, nowMs) && !isEarliestUnappended(header, refusedBefore))
       throw rejection("an earlier batch of it may have been rejected at producer.state.max.count, and must come first. Try again");
+  }
+
+  /**
+   * Decides whether a transaction may begin in a partition. An aborted one must be remembered while its records exist, so at the limit only
+   * a rejection helps. It spares the partitions that have less than an equal part of the limit.
+   * @throws ProtocolError POLICY_VIOLATION
+   */
+  requireRoomForTransaction({ producers }: ProducerAccount, partition: string): void {
+    const own = producers.transactions.aborted.length;
+    if (own < this.maxAborted / this.#accounts.size) return;
+    const total = this.aborted;
+    if (total < this.maxAborted) return;
+    throw new ProtocolError(
+      "POLICY_VIOLATION",
+      `Cannot begin a transaction in ${partition}: this broker remembers ${total} aborted transactions, ${own} of them in that partition, and its limit is ${this.maxAborted}. ${bounds.aborted_transactions.remedy}`,
+      { notAppended: true },
+    );
   }
 
   /** Drops the states that are no longer needed, unless that was done a moment ago. */
