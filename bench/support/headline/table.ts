@@ -13,17 +13,23 @@ const ROWS: readonly (readonly [label: string, figure: Figure, peer: Server])[] 
   ["`@ottla/test` starts three brokers, ms", "test cluster", "Kafka"],
 ];
 
-/** Each ratio is taken within a round, and is above 1 where Ottla is better. */
+/** Each row shows the round with the median lead, so that the lead is the quotient of its figures. It is above 1 where Ottla is better. */
 export function headlineTable({ runs, kafkaVersion }: Recording): string {
-  const text = (value: number, digits = 2): string => value.toLocaleString("en-US", { maximumSignificantDigits: digits });
+  const text = (value: number): string => value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
+  const leadText = (lead: number): string => lead.toLocaleString("en-US", { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
   const rows = ROWS.map(([label, figure, peer]) => {
     const [ours = [], theirs] = [runs.Ottla[figure], runs[peer][figure]];
-    const start = `| ${label} | ${text(median(ours), 3)} |`;
-    if (theirs === undefined) return `${start} | |`;
-    const ratios = ours.map(
-      (value, round) => (value / (theirs[round] ?? Number.NaN)) ** (figure === "produced" || figure === "consumed" ? 1 : -1),
-    );
-    return `${start} ${text(median(theirs), 3)} | ${text(median(ratios))}x (${text(Math.min(...ratios))}–${text(Math.max(...ratios))}) |`;
+    if (theirs === undefined) return `| ${label} | ${text(median(ours))} | | |`;
+    const isMoreBetter = figure === "produced" || figure === "consumed";
+    const rounds = ours
+      .map((our, round) => ({ our, their: theirs[round] ?? Number.NaN }))
+      .map(({ our, their }) => ({ our, their, lead: isMoreBetter ? our / their : their / our }))
+      .toSorted((one, other) => one.lead - other.lead);
+    const middle = rounds[Math.floor((rounds.length - 1) / 2)];
+    if (middle === undefined) throw new Error(`The recording has no figure "${figure}"; measure again`);
+    const leads = rounds.map(({ lead }) => lead);
+    const range = `${leadText(Math.min(...leads))}–${leadText(Math.max(...leads))}`;
+    return `| ${label} | ${text(middle.our)} | ${text(middle.their)} | ${leadText(middle.lead)}x (${range}) |`;
   });
   return [`| | Ottla | Kafka ${kafkaVersion} | Ottla's lead (range) |`, "|---|--:|--:|--:|", ...rows].join("\n");
 }
