@@ -65,9 +65,11 @@ async function run({ folder, directory, replacesKafkajs, prefersPnpm, builds }: 
   if (builds) await buildAll({ keepsCommand: true });
   const tarballs = addPackages(directory, manager, replacesKafkajs);
   console.log(`Installing them in ${directory}`);
+  // With CI=true, pnpm refuses to change the lockfile unless it is told to.
+  const install = manager === "pnpm" ? "pnpm install --no-frozen-lockfile" : "npm install";
   // No package of a new project needs its install script, and that of the optional zstd addon may start a compiler.
-  const command = `${manager} install --prefer-offline${isNew ? " --ignore-scripts" : ""}`;
-  const env = { ...process.env, npm_config_audit: "false", npm_config_fund: "false", pnpm_config_frozen_lockfile: "false" };
+  const command = `${install} --prefer-offline${isNew ? " --ignore-scripts" : ""}`;
+  const env = { ...process.env, npm_config_audit: "false", npm_config_fund: "false" };
   if (spawnSync(command, { cwd: directory, env, shell: true, stdio: "inherit" }).status !== 0)
     throw new Error(`"${command}" has failed in ${directory}. Fix the cause, and run it there again.`);
   for (const file of readdirSync(join(directory, VENDOR)))
