@@ -1,13 +1,11 @@
 import fs from "node:fs";
-import { totalmem } from "node:os";
 import v8 from "node:v8";
-import type { ProcessMemory } from "@ottla/runtime";
+import { type ProcessMemory, processMemoryLimit } from "@ottla/runtime";
 import { collectGarbage, limitGarbage } from "./garbage.ts";
 
 export const processMemory: ProcessMemory = {
-  // Without a container's limit, Node.js returns 0, undefined or a huge number, depending on its version.
   get limitBytes() {
-    return Math.min(process.constrainedMemory?.() || Infinity, totalmem());
+    return processMemoryLimit();
   },
   get heapLimitBytes() {
     return v8.getHeapStatistics().heap_size_limit;

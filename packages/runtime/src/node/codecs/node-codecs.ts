@@ -1,7 +1,7 @@
-import { totalmem } from "node:os";
 import { asBuffer } from "../../as-buffer.ts";
 import { type CodecName, type Codecs, DecompressionLimitError, type SyncCodec } from "../../codecs.ts";
 import { Limiter } from "../../limiter.ts";
+import { processMemoryLimit } from "../memory-limit.ts";
 import { loadAddon } from "./addons.ts";
 import { checkSnappy, expandAsync, expandSync, outputTooLargeError } from "./limits.ts";
 import { checkLz4 } from "./lz4-size.ts";
@@ -29,7 +29,7 @@ const POOLED_ADDONS_FROM_BYTES = 4 * 2 ** 30;
  * their outputs would all grow at once.
  * @param memoryBytes the memory that the process may use
  */
-export function nodeCodecs(memoryBytes = Math.min(process.constrainedMemory?.() || Infinity, totalmem())): Codecs {
+export function nodeCodecs(memoryBytes = processMemoryLimit()): Codecs {
   const loaded = new Map<CodecName, Codec>();
   const ordinary = new Limiter(ORDINARY_AT_ONCE);
   const large = new Limiter(LARGE_AT_ONCE);
