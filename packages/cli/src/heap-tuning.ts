@@ -7,7 +7,7 @@ const ROOMY_MEMORY_BYTES = 1000 << 20;
 /** With thousands of partitions the heap is larger than this, and marking it in one go would stop the node for over 100 ms. */
 const LARGE_HEAP_BYTES = 48 << 20;
 const CHECK_EVERY_MS = 2000;
-/** The versions of V8, in Node.js 22 and 24, that have the flag for young buffers. Others would print an error. */
+/** The versions of V8, in Node.js 22 and 24, that have --scavenger-max-new-space-capacity-mb. Others would print an error. */
 const V8_WITH_YOUNG_CAPACITY = [12, 13];
 
 /** @param memoryBytes the memory that the node may use */
@@ -26,8 +26,11 @@ export function tuneHeap(memoryBytes: number): void {
   });
 }
 
-/** Garbage alone can make the heap look large, so its size counts only after it has shrunk, which shows a full collection.
- * @param certainBytes the size that counts even without a collection */
+/**
+ * Calls `run` once the live objects exceed LARGE_HEAP_BYTES. The heap's size includes garbage, so it is compared with that limit only when
+ * it has shrunk since the last check, which means that a full collection has just run.
+ * @param certainBytes from this size on, the heap counts as large without waiting for a collection
+ */
 function onceHeapIsLarge(certainBytes: number, run: () => void): void {
   const check = (previousBytes: number): void => {
     const bytes = getHeapSpaceStatistics().find((space) => space.space_name === "old_space")?.space_used_size ?? 0;

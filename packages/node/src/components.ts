@@ -215,7 +215,7 @@ export class NodeComponents {
     if (failed) throw failed.reason;
   }
 
-  /** What this node has of everything that grows, apart from the cluster's state. A limit that is unknown is left out. */
+  /** The usage of each of this node's own bounds, without those of the cluster. A bound whose limit is unknown is left out. */
   #ownBoundUsages(): BoundUsage[] {
     const usages = [...(this.#sockets?.usages() ?? []), ...(this.#broker?.boundUsages() ?? [])];
     if (this.#memory) usages.push(this.#memory.usage);

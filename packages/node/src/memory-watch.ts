@@ -6,7 +6,7 @@ import { describeMemoryPlan, LEAST_MEMORY_BYTES, memoryBudget, type NodeConfig }
 const HIGH_SHARE = 0.8;
 /** V8 does not know the limit, and lets garbage grow by more than this much between two collections of its own. */
 const GARBAGE_BYTES = 128 << 20;
-/** The time between two checks while that much garbage would not fit, and otherwise. */
+/** The time between two checks: the short one while the node is within GARBAGE_BYTES of high usage, and the long one otherwise. */
 const CLOSE_CHECK_MS = 100;
 const CHECK_MS = 2_000;
 /** After a collection the node works for this many times as long before it starts another. */

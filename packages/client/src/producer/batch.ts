@@ -51,7 +51,7 @@ export class Batch {
   waitsFor: Batch | null = null;
   /** Whether the batch may already be in the log, because the outcome of an attempt is unknown. */
   maybeAppended = false;
-  /** When the first such attempt with the present sequence was sent. */
+  /** When the first attempt with an unknown outcome was sent. A new sequence resets it. */
   unconfirmedSinceMs = Number.POSITIVE_INFINITY;
   /** Whether the batch was split from one that may be in the log. */
   isPartOfUnconfirmed = false;

@@ -190,7 +190,8 @@ export class Pipeline {
     }
   }
 
-  /** Whether the batch may be in the log, and the broker may have dropped the producer's state. It keeps that of an open transaction. */
+  /** Whether the batch may be in the log, and the broker may have dropped the producer's state. A broker never drops the state
+   * of a producer with an open transaction. */
   #mayBeForgotten(queue: PartitionQueue, batch: Batch): boolean {
     const isLate = batch.maybeAppended && this.#cluster.host.clock.monotonicMs() - batch.unconfirmedSinceMs > RECOGNIZED_FOR_MS;
     return isLate && queue.producerId?.isTransactional === false && this.#cluster.isOttla;

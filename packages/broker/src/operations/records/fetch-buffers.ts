@@ -5,9 +5,9 @@ import { releaseBuffer, takeBuffer } from "@ottla/host";
  * 64 MiB that consumers read.
  */
 export class FetchBuffers {
-  /** Those of the partitions that have been read. */
+  /** The buffers that hold records of the response. */
   #kept: Uint8Array[] = [];
-  /** Those of the partition that is being read. */
+  /** The buffers that were allocated for the partition that is being read now. */
   #taken: Uint8Array[] = [];
 
   readonly allocate = (bytes: number): Uint8Array => {
@@ -16,7 +16,8 @@ export class FetchBuffers {
     return buffer;
   };
 
-  /** Call this when a partition has been read. It releases what was read in vain, which no memory budget counts. */
+  /** Call this when a partition has been read. Buffers that hold none of its `records` return to the pool at once,
+   * because the fetch's memory reservation covers only the response. */
   keepFor(records: readonly Uint8Array[]): void {
     if (this.#taken.length === 0) return;
     for (const buffer of this.#taken)

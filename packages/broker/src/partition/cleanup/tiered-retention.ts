@@ -75,7 +75,7 @@ export async function startAfterRetention(
 
 /**
  * The extent that has the offset `start`, if a timestamp in the future keeps retention from deleting it, and a later extent has expired.
- * Otherwise null. The later extent has to show the age, because an extent does not store when its records were written.
+ * Otherwise null. An extent does not store when it was written, so only an expired later one proves that it is old.
  */
 export async function extentKeptByFutureTimestamp(
   read: BlobReader,

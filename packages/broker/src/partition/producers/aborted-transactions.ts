@@ -3,7 +3,7 @@ import { invariantBroken } from "@ottla/protocol";
 export interface AbortedTransaction {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** The offset of its end marker. */
+  /** The offset of the transaction's abort marker. */
   readonly endOffset: number;
   /**
    * The first offset of the oldest transaction that was still open when this one ended; `endOffset` if none was. Every transaction that
@@ -53,7 +53,7 @@ export class AbortedTransactions implements Iterable<AbortedTransaction> {
     this.#length++;
   }
 
-  /** Those that have records at these offsets.
+  /** The aborted transactions that overlap this range of offsets.
    * @param until exclusive */
   within(from: number, until: number): AbortedTransaction[] {
     const found: AbortedTransaction[] = [];
@@ -65,7 +65,7 @@ export class AbortedTransactions implements Iterable<AbortedTransaction> {
     return found;
   }
 
-  /** Forgets those that end below an offset, and frees their memory. */
+  /** Forgets the transactions that end below an offset, and frees their memory. */
   forgetBelow(offset: number): void {
     const expiredCount = this.#firstEndingAt(offset);
     if (expiredCount === 0) return;
@@ -86,7 +86,7 @@ export class AbortedTransactions implements Iterable<AbortedTransaction> {
     return this.#fields[index * FIELDS + field] ?? invariantBroken(`aborted transaction ${index} of ${this.#length} is read`);
   }
 
-  /** The index of the first one that ends at this offset or later. */
+  /** The index of the first transaction that ends at this offset or later. */
   #firstEndingAt(offset: number): number {
     let low = 0;
     let high = this.#length;

@@ -6,11 +6,11 @@
  */
 export const RETRY_WINDOW_MS = 300_000;
 
-/** The highest values among the dropped producers. A batch that exceeds one of them is no retry of theirs. */
+/** The highest producer id and times among the dropped producers. A batch with a higher id or a later timestamp cannot be their retry. */
 export interface DroppedProducers {
   readonly producerId: number;
   readonly lastActiveMs: number;
-  /** Of the records that they may retry. */
+  /** The latest timestamp that a record in one of their retries can have. */
   readonly timestamp: number;
 }
 

@@ -107,7 +107,7 @@ export class GapMarkers {
   }
 }
 
-/** A state that keeps only its newest producers. No broker runs, and the log may have had millions. */
+/** A state that keeps only its newest producers. A log may have had millions, and no broker's limit applies here. */
 function newestProducers(): Producers {
   const producers = new Producers(() => {
     if (producers.size >= 2 * OFFLINE_PRODUCERS) producers.dropOldest(OFFLINE_PRODUCERS, 0);

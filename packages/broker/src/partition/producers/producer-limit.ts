@@ -10,9 +10,9 @@ import type { RefusedBatchLookup } from "./refused-batches.ts";
 
 /** Idle states are dropped beyond this part of the limit, so a count near the limit means that the states are in use. */
 const IDLE_UP_TO = 0.5;
-/** Replicas with less than their share accept producers up to here, so that a flood of producers in one topic does not stop the others. */
+/** A replica with few states accepts new producers up to this multiple of the limit, so that one flooded topic does not stop the others. */
 const RESERVE_UP_TO = 1.1;
-/** A replica cannot reject what it replicates or replays. Beyond this, it drops even states whose producers may retry. */
+/** A replica cannot reject what it replicates or replays. Beyond this multiple of the limit, it also drops states in use. */
 const CEILING = 1.2;
 /** While producers are added, the states are counted and trimmed this often, and whenever they have grown by this part of the limit. */
 const TRIM_EVERY_MS = 1000;
@@ -31,7 +31,7 @@ export interface ProducerLimitOptions {
 /** A batch of a producer for which its partition has no state. */
 interface FirstBatch {
   readonly header: BatchHeader;
-  /** The latest of its records. Some clients leave that field of the header empty. */
+  /** The latest timestamp of its records. Some clients leave that field of the header empty. */
   readonly timestamp: number;
   readonly refusedBefore: RefusedBatchLookup;
 }
@@ -125,7 +125,7 @@ export class ProducerLimit {
 
   /**
    * Decides whether a transaction may begin in a partition. An aborted one must be remembered while its records exist, so at the limit only
-   * a rejection helps. It spares the partitions that have less than an equal part of the limit.
+   * a rejection helps. A partition with fewer than the limit divided by the number of replicas still accepts transactions.
    * @throws ProtocolError POLICY_VIOLATION
    */
   requireRoomForTransaction({ producers }: ProducerAccount, partition: string): void {
@@ -240,7 +240,7 @@ function countStates(accounts: readonly ProducerAccount[]): number {
   return accounts.reduce((sum, { producers }) => sum + producers.size, 0);
 }
 
-/** The wall clock may be set back, which must not prolong a wait by as much. */
+/** Uses the absolute difference, because a wall clock that is set back by an hour would otherwise prolong the wait by an hour. */
 function isWithin(durationMs: number, sinceMs: number, nowMs: number): boolean {
   return Math.abs(nowMs - sinceMs) < durationMs;
 }

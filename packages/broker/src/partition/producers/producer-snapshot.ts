@@ -24,7 +24,7 @@ const ABORTED_BYTES = 32;
 const TRANSACTION_COUNTS_BYTES = 8;
 const GAP_COUNT_BYTES = 4;
 const GAP_BYTES = 24;
-/** The dropped producers come last in any version. Brokers that do not know them ignore these bytes. */
+/** The summary of dropped producers ends a snapshot of any version. Brokers of earlier releases ignore these bytes. */
 const DROPPED_BYTES = 24;
 const CRC_BYTES = 4;
 const SEQUENCE_MODULUS = 2 ** 31;

@@ -20,7 +20,7 @@ interface Transaction {
  * until it has an end marker (commit or abort), and undecided until that marker is below the high watermark.
  */
 export class Transactions {
-  /** The offsets of their end markers rise strictly. */
+  /** The aborted transactions, in the order of their markers' offsets. */
   readonly aborted = new AbortedTransactions();
   /**
    * In order of first offset. A transaction that has been decided stays in this list until {@link pruneDecided} or {@link stableOffset}
