@@ -1,13 +1,22 @@
-import { silentLogger } from "@ottla/host";
+import { delay, silentLogger } from "@ottla/host";
 import { ClusterImage } from "@ottla/metadata";
-import { type pb, uuidToBytes } from "@ottla/protocol";
+import { batches, pb, uuidToBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { beginTransaction, NODE, openRig, recordOf, topicId, transactional } from "../partition/partition.test.kit.ts";
+import {
+  beginTransaction,
+  endTransaction,
+  NODE,
+  openRig,
+  recordOf,
+  type Rig,
+  topicId,
+  transactional,
+} from "../partition/partition.test.kit.ts";
+import { LostMarkers } from "./lost-markers.ts";
 import { MarkerWriter } from "./marker-writer.ts";
 
-test("a broker confirms a marker again after each controller election, until the metadata shows that the transaction has ended", async () => {
-  const rig = await openRig();
-  await beginTransaction(rig, 1);
+/** A marker writer whose metadata says that the producer's first transaction is committed and needs its marker. */
+function withPendingCommit(rig: Rig) {
   const image = new ClusterImage();
   const id = uuidToBytes(topicId);
   const apply = (index: number, ...records: pb.MetadataRecord["record"][]) =>
@@ -47,6 +56,15 @@ test("a broker confirms a marker again after each controller election, until the
       { case: "markers", value: marker },
     ),
   );
+  return { markers, apply, confirmed };
+}
+
+test("a broker confirms a marker again after each controller election, until the metadata shows that the transaction has ended", async () => {
+  const rig = await openRig();
+  await beginTransaction(rig, 1);
+  const { markers, apply, confirmed } = withPendingCommit(rig);
+  const { producerId, producerEpoch } = transactional;
+  const id = uuidToBytes(topicId);
   await rig.host.clock.advance(10);
   markers.onControllerElected(1);
   await rig.host.clock.advance(10);
@@ -61,4 +79,37 @@ test("a broker confirms a marker again after each controller election, until the
   markers.onControllerElected(3);
   await rig.host.clock.advance(10);
   expect(confirmed).toHaveLength(3);
+});
+
+test("a new leader that has forgotten a producer does not end its second transaction with the marker of the first", async () => {
+  const [formerLeader, rig] = [await openRig(), await openRig()];
+  await beginTransaction(formerLeader, 1);
+  await endTransaction(formerLeader, 1, true);
+  await beginTransaction(formerLeader, 2);
+  const { log, producers } = rig.partition.requireLeader().replica;
+  const { parts } = await formerLeader.run(formerLeader.partition.read(0, 3, 1024));
+  for (const { header, bytes } of batches(Buffer.concat(parts))) {
+    producers.expire(1);
+    log.replicate(bytes, header);
+    producers.replay(header, bytes, 0);
+  }
+  rig.partition.lead(recordOf({ leaderEpoch: 4, completeSinceEpoch: 3 }));
+  await rig.host.clock.runUntil(() => rig.partition.leader !== null);
+  const { producerId } = transactional;
+  const lostMarkers = new LostMarkers({
+    clock: rig.host.clock,
+    logger: silentLogger,
+    partitions: { get: () => rig.partition },
+    async findOutcomes() {
+      await delay(rig.host.clock, 5);
+      // A broker's metadata has caught up with the controllers by the time that it gets their reply.
+      markers.applyChange(apply(2, { case: "removeMarkers", value: { producerId } }));
+      return { outcomes: [pb.TransactionState.ONGOING], doubtfulProducerIds: [], unknownIndexes: [0] };
+    },
+  });
+  const asking = lostMarkers.writeMissing(rig.partition.requireLeader(4));
+  const { markers, apply } = withPendingCommit(rig);
+  await rig.run(asking);
+  await rig.host.clock.advance(1_000);
+  expect([log.endOffset, producers.openSince(producerId)]).toEqual([3, 2]);
 });

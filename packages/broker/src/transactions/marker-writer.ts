@@ -129,7 +129,7 @@ export class MarkerWriter {
 
   /** @returns null once the marker is committed, else the reason why it is not */
   async #append(marker: pb.MarkersRecord, topicId: Uint8Array, index: number): Promise<Error | null> {
-    const { partitions, clock } = this.#options;
+    const { partitions, clock, image } = this.#options;
     try {
       const partition = partitions.get(uuidFromBytes(topicId), index);
       if (partition === undefined) return new Error("its log is not open yet");
@@ -138,6 +138,10 @@ export class MarkerWriter {
       // which of those transactions have ended. Wait for the answer: this marker may belong to the producer's next transaction, and the
       // lost marker must be written first.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
+      // That reply has also brought the metadata up to date. If the marker is no longer pending, the open transaction may be the producer's
+      // next one, which a replica that has forgotten the producer's previous marker cannot tell from its log.
+      const pending = image.markers.get(marker.producerId);
+      if (pending?.producerEpoch !== marker.producerEpoch || pending.number !== marker.number) return new Error("it is no longer pending");
       // -1: any leader epoch is accepted.
       return await partition.requireLeader().endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());
     } catch (error) {
