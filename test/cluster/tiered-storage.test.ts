@@ -239,6 +239,16 @@ test("the status names a timestamp in the future once it keeps expired records i
   expect(await t.offsets("earliest")).toEqual([301]);
 });
 
+test("the status names a tiered topic whose timestamps are all in the future once its first upload has passed the retention time", async () => {
+  await using t = await tiered({ ...FREES_ALL, "retention.ms": "60000", "message.timestamp.after.max.ms": "9223372036854775807" });
+  const warnings = async () => (await t.clock.run(t.admin.describeHealth())).nearLimits?.map(({ message }) => message) ?? [];
+  await t.clock.run(t.ottla.producer().send("t", { value: "microseconds", timestamp: t.startMs * 1000 }));
+  await t.settle();
+  expect(await warnings()).toEqual([]);
+  await t.clock.advance(90_000);
+  expect(await warnings()).toEqual([expect.stringContaining("ottla topic trim t --partition 0 --before 1")]);
+});
+
 test("tiering can be turned on for a topic with records, and turning it off deletes those that are not local", async () => {
   await using t = await tiered({ "segment.bytes": "1024" });
   await t.send(0, 100);

@@ -67,7 +67,7 @@ export async function writeBackup(
       endOffset = typeof content === "number" ? content : (headers.at(-1)?.lastOffset ?? 0) + 1;
       const blob = typeof content === "number" ? undefined : put(Buffer.concat(content));
       const maxTimestamp = headers[0]?.maxTimestamp ?? 0;
-      const times = { maxTimestamp, newestMs: maxTimestamp };
+      const times = { maxTimestamp, newestMs: maxTimestamp, uploadedMs: undefined };
       return {
         level: 0,
         blob,

@@ -51,6 +51,7 @@ export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch:
     sizeBytes: bytes.length,
     maxTimestamp,
     newestMs: maxTimestamp >= 0 ? maxTimestamp : nowMs,
+    uploadedMs: maxTimestamp > nowMs ? nowMs : undefined,
     lastEpoch,
     abortedFrom,
     aborted: undefined,
@@ -71,6 +72,7 @@ export function describePage(extents: readonly pb.Extent[], level: number, blob:
   const [first, last] = [extents[0], extents.at(-1)];
   assert(first !== undefined && last !== undefined, `a page of level ${level} has no extents`);
   const abortedFrom = Math.min(...extents.map((each) => each.abortedFrom ?? Infinity));
+  const uploadedMs = Math.min(...extents.map((each) => each.uploadedMs ?? Infinity));
   return {
     level,
     blob,
@@ -79,6 +81,7 @@ export function describePage(extents: readonly pb.Extent[], level: number, blob:
     sizeBytes: extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
     maxTimestamp: Math.max(...extents.map(({ maxTimestamp }) => maxTimestamp)),
     newestMs: Math.max(...extents.map(({ newestMs }) => newestMs)),
+    uploadedMs: uploadedMs === Infinity ? undefined : uploadedMs,
     lastEpoch: last.lastEpoch,
     abortedFrom: abortedFrom === Infinity ? undefined : abortedFrom,
     aborted: undefined,

@@ -53,6 +53,7 @@ export class EarlierManifests {
       sizeBytes: 0,
       maxTimestamp: -1,
       newestMs: known.extents.at(-1)?.newestMs ?? 0,
+      uploadedMs: undefined,
       lastEpoch: lost.lastEpoch,
       abortedFrom: 0,
       aborted: undefined,

@@ -13,10 +13,8 @@ export function stalledRetention(partitions: readonly Partition[], tiering: Part
   const stalled = partitions.flatMap((partition) => {
     const { leader, log } = partition;
     if (leader === null) return [];
-    const [kept, evidence] = leader.mayBeTiered
-      ? [tiering.of(leader).extentKeptByFutureTimestamp, "Later records have expired, but stay in the object store"]
-      : [log.segmentKeptByFutureTimestamp(nowMs), "The records before that offset were written more than retention.ms ago"];
-    return kept === null ? [] : { partition, kept, evidence };
+    const kept = leader.mayBeTiered ? tiering.of(leader).extentKeptByFutureTimestamp : log.segmentKeptByFutureTimestamp(nowMs);
+    return kept === null ? [] : { partition, kept };
   });
   const usage = usageOfFixed("stalled_retention", stalled.length);
   const [first] = stalled;
@@ -28,6 +26,6 @@ export function stalledRetention(partitions: readonly Partition[], tiering: Part
   const trim = ottlaCommand("topic trim", [topicName], ["--partition", String(index), "--before", String(endOffset)]);
   return {
     ...usage,
-    message: `Retention has stopped in partition ${index} of topic ${topicName}${others}: a record before offset ${endOffset} has the timestamp ${maxTimestamp}, which is ${days} days in the future. ${first.evidence}. To let retention continue, delete the records before that offset with \`${trim}\``,
+    message: `Retention has stopped in partition ${index} of topic ${topicName}${others}: a record before offset ${endOffset} has the timestamp ${maxTimestamp}, which is ${days} days in the future. Those records or later ones are older than retention.ms. To let retention continue, delete the records before that offset with \`${trim}\``,
   };
 }

@@ -74,8 +74,8 @@ export async function startAfterRetention(
 }
 
 /**
- * The extent that has the offset `start`, if a timestamp in the future keeps retention from deleting it, and a later extent has expired.
- * Otherwise null. An extent does not store when it was written, so only an expired later one proves that it is old.
+ * The extent that has the offset `start`, if only a timestamp in the future keeps retention from deleting it. Otherwise null. It counts as
+ * old if it was uploaded more than the retention time ago, or if a later extent is old. Earlier builds did not store the time of an upload.
  */
 export async function extentKeptByFutureTimestamp(
   read: BlobReader,
@@ -84,12 +84,13 @@ export async function extentKeptByFutureTimestamp(
   { ms }: Limits,
   nowMs: number,
 ): Promise<pb.Extent | null> {
-  let hasLaterExpired = false;
+  const isOld = ({ newestMs, uploadedMs }: pb.Extent): boolean => nowMs - Math.min(newestMs, uploadedMs ?? Infinity) > ms;
+  let hasOldLater = false;
   for (let page = extents; ;) {
     const [oldest, ...later] = page.filter(({ endOffset }) => endOffset > start);
     if (ms < 0 || oldest === undefined || oldest.maxTimestamp <= nowMs + MAX_CLOCK_LEAD_MS) return null;
-    hasLaterExpired ||= later.some(({ newestMs }) => nowMs - newestMs > ms);
-    if (oldest.level === 0) return hasLaterExpired ? oldest : null;
+    hasOldLater ||= later.some(isOld);
+    if (oldest.level === 0) return hasOldLater || isOld(oldest) ? oldest : null;
     page = await readPage(read, oldest);
   }
 }

@@ -94,9 +94,11 @@ export interface Extent {
   aborted: BlobRef | undefined;
   /** At level 0: the transactions that were open at `base_offset`. */
   open: TransactionStart[];
+  /** The time of the upload, present only if `max_timestamp` was in the future then. For a page, the earliest among its extents. */
+  uploadedMs: number | undefined;
 }
 export const Extent: MessageType<Extent> = messageType<Extent>({
-  empty: () => ({ level: 0, blob: undefined, baseOffset: 0, endOffset: 0, sizeBytes: 0, maxTimestamp: 0, newestMs: 0, lastEpoch: 0, abortedFrom: undefined, aborted: undefined, open: [] }),
+  empty: () => ({ level: 0, blob: undefined, baseOffset: 0, endOffset: 0, sizeBytes: 0, maxTimestamp: 0, newestMs: 0, lastEpoch: 0, abortedFrom: undefined, aborted: undefined, open: [], uploadedMs: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("Extent");
@@ -134,12 +136,16 @@ export const Extent: MessageType<Extent> = messageType<Extent>({
         case 90:
           r.push(m.open, r.message(TransactionStart, "Extent.open"), "Extent.open");
           break;
+        case 96:
+          m.uploadedMs = r.uint64("Extent.uploadedMs");
+          break;
         default:
           r.skip(tag, "Extent");
       }
     }
   },
   write: (w, m) => {
+    if (m.uploadedMs !== undefined) w.uint64(m.uploadedMs, "Extent.uploadedMs").tag(96);
     w.messages(m.open, TransactionStart, 90, "Extent.open");
     if (m.aborted !== undefined) w.message(m.aborted, BlobRef, "Extent.aborted").tag(82);
     if (m.abortedFrom !== undefined) w.uint64(m.abortedFrom, "Extent.abortedFrom").tag(72);
