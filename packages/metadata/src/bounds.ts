@@ -224,7 +224,8 @@ export const bounds = {
     limit: "200,000 (20,000)",
     cost: "1 kB in each scrape",
     atLimit: "further groups have no lag metrics, so no alert on their lag can fire",
-    remedy: "Give the node more memory, or move partitions to another broker with `ottla partition reassign`",
+    remedy:
+      "Delete unused groups with `ottla group delete`, give the node more memory, or move partitions to another broker with `ottla partition reassign`",
   },
   lag_series: {
     items: "committed offsets with lag metrics of their own",

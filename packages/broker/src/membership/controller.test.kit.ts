@@ -13,6 +13,8 @@ export class StandInController {
   /** The committed offsets of groups. */
   readonly groups = new Map<string, pb.FetchedOffset[]>();
   readonly groupsWithMembers = new Set<string>();
+  /** When the last member of a group left. */
+  readonly groupsEmptySince = new Map<string, number>();
   /** Groups with members. */
   readonly described: pb.DescribedGroup[] = [];
   /** What a share group has done in a partition; by default it has not begun. */
@@ -254,6 +256,7 @@ export class StandInController {
               group,
               partitions: length,
               lastCommitMs: 0,
+              emptySinceMs: this.groupsEmptySince.get(group),
               type: 0,
               state: 1,
               members: this.groupsWithMembers.has(group) ? 1 : 0,

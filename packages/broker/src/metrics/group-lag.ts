@@ -112,7 +112,6 @@ export class GroupLag {
       const collected: Collected = { positions: [], sharePositions: [], groupCount: 0 };
       await this.#collect(active, this.#maxActiveOffsets, collected);
       const activeOffsets = sizeOf(collected);
-      // Idle groups have room of their own, because a group whose consumers have crashed becomes idle before its lag alert fires.
       await this.#collect(idle, Math.min(activeOffsets + OFFSETS_MAX, this.#maxActiveOffsets), collected);
       const { positions, sharePositions, groupCount } = collected;
       await this.#unreadTimes.updatePositions([...positions, ...sharePositions]);

@@ -138,6 +138,23 @@ test("groups with members get their lag first, and leave room for groups whose c
   expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(100);
 });
 
+test("a group whose consumers crashed hours ago keeps its lag, however many groups have stopped since", { tags: "slow" }, async () => {
+  const rig = await startBroker();
+  const topicId = uuidToBytes(rig.controller.createTopic("orders", 1));
+  await rig.host.clock.advance(500);
+  const offsets = [{ topicId, partition: 0, offset: 0, leaderEpoch: 0, metadata: "", commitTimeMs: 0, pending: false, copied: false }];
+  const stop = (group: string, agoMs: number): void => {
+    rig.controller.groups.set(group, offsets);
+    rig.controller.groupsEmptySince.set(group, rig.host.clock.wallMs() - agoMs);
+  };
+  for (let n = 0; n < 600; n++) stop(`short-lived-${n}`, 3_600_000);
+  stop("crashed", 7_200_000);
+  rig.broker.samples();
+  await rig.host.clock.advance(5_000);
+  expect(valuesOf(rig, "kafka_consumergroup_group_max_lag_seconds").at(-1)?.labels).toMatchObject({ group: "crashed" });
+  expect(numberOf(rig, "ottla_consumergroups_not_shown")).toBe(0);
+});
+
 test("a small node reports when active groups have more offsets than its lag metrics hold", { tags: "slow" }, async () => {
   const rig = await startBroker({ config: { nodeMemoryBytes: 256 << 20 } });
   const topicId = uuidToBytes(rig.controller.createTopic("orders", 50));

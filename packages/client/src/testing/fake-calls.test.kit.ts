@@ -60,6 +60,7 @@ export function answerCall(cluster: FakeState, nodeId: number, call: pb.CallRequ
             group,
             partitions: offsets.length,
             lastCommitMs: 0,
+            emptySinceMs: undefined,
             type: 0,
             state: 1,
             members: 0,

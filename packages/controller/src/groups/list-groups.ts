@@ -20,7 +20,9 @@ export function listGroups({ entry, allowEmptyGroup, shareMembers }: Context, ca
       partitions++;
       lastCommitMs = Math.max(lastCommitMs, commitTimeMs);
     }
-    listed.push({ group, partitions, lastCommitMs, ...summaryOf(groups.get(group)) });
+    const known = groups.get(group);
+    const emptySinceMs = known?.members.size === 0 ? known.record.changedMs : undefined;
+    listed.push({ group, partitions, lastCommitMs, emptySinceMs, ...summaryOf(known) });
   }
   // Then the groups without committed offsets.
   for (const group of groups.all()) {
@@ -29,10 +31,11 @@ export function listGroups({ entry, allowEmptyGroup, shareMembers }: Context, ca
     const isShareGroup = group.record.type === pb.GroupType.SHARE;
     const summary = isShareGroup ? shareSummaryOf(shareMembers.countOf(id)) : summaryOf(group);
     const partitions = isShareGroup ? allProgress(entry.state, id).length : 0;
-    listed.push({ group: id, partitions, lastCommitMs: -1, ...summary });
+    listed.push({ group: id, partitions, lastCommitMs: -1, emptySinceMs: undefined, ...summary });
   }
   for (const group of new Set(Array.from(pendingOffsets.all(), ({ offset }) => offset.group)))
-    if (!offsets.ofGroup(group) && !groups.get(group)) listed.push({ group, partitions: 0, lastCommitMs: -1, ...summaryOf(undefined) });
+    if (!offsets.ofGroup(group) && !groups.get(group))
+      listed.push({ group, partitions: 0, lastCommitMs: -1, emptySinceMs: undefined, ...summaryOf(undefined) });
   return { groups: allowEmptyGroup || call.withEmptyId ? listed : listed.filter(({ group }) => group !== "") };
 }
 

@@ -31,7 +31,7 @@ function groupType(type: pb.GroupType): GroupType {
 
 export async function listGroups(cluster: Cluster, limits: CallLimits): Promise<GroupListing[]> {
   const { groups } = await cluster.call("listGroups", { case: "listGroups", value: { withEmptyId: false } }, limits);
-  return groups.map(({ type, state, ...listed }) => ({ ...listed, type: groupType(type), state: groupState(state) }));
+  return groups.map(({ type, state, emptySinceMs: _, ...listed }) => ({ ...listed, type: groupType(type), state: groupState(state) }));
 }
 
 /** @throws AdminError GROUP_ID_NOT_FOUND; ProtocolError UNSUPPORTED_VERSION from an older broker */

@@ -86,7 +86,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   FetchedOffset: { topicId: "bytes", partition: "uint32", offset: "sint64", leaderEpoch: "sint32", metadata: "string", commitTimeMs: "sint64", pending: "bool", copied: "bool" },
   ListGroupsCall: { withEmptyId: "bool" },
   ListGroupsAnswer: { groups: "ListedGroup[]" },
-  ListedGroup: { group: "string", partitions: "uint32", lastCommitMs: "sint64", type: "GroupType", state: "GroupState", members: "uint32", protocolType: "string" },
+  ListedGroup: { group: "string", partitions: "uint32", lastCommitMs: "sint64", type: "GroupType", state: "GroupState", members: "uint32", protocolType: "string", emptySinceMs: "sint64?" },
   DeleteGroupsCall: { groups: "string[]" },
   DeleteGroupsAnswer: { groups: "GroupOutcome[]" },
   GroupOutcome: { group: "string", errorCode: "int32", errorMessage: "string", errorDetails: "ErrorDetails?" },

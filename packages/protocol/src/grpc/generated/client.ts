@@ -3754,9 +3754,11 @@ export interface ListedGroup {
   members: number;
   /** Such as "consumer"; empty for a group that never had members. */
   protocolType: string;
+  /** When the last member left a consumer group. Absent for other groups, and from earlier nodes. */
+  emptySinceMs: number | undefined;
 }
 export const ListedGroup: MessageType<ListedGroup> = messageType<ListedGroup>({
-  empty: () => ({ group: "", partitions: 0, lastCommitMs: 0, type: 0, state: 0, members: 0, protocolType: "" }),
+  empty: () => ({ group: "", partitions: 0, lastCommitMs: 0, type: 0, state: 0, members: 0, protocolType: "", emptySinceMs: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ListedGroup");
@@ -3782,12 +3784,16 @@ export const ListedGroup: MessageType<ListedGroup> = messageType<ListedGroup>({
         case 58:
           m.protocolType = r.string("ListedGroup.protocolType");
           break;
+        case 64:
+          m.emptySinceMs = r.sint64("ListedGroup.emptySinceMs");
+          break;
         default:
           r.skip(tag, "ListedGroup");
       }
     }
   },
   write: (w, m) => {
+    if (m.emptySinceMs !== undefined) w.sint64(m.emptySinceMs, "ListedGroup.emptySinceMs").tag(64);
     if (m.protocolType !== "") w.string(m.protocolType).tag(58);
     if (m.members !== 0) w.uint32(m.members, "ListedGroup.members").tag(48);
     if (m.state !== 0) w.int32(m.state, "ListedGroup.state").tag(40);

@@ -24,6 +24,7 @@ export async function listGroups(attempt: KafkaAttempt): Promise<pb.ListGroupsAn
       group: group.groupId,
       partitions: -1,
       lastCommitMs: -1,
+      emptySinceMs: undefined,
       type: types.get(group.groupType.toLowerCase()) ?? pb.GroupType.CLASSIC,
       state: groupState(group.groupState),
       members: group.groupState === "Empty" ? 0 : (members.get(group.groupId) ?? -1),
