@@ -114,7 +114,7 @@ describe("topics", () => {
     expect(partitions[0]?.records.length).toBeGreaterThan(0);
   });
 
-  test("leadership that the image gives to an earlier incarnation does not count", async () => {
+  test("a broker does not lead a partition whose metadata names it with a previous broker epoch", async () => {
     const rig = await startBroker();
     const topicId = rig.controller.createTopic("orders", 1);
     rig.controller.commit({ case: "partition", value: rig.controller.partition(topicId, 0, { leaderBrokerEpoch: 1, leaderEpoch: 99 }) });
@@ -197,7 +197,7 @@ describe("topics", () => {
     expect(refused).toMatchObject({ errorCode: errors.MESSAGE_TOO_LARGE.code, notAppended: true });
   });
 
-  test("settings of the whole cluster lie under those of a topic, and are shown as such", async () => {
+  test("topic settings override cluster-wide settings, and DescribeConfigs shows the source of each", async () => {
     const rig = await startBroker();
     const clusterWide = (name: string, value: string) =>
       ({ case: "config", value: { resourceType: 4, resource: "", name, value } }) as const;
@@ -277,7 +277,7 @@ describe("topics", () => {
     ]);
   });
 
-  test("this node goes by the address that the client dialled, unless the configuration names one", async () => {
+  test("a broker advertises the address that the client dialled, unless an advertised listener is configured", async () => {
     const nothing = { names: [], topicIds: [], allTopics: false, allowAutoCreation: false };
     const rig = await startBroker();
     const { answer } = await rig.client().call("metadata", nothing);

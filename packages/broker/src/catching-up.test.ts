@@ -54,13 +54,17 @@ test("a broker whose disk is full says that its replicas cannot catch up for wan
   expect(rig.broker.health.reasons.join()).toMatch(/orders-0 \(the disk is full: \d+ bytes are free at \/data\/log\)/);
 });
 
-test("nobody waits for a replica whose topic is deleted, or which is still being added", { tags: "slow" }, async () => {
-  const { rig, deleteTopic } = await startFollower();
-  deleteTopic();
-  expect(await readyAfter(rig, 300)).toBe(true);
-  const added = await startFollower({ adding: [1] });
-  expect(added.rig.broker.health).toEqual({ live: true, serving: true, ready: true, reasons: [] });
-});
+test(
+  "a broker's readiness does not wait for a replica whose topic is deleted, or which is still being added",
+  { tags: "slow" },
+  async () => {
+    const { rig, deleteTopic } = await startFollower();
+    deleteTopic();
+    expect(await readyAfter(rig, 300)).toBe(true);
+    const added = await startFollower({ adding: [1] });
+    expect(added.rig.broker.health).toEqual({ live: true, serving: true, ready: true, reasons: [] });
+  },
+);
 
 test("a partition whose other replicas are all dead is waited for no longer than half a minute", async () => {
   const { rig } = await startFollower({ leader: -1 });
@@ -69,7 +73,7 @@ test("a partition whose other replicas are all dead is waited for no longer than
   expect(rig.broker.health.reasons.join()).toContain("orders-0 (no leader)");
 });
 
-test("a leader that is elected meanwhile is worth waiting for", async () => {
+test("when a leaderless partition gets a leader, the broker's readiness waits until its replica is in sync", async () => {
   const { rig, change } = await startFollower({ leader: -1 });
   await rig.host.clock.advance(20_000);
   change({ isr: [2] });
@@ -78,7 +82,7 @@ test("a leader that is elected meanwhile is worth waiting for", async () => {
   expect(await readyAfter(rig, 300)).toBe(true);
 });
 
-test("after ready.sync.timeout.ms the broker is ready all the same, and still says what is behind; with 0 at once", async () => {
+test("after ready.sync.timeout.ms (immediately with 0) the broker is ready, and still reports the replicas that lag", async () => {
   const { rig, change } = await startFollower({}, 5 * MINUTE_MS);
   expect(await readyAfter(rig, 5 * MINUTE_MS - 1000)).toBe(false);
   expect(await readyAfter(rig, 2000)).toBe(true);

@@ -56,7 +56,7 @@ test("its waiting producers and consumers get an error, and it leads again when 
   expect(await producer.produce([append(shared)], 1)).toMatchObject([{ errorCode: 0, baseOffset: 1 }]);
 });
 
-test("it refuses at once what only the controllers can do, so that clients ask another broker", async () => {
+test("a broker that has lost the controllers immediately rejects requests that need them, so that clients try another broker", async () => {
   const { controller, host, client } = await leading();
   controller.deaf = true;
   await host.clock.advance(CUT_OFF_MS);

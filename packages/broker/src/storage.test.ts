@@ -91,7 +91,7 @@ test("a failed sync ends the broker: nothing is acknowledged after it", async ()
 });
 
 test(
-  "damage is reported at registration, shown, and refused to readers by file and offsets, while the rest is served",
+  "damage is reported at registration and by DescribeLogDirs; fetching it fails with the file's path, and other offsets are served",
   { tags: "slow" },
   async () => {
     const rig = await startBroker();
@@ -126,45 +126,41 @@ test(
   },
 );
 
-test(
-  "what lies in the log is rebuilt after a power failure at any moment of a scripted load: nothing acknowledged is lost or doubled",
-  { tags: "slow" },
-  async () => {
-    const script = async (rig: BrokerRig, topicId: Uuid, acknowledged: Set<number>): Promise<void> => {
-      const client = rig.client();
-      for (let i = 0; i < 12; i++) {
-        await client.startProduce([{ topicId, partition: 0, records: batchOf(rig.host, { producerId: 5, sequence: i, value: `${i}` }) }]);
-        const produced = (
-          await client
-            .produce([{ topicId, partition: 0, records: batchOf(rig.host, { producerId: 5, sequence: i, value: `${i}` }) }])
-            .catch(() => [])
-        )[0];
-        if (produced?.errorCode === 0) acknowledged.add(produced.baseOffset);
-        await client.next("produce").catch(() => undefined);
-      }
-    };
-    let acknowledgedInAll = 0;
-    let runs = 0;
-    for (let cutAfter = 1; cutAfter < 60; cutAfter += Math.min(30, 3 * Number(process.env["SWEEP_STRIDE"]))) {
-      const rig = await startBroker({ host: memoryHost({ seed: Number(process.env["SWEEP_SEED"]) + cutAfter }) });
-      const topicId = await withTopic(rig);
-      const acknowledged = new Set<number>();
-      const from = rig.host.disk.count();
-      rig.host.disk.fault = (_operation, _path, n) => (n >= from + cutAfter ? "crash" : undefined);
-      await script(rig, topicId, acknowledged).catch(() => {});
-      const again = await startBroker({ host: rig.host.restart(), controller: rig.controller });
-      const { partitions } = await again.client().fetch([{ topicId, partition: 0, from: 0 }]);
-      const end = partitions[0]?.highWatermark ?? -1;
-      acknowledgedInAll += acknowledged.size;
-      runs++;
-      expect(end).toBeGreaterThanOrEqual(0);
-      expect(end).toBeLessThanOrEqual(12);
-      for (const offset of acknowledged) expect(offset).toBeLessThan(end);
-      const [resent] = await again
-        .client()
-        .produce([{ topicId, partition: 0, records: batchOf(again.host, { producerId: 5, sequence: end, value: `${end}` }) }]);
-      expect(resent).toMatchObject({ errorCode: 0, baseOffset: end });
+test("after a power failure at any moment of producing, no acknowledged batch is lost or duplicated", { tags: "slow" }, async () => {
+  const script = async (rig: BrokerRig, topicId: Uuid, acknowledged: Set<number>): Promise<void> => {
+    const client = rig.client();
+    for (let i = 0; i < 12; i++) {
+      await client.startProduce([{ topicId, partition: 0, records: batchOf(rig.host, { producerId: 5, sequence: i, value: `${i}` }) }]);
+      const produced = (
+        await client
+          .produce([{ topicId, partition: 0, records: batchOf(rig.host, { producerId: 5, sequence: i, value: `${i}` }) }])
+          .catch(() => [])
+      )[0];
+      if (produced?.errorCode === 0) acknowledged.add(produced.baseOffset);
+      await client.next("produce").catch(() => undefined);
     }
-    expect(acknowledgedInAll).toBeGreaterThan(runs);
-  },
-);
+  };
+  let acknowledgedInAll = 0;
+  let runs = 0;
+  for (let cutAfter = 1; cutAfter < 60; cutAfter += Math.min(30, 3 * Number(process.env["SWEEP_STRIDE"]))) {
+    const rig = await startBroker({ host: memoryHost({ seed: Number(process.env["SWEEP_SEED"]) + cutAfter }) });
+    const topicId = await withTopic(rig);
+    const acknowledged = new Set<number>();
+    const from = rig.host.disk.count();
+    rig.host.disk.fault = (_operation, _path, n) => (n >= from + cutAfter ? "crash" : undefined);
+    await script(rig, topicId, acknowledged).catch(() => {});
+    const again = await startBroker({ host: rig.host.restart(), controller: rig.controller });
+    const { partitions } = await again.client().fetch([{ topicId, partition: 0, from: 0 }]);
+    const end = partitions[0]?.highWatermark ?? -1;
+    acknowledgedInAll += acknowledged.size;
+    runs++;
+    expect(end).toBeGreaterThanOrEqual(0);
+    expect(end).toBeLessThanOrEqual(12);
+    for (const offset of acknowledged) expect(offset).toBeLessThan(end);
+    const [resent] = await again
+      .client()
+      .produce([{ topicId, partition: 0, records: batchOf(again.host, { producerId: 5, sequence: end, value: `${end}` }) }]);
+    expect(resent).toMatchObject({ errorCode: 0, baseOffset: end });
+  }
+  expect(acknowledgedInAll).toBeGreaterThan(runs);
+});

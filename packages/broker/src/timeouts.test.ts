@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { Budget } from "./budget.ts";
 import { Timeouts } from "./timeouts.ts";
 
-test("every timeout that is not cancelled runs once, never early, at most its grain late", async () => {
+test("every timeout that is not cancelled runs once, never early, and at most 10 ms late (100 ms for long delays)", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.record({ delayMs: fc.nat(5000), cancelled: fc.boolean() }), { maxLength: 50 }), async (wanted) => {
       const clock = new ManualClock();
@@ -39,7 +39,7 @@ test("a timeout that another one cancels in the same moment does not run", async
   expect(ran).toEqual(["first"]);
 });
 
-test("who finds too little of a budget waits in line, and one that wants more than there is gets all of it", async () => {
+test("callers wait in order when the budget is short, and a request for more than the total gets the whole budget", async () => {
   const budget = new Budget(10);
   const order: string[] = [];
   const { signal } = new AbortController();
@@ -55,7 +55,7 @@ test("who finds too little of a budget waits in line, and one that wants more th
   expect(budget.used).toBe(1);
 });
 
-test("who stops waiting for a budget leaves the line to the next", async () => {
+test("a caller that aborts its wait for a budget does not block the next caller", async () => {
   const budget = new Budget(10);
   budget.tryTake(10);
   const gone = new AbortController();

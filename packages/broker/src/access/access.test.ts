@@ -89,7 +89,7 @@ test("rules hold for the address of the client, in each form in which a listener
   ]);
 });
 
-test("a refusal is logged once a minute for each kind, with the command that allows it", async () => {
+test("a denied request is logged once a minute per operation and resource type, with the command that would allow it", async () => {
   const { access, host, image, logged } = rig();
   for (const name of ["orders", "payments"])
     expect(access.denialError(alice, "write", "topic", name)).toMatchObject({ error: "TOPIC_AUTHORIZATION_FAILED" });
@@ -106,7 +106,7 @@ test("a refusal is logged once a minute for each kind, with the command that all
   );
 });
 
-test("a client that may not describe a resource is told which right to use it includes that", () => {
+test("when describe is denied, the log says which producer or consumer permission implies it", () => {
   const { access, logged } = rig();
   access.denialError(alice, "describe", "topic", "orders");
   access.denialError(alice, "describe", "group", "billing");
@@ -124,7 +124,7 @@ test("control characters in a name do not reach the terminal of whoever reads th
   ]);
 });
 
-test("a broker on which nobody may change the rules says so when it starts", async () => {
+test("a broker warns at startup if nobody is allowed to change ACLs", async () => {
   const warningsOf = async (superUsers: readonly string[]): Promise<string[]> => {
     const { logger, logged } = recordingLogger();
     await startBroker({ logger, config: { authorizerClassName: "acl", superUsers } });
@@ -164,7 +164,7 @@ test("another certificate on the same address and port has rights of its own", (
   expect(access.allows({ ...client("User:CN=a"), kafkaPrincipal: "User:CN=c" }, "write", "topic", "orders")).toBe(false);
 });
 
-test("controllers that know only one name of a client get the one that rules contain", () => {
+test("for a client with two principal names, the controllers get the name that the ACLs mention", () => {
   const { access, image } = rig();
   const both: RequestingClient = { ...client("User:CN=a"), kafkaPrincipal: "User:CN=b" };
   expect(access.patternSubscriberOf(both)?.principal).toBe("User:CN=a");

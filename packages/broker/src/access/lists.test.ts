@@ -53,7 +53,7 @@ test("groups are listed to those who may describe them, or the cluster", async (
   expect(await listed()).toEqual(["mine", "theirs"]);
 });
 
-test("all offsets of a group are those of topics that the client may describe", async () => {
+test("OffsetFetch for all topics returns only the topics that the client may describe", async () => {
   const rig = await guarded();
   const offsets = [...rig.broker.inspect().image.topics()].map(({ idBytes: topicId }) => {
     return { topicId, partition: 0, offset: 5, leaderEpoch: 0, metadata: "", commitTimeMs: 0, pending: false, copied: false };
@@ -130,7 +130,7 @@ test("a client that knows only the id of a topic does not learn its name", async
   expect(JSON.stringify(answer)).not.toContain("orders");
 });
 
-test("answers say what the client may really do", async () => {
+test("the authorized operations in Metadata and DescribeCluster responses reflect the client's ACLs", async () => {
   const rig = await guarded();
   const bits = (...operations: AccessOperation[]): number => operations.reduce((set, each) => set | (1 << accessOperations[each]), 0);
   await allow(rig, "topic", "orders", "write");

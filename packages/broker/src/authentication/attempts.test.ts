@@ -52,7 +52,7 @@ test("clients with a wrong password do not block other users at their address", 
   await clock.run(Promise.all(all));
 });
 
-test("attempts that find no place for too long are given up, so that they do not pile up", async () => {
+test("authentication attempts that wait too long for their turn fail, so that they do not pile up", async () => {
   const { clock, attempts } = rig();
   const startedMs = clock.monotonicMs();
   const ends = Array.from({ length: 5000 }, () => attempts.run("10.0.0.1", "alice", fails).catch(String));

@@ -26,13 +26,13 @@ test.each([
   expect(principal(rules, subject)).toBe(expected);
 });
 
-test("a rule that cannot be used refuses the clients that come to it, instead of leaving them to a later one", () => {
+test("an unsupported mapping rule rejects the clients that reach it, instead of falling through to the next rule", () => {
   const rules = "RULE:^CN=alice,.*$/alice/,RULE:^(?!CN=admin).*$/user/,DEFAULT";
   expect(principal(rules, "CN=alice,O=Example")).toBe("alice");
   expect(() => principal(rules, "CN=admin,O=Example")).toThrow("match the names to exclude with an earlier rule");
 });
 
-test("a pattern that would take for ever elsewhere is quick", () => {
+test("a mapping rule whose pattern would backtrack catastrophically finishes on a long name", () => {
   expect(principal("RULE:^(a+)+$/$1/", `${"a".repeat(10_000)}b`)).toBeUndefined();
 });
 

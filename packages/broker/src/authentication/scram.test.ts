@@ -47,7 +47,7 @@ test("a client that repeats its part of the nonce, as librdkafka did for years, 
   expect(await say(message)).toBe(expected);
 });
 
-test("somebody unknown gets a salt that looks like that of a user, the same one on every node", async () => {
+test("an unknown user gets a realistic salt, which is the same on every node", async () => {
   const challenges = await Promise.all(
     [1, 2].map(async () => {
       const credentials = new Credentials();

@@ -71,7 +71,7 @@ test("a token says who the client is, and when the session ends", async () => {
   expect(identity).toEqual({ principal: "User:alice", proof: "token", expiresMs: 1000 * (Math.floor(host.clock.wallMs() / 1000) + 330) });
 });
 
-test("the claim of the name, and what a token must be for, are settings", async () => {
+test("tokens are checked against the configured subject claim, issuer, audience and scope, and their validity period", async () => {
   const { host, tokens } = await rigOf({
     saslOauthbearerSubClaimName: "email",
     saslOauthbearerExpectedIssuer: "https://issuer.example",
@@ -94,7 +94,7 @@ test("the claim of the name, and what a token must be for, are settings", async 
     await expect(tokens.check(await tokenOf(host, { ...claims, ...changed }))).rejects.toThrow(reason);
 });
 
-test("a key that is renewed is read at once, made-up keys cause no request each", async () => {
+test("a rotated signing key is fetched immediately, but unknown key ids do not each cause a JWKS request", async () => {
   const rig = await rigOf();
   const { host, tokens } = rig;
   await tokens.check(await tokenOf(host));
@@ -108,7 +108,7 @@ test("a key that is renewed is read at once, made-up keys cause no request each"
   expect(rig.reads).toBe(2);
 });
 
-test("while the keys cannot be read the former ones count, and the log says why", async () => {
+test("while the JWKS endpoint fails, the previously fetched keys stay valid and the failure is logged", async () => {
   const { logger, logged } = recordingLogger();
   const rig = await rigOf({}, logger);
   const { keys } = rig;
@@ -138,7 +138,7 @@ test("an identity provider that hangs does not delay clients whose keys are know
   await tokens.check(await tokenOf(host, {}, other.privateKey, "two"));
 });
 
-test("a token that names no key may be signed with any that fits, also with one that its issuer has made since", async () => {
+test("a token without a key id is checked against every key in the JWKS, including keys added since the last fetch", async () => {
   const rig = await rigOf();
   const { host, tokens } = rig;
   rig.keys = await keySet(["one", one.publicKey], ["two", other.publicKey]);
@@ -183,7 +183,7 @@ test("a client that asks to act as somebody else than its token names is refused
   await expect(as("bob")).rejects.toThrow("names a different user");
 });
 
-test("without a place for keys no token is accepted", async () => {
+test("without sasl.oauthbearer.jwks.endpoint.url every token is rejected", async () => {
   const { host, tokens } = await rigOf({ saslOauthbearerJwksEndpointUrl: "" });
   await expect(tokens.check(await tokenOf(host))).rejects.toThrow("sasl.oauthbearer.jwks.endpoint.url");
 });

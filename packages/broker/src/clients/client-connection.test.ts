@@ -109,7 +109,7 @@ test("large produce requests of a connection are carried out five at a time", as
   expect([...rig.broker.inspect().replicas].find(({ index }) => index === 1)?.log.endOffset).toBe(4);
 });
 
-test("requests that came before their client went are carried out", async () => {
+test("requests that arrived before the client disconnected are still executed", async () => {
   const rig = await kafkaRig();
   const wire = await Wire.open(rig);
   for (let i = 0; i < 10; i++) {
@@ -182,7 +182,7 @@ test("a connection that sends requests without pause does not block the others",
   expect(greedy.answered).toEqual(Array.from({ length: 2000 }, (_, i) => i));
 });
 
-test("one that writes as much as it can holds up a small request for one of its own, not for all", async () => {
+test("a small request does not wait for all the large requests that another connection has pipelined", async () => {
   const rig = await kafkaRig();
   const [greedy, small] = [await Wire.open(rig), await Wire.open(rig)];
   const records = batchOf(rig.host, { value: "x".repeat(300_000) });

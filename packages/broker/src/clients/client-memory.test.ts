@@ -32,7 +32,7 @@ const manyPartitions = { partitions: 3000, config: { queuedMaxRequestBytes: 1 <<
 const SHARE = (1 << 20) / 8;
 
 test(
-  "large answers without records count as memory of answers, and a client that does not take them starts no more",
+  "large Metadata responses count toward response memory, and a client that does not read them stays within its share",
   { tags: "slow" },
   async () => {
     const rig = await kafkaRig(manyPartitions);
@@ -83,7 +83,7 @@ test("large answers and fetches share the memory, however they follow each other
   expect(gauge(rig, "ottla_broker_answer_bytes")).toBe(0);
 });
 
-test("an answer that has memory for its records takes what its rows need without waiting", { tags: "slow" }, async () => {
+test("large fetch responses with thousands of partitions do not deadlock waiting for more response memory", { tags: "slow" }, async () => {
   const rig = await kafkaRig(manyPartitions);
   await rig.kafkaClient.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "x".repeat(100_000) }) }]));
   const partitions = Array.from({ length: 3000 }, (_, partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 << 20 }));
@@ -127,7 +127,7 @@ test.each([
   ["Metadata of very many names", metadata, 9, aboutTopics(Array.from({ length: 1900 }, (_, i) => `a name of thirty-six characters ${i}`))],
   ["Produce with very many partitions", produce, 7, produceOf(Array.from({ length: 9000 }, (_, index) => ({ index, records: null })))],
 ] as const)(
-  "of all connections together one request with very many parts is started in a turn: %s",
+  "across all connections, only one request with very many entries starts per event loop turn: %s",
   { tags: "slow" },
   async (_, api, version, body) => {
     const rig = await startBroker();

@@ -66,7 +66,7 @@ describe("queued.max.requests", () => {
     expect([creating.answered, other.answered]).toEqual([[], [1]]);
   });
 
-  test("are given back by clients that go while they wait for their turn", async () => {
+  test("slots are freed when clients disconnect while their requests are queued", async () => {
     const rig = await slowRig(1);
     const [busy, gone, other] = [await Wire.open(rig), await Wire.open(rig), await Wire.open(rig)];
     await busy.ask(fetch, 11, fetchOf(0), 1);

@@ -78,7 +78,7 @@ test("a postponed command frees its sequence number, and is sent again when the 
   expect(commands.takeQueued()).toMatchObject([{ sequence: 3, mayWait: true }]);
 });
 
-test("a postponed command is sent once more before its timeout, to be decided in the state as it is", async () => {
+test("shortly before its timeout, a postponed command is resent with mayWait false, so that the controller must decide it", async () => {
   const host = memoryHost();
   const commands = openCommands(host);
   void commands.ask(listGroups, 1_000);

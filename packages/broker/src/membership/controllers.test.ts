@@ -34,7 +34,7 @@ test("a voter asks its own controller first, then the others, each node in anoth
   expect(names(4, config)).toEqual(["node 2 at b:9095", "node 3 at c:9095", "node 1 at a:9095"]);
 });
 
-test("a node that joins asks the servers it was told, and the voters once it knows them, at the addresses they have registered since", () => {
+test("a joining node tries its bootstrap servers until it knows the voters, and then the voters, registered addresses first", () => {
   const config = { controllerQuorumBootstrapServers: [{ host: "a", port: 9095 }], processRoles: ["broker"] };
   expect(names(9, config)).toEqual(["a:9095"]);
   const image = imageWith(

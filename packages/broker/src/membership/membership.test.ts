@@ -103,7 +103,7 @@ test("time in which this process did not run does not count against the controll
   expect(watchdog.checkTimedOut(silent)).toBe(true);
 });
 
-test("controllers that answer late are given more time with each that was given up, until one answers in time", async () => {
+test("the timeout for a controller's response doubles after each miss, up to 8 s, and resets after a timely response", async () => {
   const { clock } = memoryHost();
   const watchdog = new ResponseWatchdog(clock, 500);
   const givenUpAfterMs = async (): Promise<number> => {

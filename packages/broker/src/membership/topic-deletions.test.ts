@@ -40,7 +40,7 @@ test("a broker does not keep the reply to each topic deletion in memory", { tags
   await deletions.close();
 });
 
-test("a shutdown does not wait for that reply", async () => {
+test("a shutdown does not wait for the controllers' reply about a deleted topic", async () => {
   const deletions = await deleteTopic(() => new Promise(() => {}));
   await expect(deletions.close()).resolves.toBeUndefined();
 });

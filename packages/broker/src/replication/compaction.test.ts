@@ -127,7 +127,7 @@ test.each([
   { name: "the follower", compactedNodes: [2] },
   { name: "both at different times", compactedNodes: [1, 2] },
 ])(
-  "what a leader's log has lost comes from a follower, though compaction made their bytes differ: $name",
+  "a leader repairs its damaged log from a follower although compaction made their bytes differ: $name",
   { tags: "slow" },
   async ({ compactedNodes }) => {
     for (const at of [0.1, 0.4, 0.8]) {
@@ -172,7 +172,7 @@ test.each([
   },
 );
 
-test("a tombstone that the leader's log has lost, and its follower's has removed, still deletes its key", async () => {
+test("a key stays deleted when the leader's tombstone is damaged and the follower has already compacted it away", async () => {
   const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
   await cluster.createTopic([{ replicas: [1, 2] }, { replicas: [1, 2] }], compacted);
   await produceAll(cluster, cluster.partition(1), [["a", "1"], ...filler(40), ["a", null], ["b", "1"], ...filler(40)]);

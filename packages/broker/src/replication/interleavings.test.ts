@@ -17,7 +17,7 @@ function full({ disk }: MemoryHost): void {
 }
 
 describe("batches that a follower has received and not yet written", () => {
-  test("P5: when a new leader's disk loses them, a follower that holds them does not count as holding the records that take their place", async () => {
+  test("P5: when a new leader fails to write them, a follower's copy of them does not count for the new records at those offsets", async () => {
     const cluster = await ReplicationCluster.start(3);
     await cluster.createTopic([{ replicas: [1, 2, 3] }]);
     const first = produce(cluster.partition(1), "a");
@@ -64,7 +64,7 @@ describe("batches that a follower has received and not yet written", () => {
 });
 
 describe("a proposal whose outcome is unknown", () => {
-  test("P6: it counts until the image changes, even when the answer says that another broker leads", async () => {
+  test("P6: its replicas count as in sync until the metadata changes, even if a retry's response says that another broker leads", async () => {
     const cluster = await ReplicationCluster.start(3);
     await cluster.createTopic([{ replicas: [1, 2, 3], isr: [1, 2] }]);
     // The controllers hear of the wish and commit it; the answer is lost, and no news reaches the leader.
@@ -158,7 +158,7 @@ test("a follower whose log is synced only after its attach request joins the in-
 test.each([
   ["within a batch", 3],
   ["between batches", 5],
-])("P5: a replica that differs where its leader's log begins by now, %s, begins anew there", async (_where, start) => {
+])("P5: a replica that diverges at its leader's log start offset, %s, resets its log to that offset", async (_where, start) => {
   const cluster = await ReplicationCluster.start(3);
   await cluster.createTopic([{ replicas: [1, 2, 3] }]);
   const kept = produce(cluster.partition(1), "kept");
@@ -214,7 +214,7 @@ test("a follower that cannot reset its log because the disk is full attaches aga
   await cluster.until(() => cluster.record().isr.includes(2));
 });
 
-test("P16: records that a follower's disk has lost are not below its high watermark when it is elected all the same", async () => {
+test("P16: a follower that is elected after it failed to write committed records has no high watermark beyond its log end", async () => {
   const cluster = await ReplicationCluster.start(2);
   cluster.node(1).host.network.setFault({ stalled: true }, "n2");
   await cluster.createTopic([{ replicas: [1, 2], isr: [1] }], { "min.insync.replicas": "1" });

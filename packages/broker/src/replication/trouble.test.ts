@@ -227,7 +227,7 @@ describe("damage of the only copy", () => {
     expect(cluster.record().isr).toEqual([1, 2]);
   });
 
-  test("all replicas that ask for it learn that it is lost", async () => {
+  test("every new replica learns that the damaged offsets are lost", async () => {
     const cluster = await damaged(3);
     cluster.node(3).host.network.setFault({ delayMs: 20 });
     cluster.change({ replicas: [1, 2, 3], adding: [2, 3] });
@@ -258,7 +258,7 @@ describe("damage of the only copy", () => {
     for (const nodeId of [1, 2]) expect(await bytesOf(cluster, cluster.partition(nodeId))).toBe(content);
   });
 
-  test("also if the log begins with the damage", async () => {
+  test("a new replica marks the offsets as lost and gets the rest when the log begins with the damage", async () => {
     const cluster = await damaged(2, { from: 0, at: 80 });
     cluster.change({ replicas: [1, 2], adding: [2] });
     await cluster.until(() => cluster.record().isr.includes(2));
@@ -297,7 +297,7 @@ describe("damage of the only copy", () => {
   });
 });
 
-test("P15: producers that wait while too few replicas are in sync get that error, not a timeout", async () => {
+test("P15: a waiting producer gets NOT_ENOUGH_REPLICAS_AFTER_APPEND instead of a timeout when the ISR shrinks below the minimum", async () => {
   const cluster = await ReplicationCluster.start(2);
   await cluster.createTopic([{ replicas: [1, 2] }]);
   await withRecords(cluster, 1);
@@ -310,7 +310,7 @@ test("P15: producers that wait while too few replicas are in sync get that error
   expect([slow.outcome, waiting.outcome]).toEqual(["REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS_AFTER_APPEND"]);
 });
 
-test("a replica that was proposed for the in-sync set, and is now detached, may have been elected", async () => {
+test("a leader treats a disconnected follower that it proposed for the ISR as a possible new leader", async () => {
   const cluster = await ReplicationCluster.start(2);
   cluster.unreachable = true;
   await cluster.createTopic([{ replicas: [1, 2], isr: [1] }], { "min.insync.replicas": "1" });

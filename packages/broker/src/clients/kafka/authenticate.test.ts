@@ -88,7 +88,7 @@ test("a mechanism that is not enabled is answered with those that are", async ()
   await client.closed();
 });
 
-test("nothing else is answered before, and the log says what to set", async () => {
+test("a request before authentication closes the connection, and the log names the client setting to fix", async () => {
   const { logger, logged } = recordingLogger();
   const client = await KafkaClient.connect(await securedBroker({ logger }));
   await client.send(metadata, 9, everything);

@@ -65,7 +65,7 @@ test("connections of one client share its quota", { tags: "slow" }, async () => 
 });
 
 test(
-  "who has created too many partitions waits on that connection, and is refused on others with the time to wait",
+  "a client that exceeds controller_mutation_rate gets THROTTLING_QUOTA_EXCEEDED and a throttle time on its other connections",
   { tags: "slow" },
   async () => {
     const rig = await limited({ controller_mutation_rate: 1 });
@@ -91,7 +91,7 @@ test("an address that connects too often waits for the answer to its first reque
   expect((answeredMs[11] ?? 0) - (answeredMs[0] ?? 0)).toBeGreaterThan(900);
 });
 
-test("quotas are found by a part of the entity that they limit", async () => {
+test("DescribeClientQuotas matches a part of an entity, unless the filter is strict", async () => {
   const rig = await limited({ consumer_byte_rate: 1000.5 }, [
     { type: "user", name: "alice" },
     { type: "client-id", name: undefined },

@@ -19,16 +19,19 @@ test.each([
   ["localhost", 9001, { host: "localhost", port: 9002 }],
   ["127.0.0.1", 9001, { host: "localhost", port: 9002 }],
   ["10.1.2.3", 9001, { host: "ottla-2", port: 9093 }],
-])("a client that dialled %s:%i is told the address of the others that stands at the same place", (host, port, told) => {
-  const components = {
-    nodeId: 1,
-    config: testConfig({
-      grpcAdvertisedListeners: [
-        { host: "ottla-1", port: 9093 },
-        { host: "localhost", port: 9001 },
-      ],
-    }),
-    image: { brokers: new Map([1, 2].map((nodeId) => [nodeId, broker(nodeId)])) },
-  } as unknown as BrokerComponents;
-  expect(addressOf(components, { listener: "GRPC", dialled: { host, port } } as RequestContext, broker(2))).toEqual(told);
-});
+])(
+  "a client that dialled %s:%i gets the other brokers' addresses from the same position in their advertised listeners",
+  (host, port, told) => {
+    const components = {
+      nodeId: 1,
+      config: testConfig({
+        grpcAdvertisedListeners: [
+          { host: "ottla-1", port: 9093 },
+          { host: "localhost", port: 9001 },
+        ],
+      }),
+      image: { brokers: new Map([1, 2].map((nodeId) => [nodeId, broker(nodeId)])) },
+    } as unknown as BrokerComponents;
+    expect(addressOf(components, { listener: "GRPC", dialled: { host, port } } as RequestContext, broker(2))).toEqual(told);
+  },
+);

@@ -15,7 +15,7 @@ async function valuesOf({ kafkaClient }: Rig, resourceType: number, resourceName
   );
 }
 
-test("where the cluster chooses a number itself, Kafka's tools are told its choice", async () => {
+test("DescribeConfigs shows the effective value of settings that the cluster chooses automatically", async () => {
   const rig = await kafkaRig();
   const names = ["default.replication.factor", "min.insync.replicas"];
   expect(await valuesOf(rig, 4, "1", names)).toEqual({ "default.replication.factor": ["1", 5], "min.insync.replicas": ["1", 5] });

@@ -4,7 +4,7 @@ import { FetchBuffers } from "./fetch-buffers.ts";
 
 const BYTES = 500_000;
 
-test("what a fetch has read in vain is reused at once, and its records only after their release", () => {
+test("a fetch's unused buffers are reused immediately, and buffers with records only after release()", () => {
   const buffers = new FetchBuffers();
   const [inVain, records] = [buffers.allocate(BYTES), buffers.allocate(BYTES)];
   buffers.keepFor([records.subarray(100, 200)]);

@@ -226,7 +226,7 @@ describe("a leader that does not know yet what is committed", () => {
     return { rig: again, topicId, commitAlone };
   }
 
-  test("lets a fetch wait, and answers it once it knows", async () => {
+  test("delays a fetch until it knows the high watermark, and then returns the records", async () => {
     const { rig, topicId, commitAlone } = await restarted();
     const client = rig.client();
     await client.startFetch([{ topicId, partition: 0, from: 0 }], { maxWaitMs: 60_000, minBytes: 1 });
@@ -237,7 +237,7 @@ describe("a leader that does not know yet what is committed", () => {
     expect(offsetsOf(partitions[0]?.records ?? new Uint8Array())).toEqual([0, 1, 2]);
   });
 
-  test("says so when the time of the fetch is over", async () => {
+  test("returns OFFSET_NOT_AVAILABLE when the fetch's maximum wait ends first", async () => {
     const { rig, topicId } = await restarted();
     const startedMs = rig.host.clock.monotonicMs();
     const { partitions } = await rig.client().fetch([{ topicId, partition: 0, from: 0 }], { maxWaitMs: 300 });

@@ -96,7 +96,7 @@ test("a compacted topic refuses records without a key, in compressed batches too
   }
 });
 
-test("a codec whose package is missing is refused with the package's name, and a leader without it stores what came", async () => {
+test("compression.type is rejected with an install hint if its codec is missing, and a leader without the codec stores batches unchanged", async () => {
   const codecs: Codecs = {
     ...real,
     compress: (codec, data, level) =>

@@ -73,7 +73,7 @@ test("a replica that ends within a transaction gets its marker from a compacted 
   expect([stale.partition.log.unreadableRanges, stale.partition.producers.openSince(1)]).toEqual([[], -1]);
 });
 
-test("a follower repairs its leader before it starts anew for a transaction that was compacted", async () => {
+test("a follower repairs its leader's damage before it resets its own log because of a compacted transaction", async () => {
   const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
   const settings = { "cleanup.policy": "compact", "segment.bytes": "1024", "delete.retention.ms": "0", "min.insync.replicas": "1" };
   await cluster.createTopic([{ replicas: [1, 2] }], settings);

@@ -286,7 +286,7 @@ test("a repair does not bring back a producers' state from before deleted record
   expect([restored.partition.lastStableOffset, await send(restored, { producerId: 9, sequence: 2 })]).toEqual([7, 7]);
 });
 
-test("an operator can correct the outcome that an earlier release took for a gap that it gave up", async () => {
+test("an operator can correct a transaction's outcome in a gap that was given up under an earlier release", async () => {
   const damaged = await withDamage([2]);
   await damaged.rig.run(damaged.rig.partition.log.acceptLoss());
   const rig = await restart(damaged.rig);
@@ -296,7 +296,7 @@ test("an operator can correct the outcome that an earlier release took for a gap
   expect(await consume(await restart(rig))).toEqual({ offsets: [0, 3], failed: [] });
 });
 
-test("a gap that an earlier release gave up hides no later records, and gets its marker afterwards", async () => {
+test("a gap that was given up under an earlier release hides no later records, and its lost marker can be added afterwards", async () => {
   const { rig } = await withDamage([2], { hasSnapshot: true });
   await rig.run(rig.partition.log.acceptLoss());
   expect(await consume(rig)).toEqual({ offsets: [0, 3], failed: [] });

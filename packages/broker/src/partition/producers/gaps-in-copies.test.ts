@@ -106,7 +106,9 @@ describe.each(Object.entries(copies))("no transaction gets a wrong outcome in a 
     ["whose leader writes a lost marker late", { history: "s1 c1 s1 - c1 -", damaged: [1, 2], endOffset: 4 }],
   ])("%s", (_name, given) => check(given));
 
-  test("wherever it ends", { tags: "slow" }, () => fc.assert(fc.asyncProperty(drawnCase, check), { numRuns: 40 }));
+  test("for any history, damage and end offset of the copy", { tags: "slow" }, () =>
+    fc.assert(fc.asyncProperty(drawnCase, check), { numRuns: 40 }),
+  );
 });
 
 test.each([0, 2, 3, 4])("a follower that ends at offset %i takes the leader's gaps and markers by itself", async (endOffset) => {
@@ -115,7 +117,7 @@ test.each([0, 2, 3, 4])("a follower that ends at offset %i takes the leader's ga
   expect([log.unreadableRanges, aborted.toSorted()]).toEqual([[], [0, 1]]);
 });
 
-test("a follower that has deleted the start of such a transaction starts anew", async () => {
+test("a follower that has deleted the start of a transaction in the leader's gap resets its log and learns the outcome", async () => {
   const given = { history: "s1 s1 - - a1 s1 c1", damaged: [2, 3, 4], endOffset: 3 };
   const replica = await follower(given, undefined, 1);
   expect(replica.partition.producers.abortedWithin(0, 7)).toMatchObject([{ firstOffset: 0 }]);
@@ -136,11 +138,11 @@ describe("a follower in the ISR has a transaction open across its own gap", () =
     return { hasLeft: sizes.has(1), openSince: cluster.partition(2).producers.openSince(1) };
   }
 
-  test("it leaves the ISR and fetches it again if the leader has its marker", async () => {
+  test("the follower leaves the ISR and refetches the transaction if the leader has its marker", async () => {
     expect(await attached("s1 c1 - s1 c1")).toEqual({ hasLeft: true, openSince: -1 });
   });
 
-  test("it stays if the transaction is open in the leader's log too", async () => {
+  test("the follower stays in the ISR if the transaction is open in the leader's log too", async () => {
     expect(await attached("s1 - - s1 c1")).toEqual({ hasLeft: false, openSince: 0 });
   });
 });
@@ -148,7 +150,7 @@ describe("a follower in the ISR has a transaction open across its own gap", () =
 describe("the leader's damage hides a marker that the copy has given up", () => {
   const given = { history: "s1 c1 - s1 c1", damaged: [], copyDamaged: [1], endOffset: 3 };
 
-  test("a follower does not pass those offsets as given up", async () => {
+  test("a follower that has caught up still reports the outcome of those records as unknown", async () => {
     const { cluster, bootFollower } = await twoHistories(given);
     await damageUncached(nodeOf(cluster, 1), [1]);
     await bootFollower();
@@ -176,7 +178,7 @@ test("a follower that ends within a gap starts anew once compaction has removed 
   expect([log.tombstonesRemovedTo >= 5, log.unreadableRanges]).toEqual([true, []]);
 });
 
-test("a new replica takes gaps that adjoin as given up", async () => {
+test("a new replica can read across two adjacent gaps that the leader has given up", async () => {
   const replica = await follower({ history: TWO_PRODUCERS, damaged: [2, 3, 4], endOffset: 0 }, async (leader) => {
     await damage(leader, [1]);
     await acceptLoss(leader, TWO_PRODUCERS);

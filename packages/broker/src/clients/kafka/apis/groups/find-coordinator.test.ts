@@ -20,7 +20,7 @@ test.each([4, 5])("version %i names one for each of many", async (version) => {
   expect(coordinators).toMatchObject(["a", "b"].map((key) => ({ key, errorCode: 0, nodeId: 1 })));
 });
 
-test("transactional ids have a coordinator too, and nothing else has", async () => {
+test("FindCoordinator finds a coordinator for a transactional id, and rejects other key types", async () => {
   const rig = await kafkaRig();
   const find = (keyType: number) => rig.kafkaClient.ask(findCoordinator, 3, { key: "payments", keyType });
   expect(await find(1)).toMatchObject({ errorCode: 0, nodeId: 1 });

@@ -25,7 +25,7 @@ async function rigWithOffsets() {
 const none = { committedOffset: -1, committedLeaderEpoch: -1, metadata: "", errorCode: 0 };
 
 describe("OffsetFetch", () => {
-  test("a group that was rewound to the first record is told so as on Kafka, where kafkajs would take -1 for the end", async () => {
+  test("a group that was reset to the earliest offset gets offset -2 as on Kafka, because kafkajs would take -1 for the latest", async () => {
     const { controller, kafkaClient, topicId } = await kafkaRig({ partitions: 1 });
     const rewound = {
       topicId: uuidToBytes(topicId),
@@ -66,25 +66,28 @@ describe("OffsetFetch", () => {
     });
   });
 
-  test.each([8, 9])("version %i tells of many groups: null asks for all that is committed, an empty list for nothing", async (version) => {
-    const { kafkaClient } = await rigWithOffsets();
-    const groups = [
-      { groupId: "billing", topics: null },
-      { groupId: "", topics: null },
-      { groupId: "unheard of", topics: null },
-      { groupId: "none", topics: [] },
-    ];
-    const answer = await kafkaClient.ask(offsetFetch, version, { groups });
-    const found = (committedOffset: number) => [{ name: "orders", partitions: [{ partitionIndex: 1, committedOffset }] }];
-    expect(answer.groups).toMatchObject([
-      { groupId: "billing", errorCode: 0, topics: found(42) },
-      { groupId: "", errorCode: 0, topics: found(7) },
-      { groupId: "unheard of", errorCode: 0, topics: [] },
-      { groupId: "none", errorCode: 0, topics: [] },
-    ]);
-  });
+  test.each([8, 9])(
+    "version %i fetches several groups: null topics return all committed offsets, an empty list returns none",
+    async (version) => {
+      const { kafkaClient } = await rigWithOffsets();
+      const groups = [
+        { groupId: "billing", topics: null },
+        { groupId: "", topics: null },
+        { groupId: "unheard of", topics: null },
+        { groupId: "none", topics: [] },
+      ];
+      const answer = await kafkaClient.ask(offsetFetch, version, { groups });
+      const found = (committedOffset: number) => [{ name: "orders", partitions: [{ partitionIndex: 1, committedOffset }] }];
+      expect(answer.groups).toMatchObject([
+        { groupId: "billing", errorCode: 0, topics: found(42) },
+        { groupId: "", errorCode: 0, topics: found(7) },
+        { groupId: "unheard of", errorCode: 0, topics: [] },
+        { groupId: "none", errorCode: 0, topics: [] },
+      ]);
+    },
+  );
 
-  test("version 7 asks for nothing with an empty list as well", async () => {
+  test("version 7 returns no offsets for an empty topic list, and all for null", async () => {
     const { kafkaClient } = await rigWithOffsets();
     expect(await kafkaClient.ask(offsetFetch, 7, { groupId: "billing", topics: [] })).toMatchObject({ topics: [], errorCode: 0 });
     expect((await kafkaClient.ask(offsetFetch, 7, { groupId: "billing", topics: null })).topics).toHaveLength(1);
@@ -154,7 +157,7 @@ describe("OffsetCommit", () => {
     expect(await commit(version, { retentionTimeMs: -1 })).toMatchObject({ codes: [0], committed: [{ retentionMs: 0 }] });
   });
 
-  test("a consumer of the newer protocol that chooses its partitions itself is no member, though it gives an id", async () => {
+  test("a commit with a member id but epoch -1, as from a KIP-848 consumer with manual assignment, is not checked for membership", async () => {
     const rig = await rigWithOffsets();
     const topics = [{ name: "orders", topicId: rig.topicId, partitions: [partition] }];
     await rig.kafkaClient.ask(offsetCommit, 9, { groupId: "billing", topics, generationIdOrMemberEpoch: -1, memberId: "own" });
@@ -185,7 +188,7 @@ describe("OffsetCommit", () => {
     expect(committed[0]?.topics).toMatchObject([{ offsets: [12] }]);
   });
 
-  test("with -1 kafkajs and sarama commit that there is no offset, and with -2 the first record, whichever that is", async () => {
+  test("committing -1 means no offset and -2 means the earliest offset, as kafkajs and sarama expect", async () => {
     const partitions = [-1, -2].map((committedOffset) => ({ ...partition, committedOffset }));
     const { codes, committed } = await commit(8, {}, [{ name: "orders", partitions }]);
     expect(codes).toEqual([0, 0]);
@@ -211,7 +214,7 @@ test("until the cluster has been upgraded, groups are listed and described witho
   expect(described.groups).toMatchObject([{ errorCode: 0, groupState: "Empty", members: [] }]);
 });
 
-test("a heartbeat goes to the controllers at once, those that follow it go in one message", async () => {
+test("a single heartbeat is forwarded to the controllers immediately, and concurrent heartbeats are batched into one message", async () => {
   const rig = await kafkaRig();
   const member = { groupId: "billing", generationId: 1, memberId: "one" };
   const messages = (): number[] =>
@@ -225,7 +228,7 @@ test("a heartbeat goes to the controllers at once, those that follow it go in on
   expect(messages()).toEqual([1, clients.length]);
 });
 
-test("what a consumer says of itself anew reaches the controllers with its heartbeat", async () => {
+test("a heartbeat with a new rack or rebalance timeout is forwarded to the controllers in full", async () => {
   const rig = await kafkaRig();
   const quiet = {
     groupId: "billing",

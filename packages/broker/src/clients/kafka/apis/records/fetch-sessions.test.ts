@@ -84,7 +84,7 @@ describe.each([12, 17])("a fetch session (version %i)", (version) => {
     expect((await ask(rig, { id, epoch: 2 }, version)).partitions).toEqual([1, 2]);
   });
 
-  test("that forgets all its partitions is over", async () => {
+  test("ends when the client removes all its partitions", async () => {
     const rig = await kafkaRig({ partitions: 2, batches: 2 });
     const { sessionId: id } = await ask(rig, { epoch: 0, partitions: [0, 1] }, version);
     expect(await ask(rig, { id, epoch: 1, forget: [0, 1] }, version)).toEqual({ errorCode: 0, sessionId: 0, partitions: [] });
@@ -108,7 +108,7 @@ describe.each([12, 17])("a fetch session (version %i)", (version) => {
     expect((await ask(rig, { id, epoch: 1 }, version)).errorCode).toBe(errors.FETCH_SESSION_ID_NOT_FOUND.code);
   });
 
-  test("gives way to the new one that its client begins", async () => {
+  test("is replaced when its client starts a new session", async () => {
     const rig = await kafkaRig({ batches: 2 });
     const { sessionId: id } = await ask(rig, { epoch: 0, partitions: [0] }, version);
     const { sessionId: next } = await ask(rig, { id, epoch: 0, partitions: [0] }, version);
@@ -126,7 +126,7 @@ describe("a fetch session", () => {
     expect((await ask(rig, { id, epoch: 1 }, 12, await KafkaClient.connect(rig))).errorCode).toBe(0);
   });
 
-  test("begun by names does not go on by ids, nor the other way", async () => {
+  test("that began with topic names rejects a request with topic ids, and vice versa", async () => {
     const rig = await kafkaRig({ batches: 2 });
     for (const [begin, goOn] of [
       [12, 13],
@@ -173,7 +173,7 @@ describe("a fetch session", () => {
     expect((await ask(rig, { id, epoch: 3 })).errorCode).toBe(0);
   });
 
-  test("remembers no name that no topic can have", async () => {
+  test("is not kept for a topic name longer than 249 characters", async () => {
     const rig = await kafkaRig({ batches: 2 });
     const named = (length: number, id: number, epoch: number) => {
       const { topics, ...rest } = requestOf(rig, { id, epoch, partitions: [0] });
@@ -187,12 +187,12 @@ describe("a fetch session", () => {
     expect((await named(249, sessionId, 2)).errorCode).toBe(errors.FETCH_SESSION_ID_NOT_FOUND.code);
   });
 
-  test("there is none where the configuration allows none", async () => {
+  test("is not created when the session cache has 0 slots", async () => {
     const rig = await kafkaRig({ batches: 2, config: { maxIncrementalFetchSessionCacheSlots: 0 } });
     expect(await ask(rig, { epoch: 0, partitions: [0] })).toEqual({ errorCode: 0, sessionId: 0, partitions: [0] });
   });
 
-  test("there are as many as the configuration allows, and the next client gets none", async () => {
+  test("is not created once all slots of the session cache are taken", async () => {
     const rig = await kafkaRig({ batches: 2, config: { maxIncrementalFetchSessionCacheSlots: 2 } });
     const ids = [];
     for (let i = 0; i < 3; i++) ids.push((await ask(rig, { epoch: 0, partitions: [0] })).sessionId);
@@ -287,7 +287,7 @@ describe("the room for fetch sessions", () => {
     return { clock, sessions: new FetchSessions({ clock, random, slots, partitionsMax }) };
   };
 
-  test("one unused for two minutes gives way to any other, and not sooner", async () => {
+  test("a new session evicts a session that has been idle for two minutes, and not sooner", async () => {
     const { clock, sessions } = make(2);
     const first = sessions.create(true, wanted(5));
     await clock.advance(60_000);
@@ -299,7 +299,7 @@ describe("the room for fetch sessions", () => {
     expect([first, second, third].map((id) => sessions.get(id) !== undefined)).toEqual([false, true, true]);
   });
 
-  test("an old one in use gives way only to one with more partitions, the smallest first", async () => {
+  test("an active session older than two minutes is evicted only for a session with more partitions, the smallest first", async () => {
     const { clock, sessions } = make(2);
     const [large, small] = [sessions.create(true, wanted(5)), sessions.create(true, wanted(3))];
     const use = (): void => {

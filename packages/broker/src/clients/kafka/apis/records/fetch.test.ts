@@ -74,7 +74,7 @@ describe("fetching", () => {
     },
   );
 
-  test("at the end there are no records, which is none and not null", async () => {
+  test("at the log end the response has empty records, not null", async () => {
     const rig = await kafkaRig({ batches: 1 });
     for (const isolationLevel of [0, 1]) {
       const [one] = await ask(rig, [{ from: 1 }], 11, { isolationLevel });
@@ -83,7 +83,7 @@ describe("fetching", () => {
     }
   });
 
-  test("the request's order decides who is read when not all may be", async () => {
+  test("when max_bytes allows only one batch, it comes from the first partition in the request", async () => {
     const rig = await kafkaRig({ partitions: 3, batches: 2 });
     for (let i = 0; i < 5; i++) {
       const read = await ask(rig, [{ partition: 2 }, { partition: 0 }, { partition: 1 }], 11, { maxBytes: 1 });
@@ -95,7 +95,7 @@ describe("fetching", () => {
     }
   });
 
-  test("a partition's own limit bounds it too, but the first batch of the first with records always comes", async () => {
+  test("partition_max_bytes limits each partition, but the first batch of the response is returned even if it is larger", async () => {
     const rig = await kafkaRig({ partitions: 2, batches: 3 });
     const read = await ask(rig, [{ from: 3 }, { partition: 1, maxBytes: 1 }], 11);
     expect(read.map(({ records }) => offsetsOf(records))).toEqual([[], [0]]);
@@ -166,7 +166,7 @@ describe("fetching", () => {
     expect(responses[0]?.partitions[0]).toMatchObject({ errorCode: errors.INVALID_REQUEST.code, records: new Uint8Array(0) });
   });
 
-  test("a leader elsewhere is named with its epoch, from version 16 on with its address too", async () => {
+  test("NOT_LEADER_OR_FOLLOWER names the current leader and its epoch, and from version 16 on its address", async () => {
     const rig = await kafkaRig({ batches: 1 });
     const { controller } = rig;
     controller.commit(

@@ -178,7 +178,7 @@ describe("idempotent producers", () => {
     expect(answer.errorCode).toBe(errors.COORDINATOR_LOAD_IN_PROGRESS.code);
   });
 
-  test("a transactional id that is one too many is refused with a code that producers do not repeat a request after", async () => {
+  test("at the limit of transactional ids, InitProducerId fails with INVALID_REQUEST, which producers do not retry", async () => {
     const rig = await kafkaRig();
     const answer = await rig.kafkaClient.ask(initProducerId, 4, { transactionalId: "payments", transactionTimeoutMs: 1000 });
     expect(answer.errorCode).toBe(errors.INVALID_REQUEST.code);

@@ -138,7 +138,7 @@ describe("producing", () => {
     expect((await send(rig, gap)).errorCode).toBe(errors.OUT_OF_ORDER_SEQUENCE_NUMBER.code);
   });
 
-  test("on a topic with append time the answer tells it, and the batch verifies", async () => {
+  test("with LogAppendTime the response has the append time, and the stored batch has a valid checksum", async () => {
     const rig = await kafkaRig({ configs: { "message.timestamp.type": "LogAppendTime" } });
     const nowMs = rig.host.clock.wallMs();
     expect(await send(rig, batchOf(rig.host, { timestamp: 1000 }))).toMatchObject({ errorCode: 0, logAppendTimeMs: nowMs });
@@ -146,7 +146,7 @@ describe("producing", () => {
     expect(record?.timestamp).toBe(nowMs);
   });
 
-  test("a leader elsewhere is named, with its epoch and address, from version 10 on", async () => {
+  test("from version 10 on, NOT_LEADER_OR_FOLLOWER names the current leader with its epoch and address", async () => {
     const rig = await kafkaRig();
     const { controller } = rig;
     controller.commit(
@@ -180,7 +180,7 @@ describe("what is refused", () => {
     });
   });
 
-  test("a transactional batch without such an id", async () => {
+  test("a transactional batch in a request without a transactional id", async () => {
     const rig = await kafkaRig();
     const batch = batchOf(rig.host, { isTransactional: true, producerId: 1 });
     expect((await send(rig, batch)).errorCode).toBe(errors.INVALID_TXN_STATE.code);
@@ -256,7 +256,7 @@ test("the answer names the records whose time is wrong, so that a producer can t
   expect([errorCode, recordErrors.map(({ batchIndex }) => batchIndex)]).toEqual([errors.INVALID_TIMESTAMP.code, [1, 4]]);
 });
 
-test.each([-1n, 0n, 2n ** 50n])("records are found by their own times, though the producer says %s of the latest", async (claimed) => {
+test.each([-1n, 0n, 2n ** 50n])("the broker corrects a batch's max timestamp of %s to that of its newest record", async (claimed) => {
   const rig = await kafkaRig();
   const nowMs = rig.host.clock.wallMs();
   const batch = batchOf(rig.host, { count: 3, timestamp: nowMs });

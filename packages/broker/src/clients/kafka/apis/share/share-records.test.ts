@@ -78,7 +78,7 @@ test("each record of a batch may have its own outcome", async () => {
   ]);
 });
 
-test("records are kept for longer only by a request that says so, which brings no others", async () => {
+test("a ShareFetch renews locks only with isRenewAck, and then returns no new records", async () => {
   const { rig, members } = await workers("one");
   const [one] = members as [Member];
   await one.fetch(1);
@@ -100,7 +100,7 @@ test("acknowledgements that overlap, or are of an unknown type, are refused", as
   expect(await one.acknowledge(all(0, 2, ACCEPT))).toBe("NONE");
 });
 
-test("a session goes on only at its next epoch", async () => {
+test("a request with the wrong share session epoch is rejected, and epoch 0 starts a new session", async () => {
   const { members } = await workers("one");
   const [one] = members as [Member];
   expect(await one.acknowledge(all(0, 0, ACCEPT), 1)).toBe("SHARE_SESSION_NOT_FOUND");
@@ -124,18 +124,22 @@ test("a member for whom there is no session is refused only after its wait, beca
   expect(rig.host.clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(500);
 });
 
-test("a deleted topic is told of only after a while, because clients ask again until their next heartbeat", { tags: "slow" }, async () => {
-  const { rig, members } = await workers("one");
-  const [one] = members as [Member];
-  await one.fetch(2);
-  rig.controller.deleteTopic(rig.topicId);
-  await rig.host.clock.advance(50);
-  const beganMs = rig.host.clock.monotonicMs();
-  expect((await one.fetch(9, [], { maxWaitMs: 400 })).failed).toBe("UNKNOWN_TOPIC_ID");
-  expect(rig.host.clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(400);
-});
+test(
+  "a ShareFetch for a deleted topic fails only after its maximum wait, because clients retry until their next heartbeat",
+  { tags: "slow" },
+  async () => {
+    const { rig, members } = await workers("one");
+    const [one] = members as [Member];
+    await one.fetch(2);
+    rig.controller.deleteTopic(rig.topicId);
+    await rig.host.clock.advance(50);
+    const beganMs = rig.host.clock.monotonicMs();
+    expect((await one.fetch(9, [], { maxWaitMs: 400 })).failed).toBe("UNKNOWN_TOPIC_ID");
+    expect(rig.host.clock.monotonicMs() - beganMs).toBeGreaterThanOrEqual(400);
+  },
+);
 
-test("whoever closes the session or disconnects gives its records back", async () => {
+test("a member's records are released when it closes its share session or disconnects", async () => {
   const { rig, members } = await workers("one", "two", "three");
   const [one, two, three] = members as [Member, Member, Member];
   await one.fetch(2);

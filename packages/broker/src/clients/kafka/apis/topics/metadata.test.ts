@@ -50,7 +50,7 @@ test.each([5, 99, 32_767])(
   },
 );
 
-test("before version 1 an empty list asks for all topics, from then on null does, and an empty one asks for the brokers alone", async () => {
+test("an empty topic list means all topics in version 0; from version 1 on it means none, and null means all", async () => {
   const rig = await kafkaRig();
   const names = async (version: number, topics: [] | null): Promise<unknown[]> =>
     (await rig.kafkaClient.ask(metadata, version, asked(topics))).topics.map(({ name }) => name);
@@ -149,7 +149,7 @@ test("authorized operations are returned when the client asks for them", async (
 
 const listeners = ["INSIDE", "OUTSIDE"].map((name) => ({ name, host: "localhost", port: 0 }));
 
-test("each listener tells its own addresses: what it advertises, else where the client's connection ends", async () => {
+test("Metadata returns the advertised address of the client's listener, or else the local address of the connection", async () => {
   const advertisedListeners = [{ name: "OUTSIDE", host: "kafka.example", port: 4711 }];
   const rig = await startBroker({ config: { listeners, advertisedListeners } });
   const tell = async (listener: number): Promise<unknown> =>
