@@ -52,20 +52,24 @@ test("after any flipped bit below the synced mark only the damaged batch cannot 
   }
 });
 
-test("a batch whose offset is damaged, behind another damaged one, is not taken for one of another offset", { tags: "slow" }, async () => {
-  for (let bit = 0; bit < 64; bit++) {
-    const rig = new Rig();
-    const content = await writeBatches(rig, 5, false);
-    const size = (await rig.bytesOf(file)).length / 5;
-    rig.disk.flipBit(file, 2 * size - 1, 0);
-    rig.disk.flipBit(file, 2 * size + Math.floor(bit / 8), bit % 8);
-    const log = await rig.openLog(await rig.open());
-    const read: string[] = [];
-    for (const [offset] of content) read.push(await readAt(rig, log, offset));
-    const expected = content.map(([offset, bytes]) => (offset === 1 || offset === 2 ? "damaged" : bytes));
-    expect(read, `bit ${bit} of the offset flipped`).toEqual(expected);
-  }
-});
+test(
+  "with two damaged batches in a row, a flipped bit in the second one's base offset never makes it readable at another offset",
+  { tags: "slow" },
+  async () => {
+    for (let bit = 0; bit < 64; bit++) {
+      const rig = new Rig();
+      const content = await writeBatches(rig, 5, false);
+      const size = (await rig.bytesOf(file)).length / 5;
+      rig.disk.flipBit(file, 2 * size - 1, 0);
+      rig.disk.flipBit(file, 2 * size + Math.floor(bit / 8), bit % 8);
+      const log = await rig.openLog(await rig.open());
+      const read: string[] = [];
+      for (const [offset] of content) read.push(await readAt(rig, log, offset));
+      const expected = content.map(([offset, bytes]) => (offset === 1 || offset === 2 ? "damaged" : bytes));
+      expect(read, `bit ${bit} of the offset flipped`).toEqual(expected);
+    }
+  },
+);
 
 test("a bit that flipped after a clean shutdown is detected when its batch is read", async () => {
   for (let bit = 0; bit < 69 * 3 * 8; bit += 5 * stride) {

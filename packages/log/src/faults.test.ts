@@ -123,7 +123,7 @@ test("once a log is closed, a power failure brings back no part of a failed writ
   }
 });
 
-test("with appendsMayUseReserve a log on a full disk goes on with the reserve, part by part, which is made whole again when there is space", async () => {
+test("with appendsMayUseReserve, appends on a full disk use up the reserve file in steps, and it is refilled once there is space", async () => {
   const rig = new Rig(1, { capacityBytes: 16 << 20, appendsMayUseReserve: true });
   const log = await rig.openLog(await rig.open());
   const reservedBytes = async (): Promise<number> => {

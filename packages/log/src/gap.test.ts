@@ -35,7 +35,7 @@ describe("a log with a gap of offsets that no replica has", () => {
     expect(rig.logged.filter(({ level }) => level === "error")).toEqual([]);
   });
 
-  test("stays given up after a power failure if another gap adjoins it", async () => {
+  test("stays readable across two adjacent gaps that were given up, also after a power failure", async () => {
     const rig = new Rig();
     const log = await rig.openLog(await rig.open());
     log.append(batchOf("v"), 1);

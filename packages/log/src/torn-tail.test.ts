@@ -75,7 +75,7 @@ test("without its mark a log recovers from its recovery point", async () => {
 test.each([
   ["as recovery finds it", false],
   ["when the whole log has to be read again", true],
-])("what a failed write has left behind a full segment does not end the log there, %s", async (_, withoutStates) => {
+])("leftover bytes of a failed write at the end of a full segment do not truncate the log, %s", async (_, withoutStates) => {
   const rig = new Rig();
   const small = { ...policy, segmentBytes: 2 * size };
   const log = await rig.openLog(await rig.open(), "t-0", small);

@@ -79,7 +79,7 @@ test("the last batch of a producer stays without records", async () => {
   });
 });
 
-test("of an aborted transaction nothing stays, and a committed one is no longer marked as a transaction", async () => {
+test("compaction removes a batch of an aborted transaction, and clears the transactional flag of a committed batch", async () => {
   const records = [
     ["a", "1"],
     ["b", "1"],
@@ -88,7 +88,7 @@ test("of an aborted transaction nothing stays, and a committed one is no longer 
   expect(await compacted(records, rulesFor({}), { isTransactional: true })).toMatchObject({ offsets: [0, 1], isTransactional: false });
 });
 
-test("the end of a transaction goes when it has expired, but not the last one of a producer", async () => {
+test("compaction removes an expired transaction marker, unless it is the producer's last batch", async () => {
   const bytes = encodeEndMarker({ committed: true, number: 3 }, { producerId: 7, producerEpoch: 0, timestamp: 1 });
   const marker = { header: readBatchHeader(bytes), bytes };
   expect(await compactBatch(marker, rulesFor({}))).toBe(bytes);

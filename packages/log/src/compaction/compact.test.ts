@@ -12,7 +12,7 @@ async function filled(count: number, keys: number, settings = {}): Promise<Keyed
   return keyed;
 }
 
-test("of each key the last value stays, at its offset, and the segments become few", async () => {
+test("compaction keeps the latest value of each key at its offset, and merges the segments", async () => {
   const keyed = await filled(100, 5);
   const before = keyed.log.sizeBytes;
   const done = await keyed.compact();
@@ -27,7 +27,7 @@ test("of each key the last value stays, at its offset, and the segments become f
   expect(await keyed.compact()).toBe(null);
 });
 
-test("a tombstone outlives its retention time, counted from the first cleaning, and takes the key with it", async () => {
+test("compaction removes a key's values first, and its tombstone once delete.retention.ms has passed and the caller allows it", async () => {
   const keyed = await filled(20, 2);
   await keyed.append([["k0", null]]);
   await keyed.flush();
@@ -69,7 +69,7 @@ test("with little memory a log is compacted a part at a time", async () => {
   expect(records.length).toBeLessThan(90);
 });
 
-test("records that may still be undecided, new ones and the active segment are left alone", async () => {
+test("compaction skips records beyond the given offset, records within the minimum lag, and the active segment", async () => {
   const keyed = await filled(100, 5);
   const { log } = keyed;
   const nowMs = keyed.rig.host.clock.wallMs();
@@ -118,7 +118,7 @@ test("reads during a compaction give whole batches up to the end, whatever segme
   await keyed.check();
 });
 
-test("a compaction ends when the log's start rises or the log is closed, and the next one goes on", async () => {
+test("a compaction stops when the log start offset rises or the log is closed, and the next compaction succeeds", async () => {
   const keyed = await filled(300, 7);
   const { log, rig } = keyed;
   for (const change of [() => log.deleteRecordsTo(100), () => log.close()]) {
@@ -156,25 +156,29 @@ test("removed ranges are split where a leader epoch begins", async () => {
   await keyed.check();
 });
 
-test("a compaction leaves appends the space that they need, and begins with segments that take less", { tags: "slow" }, async () => {
-  const MiB = 1 << 20;
-  const keyed = new KeyedLog(1, { segmentBytes: 16 * MiB }, { capacityBytes: 150 * MiB, minFreeBytes: 8 * MiB });
-  const { rig, log } = await keyed.open().then(() => keyed);
-  // Everything but one record of the first segment stays, and almost nothing of the second.
-  for (let n = 0; n < 90; n++) await keyed.append([[`k${n < 31 ? n : 0}`, `${n}`.padEnd(MiB / 2, ".")]]);
-  await keyed.flush();
-  const { freeBytes } = await rig.disk.space("/data");
-  const filler = await rig.disk.open("/filler", "create");
-  await filler.write([new Uint8Array(freeBytes - 12 * MiB)], 0);
-  await expect(keyed.compact()).rejects.toThrow("a segment needs more than the 4 MB that /data/log can spare");
-  expect((await rig.disk.space("/data")).freeBytes).toBeGreaterThan(25 * MiB);
-  await keyed.check();
-  expect(await keyed.compact()).toMatchObject({ from: 0 });
-  expect(log.sizeBytes).toBeLessThan(32 * MiB);
-  await keyed.check();
-});
+test(
+  "on a nearly full disk, compaction skips a segment that needs too much space, and compacts it once others have freed some",
+  { tags: "slow" },
+  async () => {
+    const MiB = 1 << 20;
+    const keyed = new KeyedLog(1, { segmentBytes: 16 * MiB }, { capacityBytes: 150 * MiB, minFreeBytes: 8 * MiB });
+    const { rig, log } = await keyed.open().then(() => keyed);
+    // Everything but one record of the first segment stays, and almost nothing of the second.
+    for (let n = 0; n < 90; n++) await keyed.append([[`k${n < 31 ? n : 0}`, `${n}`.padEnd(MiB / 2, ".")]]);
+    await keyed.flush();
+    const { freeBytes } = await rig.disk.space("/data");
+    const filler = await rig.disk.open("/filler", "create");
+    await filler.write([new Uint8Array(freeBytes - 12 * MiB)], 0);
+    await expect(keyed.compact()).rejects.toThrow("a segment needs more than the 4 MB that /data/log can spare");
+    expect((await rig.disk.space("/data")).freeBytes).toBeGreaterThan(25 * MiB);
+    await keyed.check();
+    expect(await keyed.compact()).toMatchObject({ from: 0 });
+    expect(log.sizeBytes).toBeLessThan(32 * MiB);
+    await keyed.check();
+  },
+);
 
-test("expired tombstones count as dirty, after a restart too, unless they have been held back", async () => {
+test("expired tombstones count as dirty, also after a restart, unless the last compaction was not allowed to remove them", async () => {
   const keyed = new KeyedLog();
   await keyed.open();
   let keys = 0;

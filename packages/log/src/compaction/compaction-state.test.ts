@@ -36,7 +36,7 @@ test("tombstones of an old log expire as promptly as those of a new one", { tags
   }
 });
 
-test("a truncated log forgets what was done behind its new end", () => {
+test("truncating a log lowers the offsets in its compaction state to the new log end", () => {
   const state = withCleaning(
     withCleaning({ ...neverCompacted, tombstonesRemovedTo: 9, sparseTo: 30 }, { offset: 10, timeMs: 1 }, Infinity),
     { offset: 30, timeMs: 2 },

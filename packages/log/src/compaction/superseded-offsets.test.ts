@@ -27,7 +27,7 @@ test("the bits say the same of each offset and of each range as a plain set", { 
   );
 });
 
-test("nothing is known of offsets for which there is no room", () => {
+test("the set covers only as many offsets as fit into its memory limit", () => {
   const offsets = new SupersededOffsets(100, 10_000, 4);
   expect([99, 100, 131, 132].map((offset) => offsets.covers(offset))).toEqual([false, true, true, false]);
   expect(offsets.sizeBytes).toBe(4);

@@ -14,7 +14,7 @@ async function begin(rig: Rig, at: number, registered = false): Promise<readonly
   return former;
 }
 
-test("each start is listed, registered or not, and survives a power failure", async () => {
+test("the directory lists every earlier broker start, registered or not, also after a power failure", async () => {
   const rig = new Rig();
   for (let at = 0; at < 5; at++) {
     expect(await begin(rig, at, at === 2)).toEqual(Array.from({ length: at }, (_, earlier) => start(earlier)));

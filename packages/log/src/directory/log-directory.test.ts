@@ -33,7 +33,7 @@ test.each(["directory.id", "marks.slots", "states.journal", "clean.marker"])(
   },
 );
 
-test("the marker of a clean shutdown is valid once, and not written after a log has failed", async () => {
+test("the clean-shutdown marker counts only for the next start, and is not written after a log has failed", async () => {
   const rig = new Rig();
   let directory = await rig.open();
   await rig.run(directory.close({ brokerEpoch: 42 }));
@@ -49,7 +49,7 @@ test("the marker of a clean shutdown is valid once, and not written after a log 
   expect(directory.cleanShutdown).toBe(null);
 });
 
-test("names lists logs that were not opened, and they are kept", async () => {
+test("names() lists logs that have not been opened, and closing the directory keeps them", async () => {
   const rig = new Rig();
   let directory = await rig.open();
   for (const name of ["b-1", "a-0"]) {

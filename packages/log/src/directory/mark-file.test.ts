@@ -4,7 +4,7 @@ import { journalMark } from "./mark.ts";
 import { MarkFile } from "./mark-file.ts";
 import { TurnScheduler } from "./turn-scheduler.ts";
 
-test("no mark counts as lowered after a sync has failed beside its own, which may have dropped its write", async () => {
+test("when two marks are lowered concurrently and one sync fails, both calls fail, because either write may be lost", async () => {
   const { disk, clock } = memoryHost();
   await clock.run(disk.makeDirectory("/d"));
   const marks = await clock.run(MarkFile.open(disk, "/d/marks", new TurnScheduler(clock), silentLogger));

@@ -2,7 +2,7 @@ import { DiskError, memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { OpenFiles } from "./open-files.ts";
 
-test("a waiting open goes on when other opens fail and free their places", async () => {
+test("at the limit of open files, a waiting open succeeds once other opens have failed", async () => {
   const { disk, clock } = memoryHost();
   await clock.run(disk.makeDirectory("/d"));
   disk.latencyMs = () => 1;

@@ -108,6 +108,8 @@ test.each(powerFailures.map((failure, at) => [...failure, baseSeed + at + 1] as 
 test.each([
   ["EIO", baseSeed + 6],
   ["ENOSPC", baseSeed + 7],
-])("nor does any operation that fails with %s before the power failure", { tags: "slow" }, (code, seed) =>
-  sweep(seed, "linux", "random", (operation, path) => new DiskError(operation, path, code)),
+])(
+  "a disk operation that fails with %s before a power failure loses nothing acknowledged and brings nothing back",
+  { tags: "slow" },
+  (code, seed) => sweep(seed, "linux", "random", (operation, path) => new DiskError(operation, path, code)),
 );

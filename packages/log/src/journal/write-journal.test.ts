@@ -108,7 +108,7 @@ test.each(["none", "all", "random"] as const)(
   },
 );
 
-test("a small write behind a large one is acknowledged only with it", async () => {
+test("a small write that follows a large write is not durable until the large write is synced", async () => {
   const rig = new Rig();
   const { log } = await start(rig);
   rig.disk.latencyMs = (operation, path) => (operation === "sync" && path.endsWith(".log") ? 1000 : 0);
@@ -265,7 +265,7 @@ test("with damaged states, replay does not bring back truncated records", async 
   expect([recovered.endOffset, recovered.recovery.damaged]).toEqual([1, true]);
 });
 
-test("a journal that cannot be written costs only its speed", async () => {
+test("when the journal cannot be written, appends still succeed and survive a power failure", async () => {
   const rig = new Rig();
   const { logs } = await start(rig);
   rig.disk.fault = (operation, path) =>
@@ -299,7 +299,7 @@ test("the journal keeps the records of a failed log until that is removed", asyn
 });
 
 test(
-  "a full disk recovers; if the space that the power failure freed is taken too, nothing is lost until there is more",
+  "the journal is replayed on a full disk; if replay lacks space, the start fails and loses nothing until space is freed",
   { tags: "slow" },
   async () => {
     for (const isFilledAgain of [false, true]) {
@@ -321,7 +321,7 @@ test(
   },
 );
 
-test("a damaged header flags the logs too, even if the power failure has lost the mark", async () => {
+test("a damaged journal header flags the logs as incomplete, even if the power failure has lost the synced mark", async () => {
   const rig = new Rig();
   const { logs } = await start(rig);
   for (let frame = 0; frame < 3; frame++) await write(rig, logs);
@@ -330,7 +330,7 @@ test("a damaged header flags the logs too, even if the power failure has lost th
   expect((await start(rig)).log.relaxedDurability).toBe(true);
 });
 
-test("a damaged last frame is told from a torn one by the mark", async () => {
+test("a damaged last frame below the synced mark is not taken for a torn write, and flags the logs as incomplete", async () => {
   const rig = new Rig();
   await write(rig, (await start(rig)).logs);
   rig.disk.flipBit(FIRST_FILE, 70);

@@ -102,7 +102,7 @@ test("records above the end cannot be deleted", async () => {
   await expect(rig.run(log.deleteRecordsTo(1))).rejects.toMatchObject({ error: "OFFSET_OUT_OF_RANGE" });
 });
 
-test("a segment counts as kept by a timestamp in the future once it has been closed for the retention time", async () => {
+test("a segment that only a future timestamp keeps from retention is reported once it has been closed for the retention time", async () => {
   const rig = new Rig();
   const { clock } = rig.host;
   const log = await rig.openLog(await rig.open(), "t-0", { segmentBytes: 150, retentionMs: 2 * day });
