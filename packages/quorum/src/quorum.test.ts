@@ -91,7 +91,7 @@ test("after a power failure, delivered entries are still there, and those after 
   expect(first.state.texts).toEqual(["a", "b"]);
 });
 
-test("proposals of one turn share a sync, and so do proposals that come during a sync", async () => {
+test("proposals in one event loop turn share a sync, and so do proposals that arrive during a sync", async () => {
   const host = await machine();
   const one = await leader(host);
   host.disk.latencyMs = (operation) => (operation === "sync" ? 2 : 0);
@@ -164,7 +164,7 @@ test("trimming removes the entries before an index, keeps the last entry, and pe
   expect(again.quorum.status.firstIndex).toBe(5);
 });
 
-test("a log that lacks applied entries or its vote file is refused, and the error names the file", async () => {
+test("the quorum does not open if its log lacks applied entries or its vote file, and the error names the file", async () => {
   const host = await machine();
   const one = await leader(host);
   await propose(host, one, "a");
@@ -176,7 +176,7 @@ test("a log that lacks applied entries or its vote file is refused, and the erro
   await expect(open(host)).rejects.toThrow(/\/data\/controller\/vote is missing, although its log goes up to entry 2/);
 });
 
-test("a damaged acknowledged entry is refused, and the error names the file and the entries", async () => {
+test("the quorum does not open if an acknowledged entry is damaged, and the error names the file and the entries", async () => {
   const host = await machine();
   const one = await leader(host);
   await propose(host, one, "a", "b", "c");

@@ -63,7 +63,7 @@ test("a leader that reaches no other voter steps down, rejects its reads, and lo
   await everywhere(nodes, ["a", "c"]);
 });
 
-test("entries that a change of the voters commits are delivered only after propose has returned", async () => {
+test("when removing a voter commits pending entries, they are delivered only after propose() has returned", async () => {
   const nodes = await cluster();
   const leader = await leaderOf(nodes);
   propose(leader, "a");
@@ -248,7 +248,7 @@ test("a cluster is founded on slow disks", async () => {
   await everywhere(nodes, ["a"]);
 });
 
-test("many reads of one broker's session share a listener of its signal, so that Node warns of no leak", async () => {
+test("concurrent reads with the same AbortSignal share one abort listener, so Node.js prints no leak warning", async () => {
   const { quorum, host } = await leaderOf(await cluster());
   const { signal } = new AbortController();
   const reads = Array.from({ length: 20 }, () => quorum.readIndex(signal));
