@@ -113,7 +113,7 @@ test("when two of three lost their disks all say that no leader can be elected, 
   await cluster.close();
 });
 
-test("controllers that went on without a recovered one do not follow it, and say which directory to remove", async () => {
+test("controllers with newer entries than a recovered controller stop instead of following it, and name the directory to remove", async () => {
   const cluster = await TestCluster.of([1, 2, 3]);
   const broker = await ClusterBroker.join(cluster);
   await broker.createTopic("orders");

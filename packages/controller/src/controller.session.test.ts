@@ -111,7 +111,7 @@ test("a second process with the id of a live broker is refused, and taken once t
   expect(second.brokerEpoch).toBeGreaterThan(broker.brokerEpoch);
 });
 
-test("a creation waits for a broker that is about to be live, and goes on without one that is down", async () => {
+test("topic creation waits for a broker that is starting, but not for a broker that is down", async () => {
   const { host, controller, broker } = await oneBroker();
   const other = new TestBroker(host, controller, 2);
   other.silent = true;
@@ -152,7 +152,7 @@ test("a creation that waits for a broker is answered at once, and its broker is 
   expect(broker.image.topicByName("orders")?.partitions[0]?.isr.toSorted()).toEqual([1, 2]);
 });
 
-test("a creation is answered when the broker that asked has applied it, and within a second when it does not", async () => {
+test("the reply to a topic creation waits at most a second for the requesting broker to apply the new topic", async () => {
   const { host, broker } = await oneBroker();
   broker.silent = true;
   const began = host.clock.monotonicMs();
@@ -275,7 +275,7 @@ test("on a full disk changes are refused by name, what was appended before waits
   expect(fatal).toEqual([]);
 });
 
-test("the founding of another cluster under known data is refused", async () => {
+test("a controller with an empty log does not found a new cluster if its data directory belongs to a cluster", async () => {
   const host = memoryHost();
   const { fatal } = await startController(host, { clusterId: "known" });
   await host.clock.advance(100);
@@ -328,7 +328,7 @@ test("the controller's metrics count brokers, topics and offsets", async () => {
   expect(values.get("kafka_controller_kafkacontroller_offlinepartitionscount")).toBe(0);
 });
 
-test("a replica that is not in sync leads after 10 s where unclean.leader.election.enable says so, and an event tells what that may cost", async () => {
+test("with unclean.leader.election.enable an out-of-sync replica is elected after 10 s, and an event warns of lost records", async () => {
   const { host, controller, broker } = await oneBroker();
   const second = new TestBroker(host, controller, 2);
   await second.join(2);
@@ -358,7 +358,7 @@ test("a replica that is not in sync leads after 10 s where unclean.leader.electi
   ]);
 });
 
-test("a broker whose disk is nearly full hands on what it leads, says why, and leads again once it has had space for five seconds", async () => {
+test("a broker with a nearly full disk hands over leadership with an event, and leads again after five seconds with enough space", async () => {
   const { host, controller, broker } = await oneBroker();
   const other = new TestBroker(host, controller, 2);
   await other.join(2);

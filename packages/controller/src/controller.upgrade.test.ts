@@ -73,7 +73,7 @@ test("voters of different versions found a cluster at the level that all of them
   await cluster.close();
 });
 
-test("voters that have no level in common found nothing and say so", async () => {
+test("voters without a common metadata.version do not found a cluster, and their status says why", async () => {
   const cluster = await TestCluster.of([]);
   await cluster.start(1, { metadataVersions: OLD });
   for (const nodeId of [2, 3]) await cluster.start(nodeId, { metadataVersions: { min: 2, max: 3 } });

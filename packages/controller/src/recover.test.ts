@@ -10,7 +10,7 @@ const recover = (host: MemoryHost, nodeId: number, acceptLoss: boolean) =>
   recoverController({ host, nodeId, directory: DIRECTORY, address: addressOf(nodeId), acceptLoss, logger: silentLogger });
 
 test(
-  "one survivor of three leads alone with everything it knew, once loss is accepted; the others join anew",
+  "with --accept-loss, the last of three controllers recovers as the only voter with all its state, and an empty controller can join",
   { tags: "slow" },
   async () => {
     const cluster = await TestCluster.of([1, 2, 3], { config });
@@ -65,7 +65,7 @@ test("recovery is refused when neither a checkpoint nor the log can be used", as
   await expect(cluster.clock.run(recover(host, 1, true))).rejects.toThrow("it has no valid checkpoint");
 });
 
-test("a log with a damaged entry is recovered up to it, once the loss is accepted that the refusal names", async () => {
+test("a log with a damaged entry is recovered up to that entry only with --accept-loss, and the error names the lost entries", async () => {
   const cluster = await TestCluster.of([1], { listed: () => [1] });
   const broker = await ClusterBroker.join(cluster);
   await broker.createTopic("orders");

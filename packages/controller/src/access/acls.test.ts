@@ -133,7 +133,7 @@ test("filters find rules as in Kafka", () => {
   expect(kept(decisions)).toEqual([elsewhere]);
 });
 
-test("the last right to change rules is kept unless the change is forced", () => {
+test("an ACL change that would leave nobody able to change ACLs is rejected unless it is forced", () => {
   const decisions = running({ authorizerClassName: "acl" });
   create(decisions, [administrator, rule()]);
   const refused = { errorCode: errors.POLICY_VIOLATION.code, errorMessage: expect.stringContaining("with --force") };
@@ -177,7 +177,7 @@ test("the controllers check the right to change rules themselves", () => {
   expect(create(decisions, [rule()], { by: "User:alice" })[0]).toMatchObject({ errorCode: 0 });
 });
 
-test("the controllers know both names of a client", () => {
+test("the controllers check ACLs against both principal names of a client, and a deny for either name wins", () => {
   const decisions = running({ authorizerClassName: "acl", superUsers: ["User:root"] });
   const byAlice = { by: "User:CN=a", alias: "User:CN=b" };
   create(decisions, [{ ...administrator, principal: "User:CN=b" }], { by: "User:root" });

@@ -311,7 +311,7 @@ function rejoin(decisions: Decisions, partition: number, isr: number[]): void {
   });
 }
 
-test("a broker that is a last resort gives up partitions that others can lead, keeps the rest, and leads its own again afterwards", () => {
+test("a broker with a full disk hands over the partitions that a healthy replica can lead, and leads them again once it has space", () => {
   const decisions = cluster(3);
   const [a = 0, b = 0, c = 0] = only(decisions).replicas;
   const moveAway = () => decisions.entry((entry) => void moveLeadersAway(entry, decisions.environment, a, "its disk is full"));
@@ -371,7 +371,7 @@ test(
   },
 );
 
-test("for a broker that leads or counts as live, everything is decided in the entry of its registration", () => {
+test("a registration is split into several entries only if it is valid and the broker is fenced", () => {
   const decisions = cluster(3, { partitions: 450, replicationFactor: 3 });
   const replaced = { ...registration(2, 77), directoryId: idOf(99) };
   expect(beforeRegistration(decisions.state, decisions.environment, 2, replaced, gone)).toEqual([]);

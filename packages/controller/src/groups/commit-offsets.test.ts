@@ -147,7 +147,7 @@ test("single offsets of a group are deleted", () => {
   expect(fetch(decisions, "g")).toEqual([[1, 2, ""]]);
 });
 
-test("a group that has lost its last offset is there until the offsets are next looked through", () => {
+test("a group whose last offset was deleted stays listed until the next offset expiration pass", () => {
   const decisions = cluster();
   commit(decisions, "g", 0, 1);
   const remove = () => {

@@ -58,7 +58,7 @@ class Rig {
   }
 }
 
-test("a member whose connection broke stays if it was heard since, and makes room for the others if not", () => {
+test("a member whose connection broke is removed, unless the controllers have heard from it since", () => {
   const rig = new Rig();
   rig.beat("a");
   rig.beat("b");
@@ -73,7 +73,7 @@ test("a member whose connection broke stays if it was heard since, and makes roo
   expect(rig.end("a")).toBe(true);
 });
 
-test("the transaction that a dead member has left open ends with it; that of its successor goes on", () => {
+test("ending a dead member's session aborts its open transaction, but not a transaction of the static member that replaced it", () => {
   const rig = new Rig();
   rig.beat("a", { instanceId: "one" });
   rig.begin("writer");

@@ -40,7 +40,7 @@ async function describe(broker: TestBroker): Promise<pb.DescribedGroup | undefin
   return reply.case === "describeGroups" ? reply.value.groups[0] : undefined;
 }
 
-test("a new group begins a tenth of a second after the last member joined, and its broker is told", async () => {
+test("a new group's first generation starts 100 ms after the last member joined, and the waiting broker is notified", async () => {
   const { host, broker } = await oneBroker();
   const memberId = await join(broker);
   const waiting = await broker.run(
@@ -176,7 +176,7 @@ test("a member stays if its heartbeat is ahead of the end of its session in the 
   expect(busy.members).not.toContain(silent);
 });
 
-test("a silent member leaves its place when its session is over, not only when the controllers next look through all of them", async () => {
+test("a silent member is removed when its session times out, without waiting for the next periodic scan", async () => {
   const busy = new BusyController();
   const member = busy.join();
   await busy.pass(100);

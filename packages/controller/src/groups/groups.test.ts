@@ -213,7 +213,7 @@ test("a static member that comes back while the others join again is waited for 
   expect([rig.sync(back, 2), rig.sync(other, 2)]).toEqual(["one half", "the other"]);
 });
 
-test("a new member is sent back to join with the id made for it, and only an id that was made is taken", () => {
+test("a new member must rejoin with the member id that it was given, and an invented id is rejected", () => {
   const rig = new GroupRig();
   const first = rig.join("", { knowsRequiredId: true });
   if (typeof first === "string") throw new Error(first);
@@ -333,7 +333,7 @@ test("the history tells who came and went, how many partitions moved and how lon
   ]);
 });
 
-test("partitions of a member that fell silent stood idle since it was last heard", () => {
+test("the history counts the partitions of a timed-out member as idle since its last heartbeat", () => {
   const { rig, leader: a } = alone();
   const b = rig.joined({ clientId: "b" });
   rig.join(a, { clientId: "a" });
@@ -345,7 +345,7 @@ test("partitions of a member that fell silent stood idle since it was last heard
   expect(rig.history().at(-1)).toBe("generation 3: 1 members, 1 moved, idle 11000");
 });
 
-test("a static member that is replaced without a rebalance leaves no partition idle, and a new subscription is told", () => {
+test("replacing a static member adds no idle time to the history, and a changed subscription is recorded", () => {
   const rig = new GroupRig();
   const first = rig.joined({ instanceId: "i", protocols: subscribed("orders") });
   rig.timeIsOver();

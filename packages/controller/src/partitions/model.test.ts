@@ -321,7 +321,7 @@ function sameSet(a: readonly number[], b: readonly number[]): boolean {
 }
 
 test(
-  "whatever comes, whoever is in sync or eligible has every acknowledged record, and no epoch has two leaders (P1, P3, P6, P8-P11, P18, P21)",
+  "after any sequence of events, every in-sync or eligible replica has all acknowledged records, and no epoch has two leaders (P1, P3, P6, P8-P11, P18, P21)",
   { tags: "slow" },
   () => {
     fc.assert(

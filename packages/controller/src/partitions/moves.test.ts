@@ -152,7 +152,7 @@ test("invalid replicas are refused with a reason", () => {
   expect(only(decisions)).toBe(before);
 });
 
-test("in-sync replicas count only from the leader in its epoch, for brokers in the incarnation it saw (P8, P10)", () => {
+test("an ISR change is rejected if its leader epoch, partition epoch or broker epochs are stale, or its replicas are invalid (P8, P10)", () => {
   const decisions = cluster(3, { name: "t", ...assigned([1, 2, 3]) });
   expect(inSync(decisions, [1, 2])).toBe("NONE");
   expect(inSync(decisions, [1, 2, 3], 0, { leaderEpoch: 7 })).toBe("FENCED_LEADER_EPOCH");
@@ -293,7 +293,7 @@ test("a lowered replication factor takes the replica of a broker that is being d
   expect(only(decisions).replicas).toEqual([1, 2]);
 });
 
-test("an election everywhere tells of each partition whose preferred leader cannot lead, and leaves out those that need none", () => {
+test("a preferred election for all partitions reports those whose preferred leader is unavailable, and omits those that need no election", () => {
   const decisions = cluster(3, { name: "t", ...assigned([1, 2], [2, 3]) });
   decisions.entry((entry) => void fence(entry, decisions.environment, 1, epochOf(decisions, 1), "gone"));
   const { reply } = decisions.command(2, { case: "electLeaders", value: { partitions: [], unclean: false } });
@@ -301,7 +301,7 @@ test("an election everywhere tells of each partition whose preferred leader cann
   expect(outcomes.map(({ partition, errorCode }) => [partition, errorName(errorCode)])).toEqual([[0, "PREFERRED_LEADER_NOT_AVAILABLE"]]);
 });
 
-test("leaders are elected as asked: the preferred ones, or any live replica where the operator gives records up", () => {
+test("a requested election picks the preferred leader, or any live replica if the operator asks for an unclean election", () => {
   const decisions = cluster(2, { name: "t", ...assigned([1, 2]) });
   const elect = (unclean: boolean): string => {
     const { reply } = decisions.command(1, {

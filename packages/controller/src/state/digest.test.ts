@@ -22,7 +22,7 @@ test("the digest depends only on the content, not on earlier changes", () => {
   );
 });
 
-test("a flipped bit changes every lane", () => {
+test("a flipped bit changes each 32-bit word of the digest", () => {
   fc.assert(
     fc.property(bytes, fc.nat(), (value, at) => {
       const flipped = value.slice();

@@ -14,7 +14,7 @@ const step = fc.record({
   isAsked: fc.boolean(),
 });
 
-test("a group knows who holds which partitions and who may take some, whenever it is asked", () => {
+test("after any member changes, a group's index has the right owner counts and the members whose target partitions are free", () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
       const members = new Map<string, pb.GroupMemberRecord>();

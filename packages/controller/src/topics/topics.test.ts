@@ -106,7 +106,7 @@ test("a creation waits for brokers that are about to be live, and is refused at 
   expect(three()?.errorMessage).toContain("2 of 3 registered brokers are live, 1 being drained");
 });
 
-test("a broker that is down gets its replicas of what is created meanwhile, when the live ones are too few, and is in sync with none", () => {
+test("when too few brokers are live, new partitions get replicas on a broker that is down, outside the ISR", () => {
   const decisions = cluster(2);
   kill(decisions, 3);
   decisions.mayWait = true;
@@ -178,7 +178,7 @@ test("a request that only validates changes nothing", () => {
   expect(decisions.state.digest).toEqual(before);
 });
 
-test("a deleted topic takes settings and offsets along and is remembered until every directory has confirmed", () => {
+test("deleting a topic removes its settings and offsets, and the deletion is remembered until every broker has confirmed it", () => {
   const decisions = cluster(2);
   decisions.create({ name: "t", partitions: 2, replicationFactor: 2, configs: [{ name: "retention.ms", value: "1" }] });
   const topicId = decisions.topicId("t");
@@ -319,7 +319,7 @@ test("a new incarnation leads its partitions in a new leader epoch, and commands
   expect(again).toBe(epoch);
 });
 
-test("when a broker is fenced, in-sync replicas that live lead in its place; what nobody else can lead waits for it", () => {
+test("when a broker is fenced, live in-sync replicas take over, and partitions without any stay leaderless until it returns", () => {
   const decisions = cluster(2);
   decisions.create({ name: "both", replicationFactor: 2 }, { name: "one", partitions: -1, assignments: [{ nodes: [1] }] });
   const epoch = decisions.state.brokers.get(1)?.brokerEpoch ?? 0;

@@ -23,7 +23,7 @@ const member = (id: string, held = new PartitionSet(), o: Partial<Assignee> = {}
   ...o,
 });
 
-test("uniform: one more member costs each of the others at most one partition, and no more than it gets", () => {
+test("uniform: a new member takes at most one partition from each other member, and no other partition moves", () => {
   const forty = assign(
     "uniform",
     Array.from({ length: 40 }, (_, at) => member(`m${at}`)),
@@ -35,7 +35,7 @@ test("uniform: one more member costs each of the others at most one partition, a
   expect(lost.filter((count) => count > 0)).toEqual(Array(9).fill(1));
 });
 
-test("uniform: a member that alone reads a topic gets less of the others, and a partition goes to its leader's rack among equals", () => {
+test("uniform: the only subscriber of a topic gets fewer partitions of other topics, and ties go to the leader's rack", () => {
   const both = new Set([T, U]);
   const shares = assign("uniform", [member("a", undefined, { topics: both }), member("b")], { [T]: 4, [U]: 2 });
   expect([shares.get("a")?.size, shares.get("b")?.size]).toEqual([3, 3]);

@@ -124,7 +124,7 @@ class Rig {
   }
 }
 
-test("the first consumer gets everything at once, the second one half, once the first has given it up", () => {
+test("the first consumer gets all partitions, and a second one gets half after the first has revoked them", () => {
   const rig = new Rig();
   const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
   expect(a.beat()).toBe("t-0 t-1 t-2 t-3");
@@ -152,7 +152,7 @@ test("a member that leaves or is silent frees its partitions, and one that is to
   expect(a.beat({ memberEpoch: 99 })).toBe("FENCED_MEMBER_EPOCH");
 });
 
-test("an answer that was lost does no harm: the former epoch counts as long as nothing else is held", () => {
+test("after a lost heartbeat response, the previous member epoch is accepted unless the member still owns revoked partitions", () => {
   const rig = new Rig();
   const a = new Member(rig, "a");
   a.beat();
@@ -165,7 +165,7 @@ test("an answer that was lost does no harm: the former epoch counts as long as n
   expect(a.beat({ memberEpoch: epoch })).toMatch(/^t-\d t-\d$/);
 });
 
-test("a consumer that waits is answered when there is something for it", () => {
+test("a long-polling heartbeat is answered when the member's assignment changes", () => {
   const rig = new Rig();
   const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
   a.beat();
@@ -194,7 +194,7 @@ test("a static member that comes back gets what it had, and nobody else moves", 
   expect(b.beat({ waitMs: 1 })).toMatch(/^t-\d t-\d$/);
 });
 
-test("a process that has fenced a static member takes its place at once, and that one is refused from then on", () => {
+test("a process that takes over a static member's instance id gets its partitions immediately, and the previous process is fenced", () => {
   const rig = new Rig();
   const killed = new Member(rig, "killed");
   const had = killed.beat({ instanceId: "first" });
@@ -216,7 +216,7 @@ test("a pattern takes in topics that match it; RE2 refuses what it cannot do in 
   expect(b.beat({ subscription: { topics: ["t"], pattern: "", assignor: "range" } })).toBe("t-0 t-1 t-2 t-3");
 });
 
-test("offsets: a member commits in its epoch; one that was told a new epoch meanwhile still for what it holds", () => {
+test("a commit with a previous member epoch is accepted only for partitions that the member has owned since then", () => {
   const rig = new Rig();
   const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
   a.beat();
@@ -245,7 +245,7 @@ test("offsets: a member commits in its epoch; one that was told a new epoch mean
   expect(commit("c", 1, 0)).toBe("UNKNOWN_MEMBER_ID");
 });
 
-test("when a topic is deleted under its readers they keep the others, and get it back when it is made anew", () => {
+test("when a subscribed topic is deleted, members keep their other partitions, and get the topic again when it is recreated", () => {
   const rig = new Rig();
   rig.decisions.create({ name: "u" });
   const a = new Member(rig, "a");
@@ -292,7 +292,7 @@ test("offsets of topics that a live group reads neither expire nor can be delete
 });
 
 test(
-  "whatever members do, a partition has one owner; once they are quiet all are shared evenly, and nothing moves any more",
+  "after any joins, leaves and crashes, no partition has two owners, and the assignment becomes balanced and stable",
   { tags: "slow" },
   () => {
     const step = fc.tuple(fc.nat(5), fc.constantFrom("beat", "beat", "beat", "leave", "crash", "both", "grow"));
@@ -439,7 +439,7 @@ function oldMember(o: { instanceId?: string } = {}): { rig: Rig; old: ClassicMem
   return { rig, old };
 }
 
-test("a group changes its protocol under its members: nobody stops whose partitions stay", () => {
+test("a live group switches between the classic and the consumer protocol, and members keep the partitions that do not move", () => {
   const { rig, old } = oldMember();
 
   const fresh = new Member(rig, "new");
@@ -467,7 +467,7 @@ test("a group changes its protocol under its members: nobody stops whose partiti
   expect(old.heartbeat()).toBe("ok");
 });
 
-test("what a member was told to give up stays its own while the group changes its protocol to and fro", () => {
+test("partitions that a classic member has not revoked yet are not reassigned when the group switches protocols twice", () => {
   const { rig, old } = oldMember();
   const fresh = new Member(rig, "new");
   fresh.beat();
@@ -511,7 +511,7 @@ test("classic members count for the limit of a group of consumers", () => {
   expect([second.join(), third.join(), second.join()]).toEqual(["joined", "GROUP_MAX_SIZE_REACHED", "joined"]);
 });
 
-test("a group of other members than consumers is left alone", () => {
+test("a consumer cannot join a classic group of another protocol type, such as Connect's", () => {
   const rig = new Rig();
   const connect = {
     group: "g",
@@ -530,7 +530,7 @@ test("a group of other members than consumers is left alone", () => {
   expect(new Member(rig, "a").beat()).toBe("GROUP_ID_NOT_FOUND");
 });
 
-test("a heartbeat without news tells a consumer whether there is news to ask for", () => {
+test("a heartbeat without changes tells a consumer whether it must send a full heartbeat to get a new assignment", () => {
   const rig = new Rig();
   const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
   a.beat();

@@ -72,18 +72,18 @@ test("a pattern matches only topics that the consumer may describe, and others a
   expect(consumer.topics).toEqual(["orders.eu", "orders.us"]);
 });
 
-test("a pattern matches every topic for a consumer without limits, and for one that sees what no rule speaks of", () => {
+test("a pattern matches every topic if the consumer is not subject to ACLs, or if topics without an ACL are open to everyone", () => {
   expect(new Consumer(undefined).topics).toEqual(["orders.eu", "orders.us"]);
   expect(new Consumer({ ...reader, seesWithoutRule: true }).topics).toEqual(["orders.eu", "orders.us"]);
 });
 
-test("a consumer that was not limited before is so from its next whole heartbeat on", () => {
+test("ACLs start to limit an existing consumer's pattern with its next full heartbeat", () => {
   const consumer = new Consumer(undefined);
   consumer.beat({ subscription: { topics: [], pattern: "orders.*", assignor: "" } }, reader);
   expect(consumer.topics).toEqual([]);
 });
 
-test("controllers of an earlier level get no record that they do not know", () => {
+test("below the metadata.version with ACLs, a member's principal is not stored", () => {
   const { decisions } = new Consumer(reader, METADATA_VERSION_WITH_ACLS - 1);
   expect(decisions.state.groups.get("g")?.members.get("a")?.consumer?.reader).toBeUndefined();
 });

@@ -47,7 +47,7 @@ test("a member that is added gets tasks of every stage", () => {
   expect([of(both, "b", T).length, of(both, "b", V).length]).toEqual([2, 2]);
 });
 
-test("a takeover prefers the member with the copy, and moves nothing else", () => {
+test("when a member leaves, each of its tasks goes to the member with a standby copy, and no other task moves", () => {
   const before = assign([member("a"), member("b"), member("c")], { [T]: 6, [U]: 6 });
   const left = of(before, "a", T);
   const after = assign([member("b", before, prepared(left[0] ?? 0)), member("c", before, prepared(left[1] ?? 0))], { [T]: 6, [U]: 6 });
@@ -55,7 +55,7 @@ test("a takeover prefers the member with the copy, and moves nothing else", () =
   expect(of(after, "c", U)).toEqual([...of(before, "c", T), left[1]].sort());
 });
 
-test("a member that keeps copies takes partitions over from others once its copy is ready, and free ones at once", () => {
+test("a member that uses standby copies gets another member's task only once its copy is ready, and unassigned tasks immediately", () => {
   const alone = assign([member("a", undefined, prepared())], { [T]: 4, [U]: 4 });
   expect(of(alone, "a", T)).toEqual([0, 1, 2, 3]);
   const joined = assign([member("a", alone, prepared()), member("b", alone, prepared())], { [T]: 4, [U]: 4 });
@@ -64,7 +64,7 @@ test("a member that keeps copies takes partitions over from others once its copy
   expect(of(ready, "b", T)).toEqual([1, 3]);
 });
 
-test("while a program is being changed, its topics go to those that read most of them", () => {
+test("while a topology is being upgraded, a stage goes to the members that subscribe to most of its topics", () => {
   const shares = assign([member("old", undefined, { topics: new Set([T]) }), member("new")], { [T]: 2, [U]: 2 });
   expect([of(shares, "old", T), of(shares, "new", T), of(shares, "new", U)]).toEqual([[], [0, 1], [0, 1]]);
 });

@@ -60,7 +60,7 @@ test("each partition has members that fetch from it, however many there are", ()
   }
 });
 
-test("an unknown member joins anew if it names its topics, and is told to otherwise", () => {
+test("a heartbeat of an unknown member rejoins the group if it names topics, and otherwise gets UNKNOWN_MEMBER_ID", () => {
   expect(errorName(heartbeat("late", { memberEpoch: 3, topics: [] }).errorCode)).toBe("UNKNOWN_MEMBER_ID");
   expect(answerOf(heartbeat("late", { memberEpoch: 3 })).assignment?.topics).toHaveLength(1);
 });
@@ -74,7 +74,7 @@ test("the first member brings settings, which later ones do not change", () => {
   expect(wrong.errorMessage).toContain('only settings that begin with "share."');
 });
 
-test("only the present leader of a partition writes what is done there", () => {
+test("only the current leader of a partition may store a share group's progress, and an outdated write is ignored", () => {
   heartbeat("one");
   const { leader = -1 } = cluster.partitions("emails")[0] ?? {};
   const block = {
@@ -99,7 +99,7 @@ test("only the present leader of a partition writes what is done there", () => {
   expect(offsets()).toMatchObject([{ startOffset: 2, endOffset: 10 }]);
 });
 
-test("an administrator sets other offsets only without members, and the leader has to read them", () => {
+test("a share group's offsets can be altered only without members, and the leader's writes from before are then fenced", () => {
   heartbeat("one");
   const { leader = -1 } = cluster.partitions("emails")[0] ?? {};
   write(leader);
@@ -140,7 +140,7 @@ test("other groups do not take the id of a share group, nor the other way round"
   expect(errorName(alter.errorCode)).toBe("GROUP_ID_NOT_FOUND");
 });
 
-test("a deleted topic leaves only the subscriptions to its name, and a deleted group nothing", () => {
+test("deleting a topic removes a share group's progress but keeps its subscription, and deleting the group removes everything", () => {
   heartbeat("one");
   const { leader = -1 } = cluster.partitions("emails")[0] ?? {};
   const block = {
@@ -178,7 +178,7 @@ function copy(o: Partial<pb.ShareProgressCopy>): string {
   return errorName(reply.value.partitions[0]?.errorCode ?? -1);
 }
 
-test("copied progress replaces neither a newer copy nor the group's own", () => {
+test("progress that is copied from another cluster overwrites neither newer copied progress nor the group's own progress", () => {
   expect(copy({})).toBe("NONE");
   expect(copy({ endOffset: 5 })).toBe("NON_EMPTY_GROUP");
   expect(copy({ endOffset: 20, seenReset: 1 })).toBe("NONE");
@@ -191,7 +191,7 @@ test.each([
   ["overlap", [0, 1], [2, 1]],
   ["pass the end", [9], [2]],
   ["lack a length", [0, 5], [1]],
-])("copied runs that %s are rejected", (_, starts, lengths) => {
+])("copied ranges of unfinished records that %s are rejected", (_, starts, lengths) => {
   const blocks = [{ block: 0, starts, lengths, deliveries: [], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] }];
   expect(copy({ blocks })).toBe("INVALID_REQUEST");
   expect(offsets()).toEqual([]);
