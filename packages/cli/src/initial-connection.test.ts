@@ -2,7 +2,7 @@ import { Ottla } from "@ottla/client";
 import { expect, test, vi } from "vitest";
 import { initialConnection } from "./initial-connection.ts";
 
-test("a command that has reached a node prints errors of its client, but not that brokers are gone, which it says itself", async () => {
+test("once connected, a command prints its client's errors, except NO_BROKER_ANSWERS, which it reports itself", async () => {
   let printed = "";
   const terminal = { interactive: false, write: async () => {}, error: (text: string) => void (printed += text) };
   const context = { terminal, env: {}, signal: new AbortController().signal, runsUntilStopped: () => {} };

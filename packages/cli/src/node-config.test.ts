@@ -17,7 +17,7 @@ test.each([
     "ZÃ¼rich",
     ["check the value on line 3"],
   ],
-])("a settings file in %s is read, and letters that may be wrong are pointed out", async (_, bytes, rack, warnings) => {
+])("a settings file in %s is read, with a warning for values that may be decoded wrongly", async (_, bytes, rack, warnings) => {
   const folder = await mkdtemp(join(tmpdir(), "ottla-settings-"));
   try {
     const file = join(folder, "server.properties");

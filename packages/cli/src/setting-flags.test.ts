@@ -19,7 +19,7 @@ test("a word that is not a flag, and a flag that is given twice, are refused by 
   expect(() => parseSettingFlags(["--node-id", "1", "--node.id", "2"])).toThrow('--node.id is given twice, with "1" and "2"');
 });
 
-test("a flag without a value is true where that can be meant, and else refused, whatever follows it", () => {
+test("a flag without a value is rejected if its setting is not a boolean, also when another flag follows", () => {
   expect(() => parseSettingFlags(["--data-dir"])).toThrow("--data-dir has no value; expected a non-empty string");
   expect(() => parseSettingFlags(["--log.segment.bytes", "--auto-create-topics-enable", "false"])).toThrow(
     "--log.segment.bytes has no value",

@@ -29,7 +29,7 @@ test("equal values are replaced by equal ones, and nothing else changes", () => 
   expect(textOf(value)).toBe(before.replaceAll("ann@example.com", replaced).replace('"age": 41', `"age": ${age}`));
 });
 
-test("another capture has other replacements", () => {
+test("each capture masks the same value with a different replacement", () => {
   const once = (): string => textOf(new Mask([], true).apply(recordOf("{}", "ann")).key);
   expect(once()).not.toBe(once());
 });

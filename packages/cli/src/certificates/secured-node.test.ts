@@ -26,7 +26,7 @@ test("a secured node refuses certificates that `ottla cert revoke` names, once i
   expect((await secured(directory)).config.sslCrlLocation).toBe("");
 });
 
-test("a secured node may name the protocol that it is to speak, and every setting that somebody has chosen counts", async () => {
+test("--secure upgrades plaintext listeners, accepts those that are secure already, and keeps the user's other settings", async () => {
   const listeners = "SASL_SSL://127.0.0.1:9192,PLAINTEXT://127.0.0.1:9092";
   const { config, entries } = await secured(await temporary(), { listeners, "node.id": "7", "super.users": "User:ann" });
   expect(config.sslKeystoreLocation).toMatch(/node-7\.pem$/);

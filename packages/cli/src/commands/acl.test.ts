@@ -46,7 +46,7 @@ test("rules are added, listed, explained and removed in the same words", { tags:
   expect(await acl("list", "alice")).toContain("There are no such rules");
 });
 
-test("without a right, explain tells all that somebody may do", async () => {
+test("acl explain without an operation lists every operation and whether the user is allowed it", async () => {
   await acl("allow", "bob", "alter", "topic:*");
   const lines = (await acl("explain", "bob", "topic:payments")).split("\n");
   expect(lines.filter((line) => line.includes("may alter topic") || line.includes("may describe topic"))).toHaveLength(2);

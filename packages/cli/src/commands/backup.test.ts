@@ -223,7 +223,7 @@ describe("a damaged object", () => {
     expect(await run("backup", "verify", "--from", from)).toMatchObject({ code: 0 });
   });
 
-  test("is not given up unless it is listed as lost", async () => {
+  test("is not given up by backup repair --accept-loss unless it is listed as lost", async () => {
     const given = await run("backup", "repair", "--accept-loss", "--topic", "clicks");
     expect(given).toMatchObject({ code: 0, output: expect.stringContaining("nothing was given up") });
   });
@@ -239,7 +239,7 @@ describe("a damaged object", () => {
   });
 });
 
-test("the banner of a start names the store only if the cluster has it", async () => {
+test("the startup banner shows the backup's store, or a warning if another cluster has claimed that store", async () => {
   const { config } = loadNodeConfig({ flags: { "remote.storage.url": from } });
   const banner = async ({ bootstrap }: TestNode) => (await backupLine(config, bootstrap, new AbortController().signal)).join();
   await using second = await TestNode.start({ "remote.storage.url": from });

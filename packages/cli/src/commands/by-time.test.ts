@@ -31,7 +31,7 @@ test.each([
   expect(await run(name, name, "--from", `@${start + 2}`, until, `@${start + 5}`, ...rest)).toEqual({ values: "234", errors: "" });
 });
 
-test("older records that wait for an open transaction are told of, and aborted ones are not", async () => {
+test("consume --to a time warns of records in an open transaction, and not once the transaction is aborted", async () => {
   await backfill("open", [0, 0]);
   await using producer = node.ottla.producer({ transactionalId: "open" });
   const consume = (): ReturnType<typeof run> => run("consume", "open", "--to", `@${start + 5}`, "--json");

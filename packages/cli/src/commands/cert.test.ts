@@ -107,7 +107,7 @@ test("renewed certificates have the same names, a new key and a later end", asyn
   expect((await certificate(dir, "client-billing.pem")).fingerprint256).toBe(client.fingerprint256);
 });
 
-test("a revoked certificate is refused, and the client gets another one only when it is named", { tags: "slow" }, async () => {
+test("a revoked certificate is rejected, and is reissued only by a command that names its client", { tags: "slow" }, async () => {
   const dir = join(directory, "revoked");
   await cert("create", "--dir", dir, "--node", "1", "--client", "billing", "--client", "shop");
   const read = (name: string): Promise<Buffer> => readFile(join(dir, name));

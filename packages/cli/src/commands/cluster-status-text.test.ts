@@ -66,7 +66,7 @@ test("the status names certificates that end within 30 days", () => {
   expect(text).toContain("The certificate of node 3 expired on");
 });
 
-test("on Kafka, a broker that only partitions name is fenced, and what Kafka does not tell is no trouble", () => {
+test("on Kafka, a broker that appears only in replica lists counts as fenced, and data that Kafka does not report causes no warning", () => {
   const replicas = { replicas: [2], inSyncReplicas: [2], offlineReplicas: [2], eligibleReplicas: [], adding: [], removing: [] };
   const view: ClusterView = {
     cluster,

@@ -46,22 +46,26 @@ test("readers of one group share the partitions, and when one ends the other pri
   expect(all().toSorted()).toEqual(everything(from));
 });
 
-test("a reader that goes to the end waits for what other members hold, says so, and reads what they leave", { tags: "slow" }, async () => {
-  await node.ottla.admin().createTopic({ name: "held", partitions: 2 });
-  const from = sent;
-  await send("held");
-  await using member = node.ottla.consumer({ group: "busy", topics: ["held"] });
-  await member.assignment();
-  const second = consume("held", "-g", "busy");
-  await expect
-    .poll(() => second.errors())
-    .toBe("The other members of group busy read all partitions; waiting until they are done, or release some partitions\n");
-  await member.close();
-  expect(await second.code).toBe(0);
-  expect(second.lines().toSorted()).toEqual(everything(from));
-  const last = consume("held", "-g", "busy");
-  expect([await last.code, last.lines()]).toEqual([0, []]);
-});
+test(
+  "consume in a group says that it waits while other members own all partitions, and reads them once they are released",
+  { tags: "slow" },
+  async () => {
+    await node.ottla.admin().createTopic({ name: "held", partitions: 2 });
+    const from = sent;
+    await send("held");
+    await using member = node.ottla.consumer({ group: "busy", topics: ["held"] });
+    await member.assignment();
+    const second = consume("held", "-g", "busy");
+    await expect
+      .poll(() => second.errors())
+      .toBe("The other members of group busy read all partitions; waiting until they are done, or release some partitions\n");
+    await member.close();
+    expect(await second.code).toBe(0);
+    expect(second.lines().toSorted()).toEqual(everything(from));
+    const last = consume("held", "-g", "busy");
+    expect([await last.code, last.lines()]).toEqual([0, []]);
+  },
+);
 
 test("a member that reads to an offset ends there, and leaves the rest to the next", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "part", partitions: 2 });

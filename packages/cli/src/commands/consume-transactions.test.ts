@@ -87,7 +87,7 @@ test(
   },
 );
 
-test("--from -3 prints the last three records, also where each transaction has left an offset without one", { tags: "slow" }, async () => {
+test("--from -3 prints the last three records, although transaction markers take up offsets between them", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "letters", partitions: 2 });
   await using producer = node.ottla.producer({ transactionalId: "letters" });
   for (const value of ["a", "b", "c", "d", "e"])

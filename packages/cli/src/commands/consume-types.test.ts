@@ -38,7 +38,7 @@ test("a terminal shows Java's numbers, and names the guess", { tags: "slow" }, a
   expect(errors).toMatch(/keys of counts seem to have the type integer.*\n.*values of counts seem to have the type long/);
 });
 
-test("a pipe, JSON and the type bytes get what is stored", async () => {
+test("a pipe, --json and --value-type bytes get the stored bytes instead of a guessed number", async () => {
   const stored = `${COUNT.toString()}\n\n`;
   expect(await consume("pipe")).toEqual({ output: stored, errors: expect.stringContaining("--value-type long") });
   expect(await consume("terminal", "--value-type", "bytes")).toEqual({ output: stored, errors: "" });

@@ -26,7 +26,7 @@ async function produce(topic: string, input: string | Uint8Array, ...options: st
   return await ottla("produce", topic, "--file", file, ...options);
 }
 
-test("a topic is copied with all that its records have, to one that does not exist yet", async () => {
+test("consume --json piped into produce copies every field of each record to a new topic", async () => {
   const records = [
     '"partition":0,"offset":0,"timestamp":-1,"key":"","value":null,"headers":[["h",null],["h",""],["h","1.0"]]}\n',
     '"partition":0,"offset":1,"timestamp":1,"key":null,"value":"\ufeff\\u0000\\r\\n"}\n',
@@ -39,18 +39,24 @@ test("a topic is copied with all that its records have, to one that does not exi
   expect(stdout.split(/(?<=\n)/).toSorted()).toEqual(printed("copy"));
 });
 
-test("a line that the topic refuses is named, and going on from there loses and doubles nothing", { tags: "slow" }, async () => {
-  const lines = Array.from({ length: 5_000 }, (_, at) => `line ${at + 1}`);
-  lines[1000] = "x".repeat(1_200_000);
-  const failed = await produce("long", lines.join("\n"));
-  expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("Earlier lines that were not stored: 1001;") });
-  const rest = /repeat the command with --lines (\d+-)\./.exec(failed.stderr)?.[1] ?? "";
-  expect(await produce("long", lines.join("\n"), "--lines", rest)).toMatchObject({ code: 0 });
-  const { stdout } = await ottla("consume", "long");
-  const stored = stdout.trimEnd().split("\n");
-  // Not the lists themselves: to print how thousands of lines differ takes minutes.
-  expect({ count: stored.length, firstWrong: lines.toSpliced(1000, 1).find((line, at) => line !== stored[at]) }).toEqual({ count: 4_999 });
-});
+test(
+  "produce names a line that the topic rejects, and resuming with the suggested --lines loses and duplicates nothing",
+  { tags: "slow" },
+  async () => {
+    const lines = Array.from({ length: 5_000 }, (_, at) => `line ${at + 1}`);
+    lines[1000] = "x".repeat(1_200_000);
+    const failed = await produce("long", lines.join("\n"));
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("Earlier lines that were not stored: 1001;") });
+    const rest = /repeat the command with --lines (\d+-)\./.exec(failed.stderr)?.[1] ?? "";
+    expect(await produce("long", lines.join("\n"), "--lines", rest)).toMatchObject({ code: 0 });
+    const { stdout } = await ottla("consume", "long");
+    const stored = stdout.trimEnd().split("\n");
+    // Not the lists themselves: to print how thousands of lines differ takes minutes.
+    expect({ count: stored.length, firstWrong: lines.toSpliced(1000, 1).find((line, at) => line !== stored[at]) }).toEqual({
+      count: 4_999,
+    });
+  },
+);
 
 test("a line that is not a record can be left out afterwards", async () => {
   const input = "a=1\nb\nc=3\n";
@@ -87,7 +93,7 @@ test("a spreadsheet gets no formula, and the exact CSV comes with a warning", as
   expect(exact.stderr.match(/--format spreadsheet/g)).toHaveLength(1);
 });
 
-test("the advice to name all columns quotes the names that records chose", async () => {
+test("the suggested --columns option shell-quotes field names that come from records", async () => {
   const values = ['{"id":1}', '{"id":2,"a;touch x":3}'];
   await node.ottla.producer().sendAll(
     "columns",

@@ -16,7 +16,7 @@ async function reset(...args: string[]): Promise<unknown> {
   return JSON.parse(printed.output);
 }
 
-test("a share group goes on from its first job that is not done, or so many before it", { tags: "slow" }, async () => {
+test("for a share group, --to-current and --shift-by count from its first unfinished job", { tags: "slow" }, async () => {
   const { ottla } = node;
   await ottla.admin().createTopic({ name: "emails", partitions: 1 });
   await ottla.producer().sendAll("emails", [{ value: "1" }, { value: "2" }, { value: "3" }]);

@@ -38,7 +38,7 @@ test.each([
   ["topic describe orders", "describe topic:orders"],
   ["partition reassign orders 0 --to 1", "describe topic:orders"],
   ["partition elect-leader orders 0", "describe topic:orders"],
-])("ottla %s fails for a user who may see nothing of it, and names the right", async (command, right) => {
+])("ottla %s fails for a user without any permission, and names the ACL to add", async (command, right) => {
   const { code, output, errors } = await as("alice", ...command.split(" "));
   expect([code, output]).toEqual([1, ""]);
   expect(errors).toContain(`ottla acl allow alice ${right}\n`);
@@ -80,7 +80,7 @@ test("the status does not call a cluster unhealthy, or healthy, that the user ma
   expect(await as("admin", "cluster", "status", "--exit-code")).toMatchObject({ code: 0, output: expect.stringMatching(/^Healthy\n/) });
 });
 
-test("what is said of the whole cluster tells a user which topics are left out", async () => {
+test("cluster-wide lists warn that topics which the user may not describe are left out", async () => {
   for (const command of ["broker list", "partition list"]) {
     const { code, errors } = await as("dora", ...command.split(" "));
     expect([code, errors]).toEqual([0, expect.stringContaining("Topics that this user may not see are left out: User:dora")]);

@@ -22,7 +22,7 @@ test("a node counts as restarted once that very node has registered anew", () =>
   expect(whyNotRestarted("2", nodes(3, 4, 5), nodes(9, 4, 5))).toContain("node 2 still runs in the process that it had before");
 });
 
-test("where the command has its own names for nodes, any node that has registered anew counts", () => {
+test("if the restart command names nodes by host, any node that has registered again counts as restarted", () => {
   expect(whyNotRestarted("host-b", nodes(3, 4, 5), nodes(3, 9, 5))).toBeNull();
   expect(whyNotRestarted("host-b", nodes(3, 4, 5), nodes(3, 4, 5))).toContain("host-b");
 });

@@ -70,7 +70,7 @@ Forward: version 1 reads the records of version 2
   expect((await schema("pull", "orders-value")).text).toContain("write --subject orders-value");
 });
 
-test("CI registers a Zod schema for a codec that may not, and diff agrees with the registry", async () => {
+test("schema register accepts a Zod schema that a codec without autoRegister then finds, and schema diff calls its versions compatible", async () => {
   const first = z.object({ id: z.number() });
   const second = first.extend({ note: z.string().optional() });
   for (const each of [first, second]) expect((await schema("register", "zod", await file("zod.json", toJsonSchema(each)))).code).toBe(0);

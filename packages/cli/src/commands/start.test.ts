@@ -9,7 +9,7 @@ function steps(settings: Readonly<Record<string, string>>, environment = {}): st
 
 const tls = { "ssl.keystore.location": "/node.pem", "ssl.truststore.location": "/ca.pem" };
 
-test("the commands that a node names after its start reach it as printed", () => {
+test("the example commands that a node prints at startup have the address and TLS flags needed to connect", () => {
   expect(steps({})).toMatch(/npx ottla cluster status -b 127.0.0.1:9193$/);
   expect(steps({ ...tls, "grpc.security.protocol": "SSL" })).toMatch(/npx ottla cluster status -b 127.0.0.1:9193 --tls-ca \/ca.pem$/);
 });
@@ -18,7 +18,7 @@ test.each([
   { ...tls, "grpc.security.protocol": "SASL_SSL" },
   { ...tls, "grpc.security.protocol": "SSL", "ssl.client.auth": "required" },
   { "authorizer.class.name": "acl", "super.users": "User:admin" },
-])("a node that requires a user names the variables for that instead: %j", (settings) => {
+])("a node that requires authentication prints the login variables instead of example commands: %j", (settings) => {
   expect(steps(settings)).toContain("export OTTLA_USER=NAME\n  export OTTLA_PASSWORD_FILE=FILE");
   expect(steps(settings)).not.toContain("npx");
   expect(steps(settings, { OTTLA_USER: "admin" })).toContain("npx ottla cluster status");

@@ -23,7 +23,7 @@ test("a program finds the cluster, and its exit code is that of the command", { 
   expect(await ottlaTest(["--brokers", "2", "--topic", "orders:3"], connects)).toEqual({ code: 42, errors: "" });
 });
 
-test("with faults it is told how to have the same ones again", { tags: "slow" }, async () => {
+test("with --faults, the output gives the command that repeats the same faults", { tags: "slow" }, async () => {
   const { code, errors } = await ottlaTest(["--faults", "--seed", "7"], "setTimeout(() => process.exit(3), 50)");
   expect(code).toBe(3);
   expect(errors).toMatch(/^(\[.*\n)*\d+ faults injected; to repeat them: ottla test --faults --seed 7 -- …\n$/);
@@ -45,13 +45,17 @@ async function withFirstFault(program: string): Promise<{ code: number; errors: 
   return { code, errors };
 }
 
-test.skipIf(process.platform === "win32")("faults count only if they meet a client", { tags: "slow" }, async () => {
-  expect(await withFirstFault("ready()")).toEqual({ code: 1, errors: expect.stringMatching(/^0 faults injected/m) });
-  const client = `
+test.skipIf(process.platform === "win32")(
+  "an injected fault counts only if a client is connected, and a run without any fails",
+  { tags: "slow" },
+  async () => {
+    expect(await withFirstFault("ready()")).toEqual({ code: 1, errors: expect.stringMatching(/^0 faults injected/m) });
+    const client = `
     const [host, port] = process.env.KAFKA_BOOTSTRAP_SERVERS.split(",").at(-1).split(":");
     require("node:net").connect(port, host, ready);`;
-  expect(await withFirstFault(client)).toEqual({ code: 0, errors: expect.stringMatching(/^[1-9]\d* faults injected/m) });
-});
+    expect(await withFirstFault(client)).toEqual({ code: 0, errors: expect.stringMatching(/^[1-9]\d* faults injected/m) });
+  },
+);
 
 test("what is wrong with the command line is said before a cluster starts", async () => {
   expect(await ottlaTest(["--topic", "orders:many"], "")).toMatchObject({ code: 2, errors: expect.stringContaining("--topic is many") });
@@ -63,7 +67,7 @@ test.skipIf(process.platform === "win32").each([
   { received: "SIGINT", interactive: false, passedOn: "SIGINT" },
   { received: "SIGTERM", interactive: true, passedOn: "SIGTERM" },
 ] as const)(
-  "of $received the program gets $passedOn, with a terminal: $interactive",
+  "when ottla test receives $received it forwards $passedOn to the program (terminal: $interactive)",
   { tags: "slow" },
   async ({ received, interactive, passedOn }) => {
     const interrupted = new AbortController();

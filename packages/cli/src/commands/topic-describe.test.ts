@@ -10,7 +10,7 @@ test("the records of a topic are counted, and a sum that leaves partitions out s
   );
 });
 
-test("the offsets of a compacted topic are only the most records that it may have", () => {
+test("for a compacted topic, the record count is shown as an upper bound", () => {
   const known = { start: 2, end: 7 };
   expect(recordTotal([known, known], { isCompacted: true })).toBe("At most 10 records");
   expect(recordTotal([known, { start: null, end: null }], { isCompacted: true })).toBe(

@@ -42,24 +42,28 @@ test("dead letters go back once, as they were", { tags: "slow" }, async () => {
   expect(JSON.parse((await run("topic", "send-back", "mails-failed", "--json")).output)).toEqual([{ topic: "mails", records: 2 }]);
 });
 
-test("letters of Kafka's share groups bring back the record that they name, if it is still there", { tags: "slow" }, async () => {
-  const { ottla } = node;
-  for (const name of ["jobs", "dlq.jobs"]) await ottla.admin().createTopic({ name, partitions: 1 });
-  await ottla.producer().sendAll("jobs", [{ value: "old" }, { value: "new", headers: { size: "7" } }]);
-  const letter = (offset: number) => ({
-    value: null,
-    headers: { "__dlq.errors.topic": "jobs", "__dlq.errors.partition": "0", "__dlq.errors.offset": String(offset) },
-  });
-  await ottla.producer().sendAll("dlq.jobs", [letter(0), letter(1)]);
-  await ottla.admin().deleteRecords([{ topic: "jobs", partition: 0, before: 1 }]);
+test(
+  "for a dead letter in Kafka's share group format, send-back copies the original record, and fails if that is deleted",
+  { tags: "slow" },
+  async () => {
+    const { ottla } = node;
+    for (const name of ["jobs", "dlq.jobs"]) await ottla.admin().createTopic({ name, partitions: 1 });
+    await ottla.producer().sendAll("jobs", [{ value: "old" }, { value: "new", headers: { size: "7" } }]);
+    const letter = (offset: number) => ({
+      value: null,
+      headers: { "__dlq.errors.topic": "jobs", "__dlq.errors.partition": "0", "__dlq.errors.offset": String(offset) },
+    });
+    await ottla.producer().sendAll("dlq.jobs", [letter(0), letter(1)]);
+    await ottla.admin().deleteRecords([{ topic: "jobs", partition: 0, before: 1 }]);
 
-  expect(await run("topic", "send-back", "dlq.jobs")).toEqual({
-    code: 1,
-    output: "TOPIC  SENT BACK\njobs           1\n",
-    errors: "Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: 1\n",
-  });
-  expect(await read("jobs")).toBe("=new size=7\n=new size=7\n");
-});
+    expect(await run("topic", "send-back", "dlq.jobs")).toEqual({
+      code: 1,
+      output: "TOPIC  SENT BACK\njobs           1\n",
+      errors: "Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: 1\n",
+    });
+    expect(await read("jobs")).toBe("=new size=7\n=new size=7\n");
+  },
+);
 
 test("a dead letter that has failed again goes back to the topic that it came from last", async () => {
   for (const name of ["bills-failed", "bills-failed-again"]) await node.ottla.admin().createTopic({ name, partitions: 1 });

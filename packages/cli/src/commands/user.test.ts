@@ -39,7 +39,7 @@ test("a password is never taken from the command line, and not guessed", async (
   );
 });
 
-test("a user name with a special meaning in ACLs in access rules is refused, with one error", async () => {
+test("a user name with a special meaning in ACLs is rejected with a single error", async () => {
   const file = join(node.directory, "password");
   await writeFile(file, "pencil");
   const printed = await user("set", "ANONYMOUS", "--new-password-file", file);

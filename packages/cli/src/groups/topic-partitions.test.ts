@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseTopics } from "./topic-partitions.ts";
 
-test("a topic stands for itself, or for the partitions behind its name", () => {
+test("--topic takes a topic name, or a name with a list of partitions", () => {
   expect(parseTopics("--topic", ["orders", "payments:0,2-3"])).toEqual([
     "orders",
     { topic: "payments", partition: 0 },

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { controlFilePath, localClusterAddresses } from "./control-file.ts";
 
-test("commands know the nodes of a cluster that runs in its directory, and none when it does not", async () => {
+test("commands find a local cluster's addresses in its control file, and ignore the file of a dead process", async () => {
   const directory = await mkdtemp(join(tmpdir(), "ottla-control-"));
   const addressesWith = (file: object) =>
     writeFile(controlFilePath(directory), JSON.stringify(file)).then(() => localClusterAddresses(directory));

@@ -11,7 +11,7 @@ beforeEach(() => {
 });
 afterEach(() => void vi.useRealTimers());
 
-test("records without an acknowledgement for seconds are reported once with the reason, and so is that they go on", async () => {
+test("when acknowledgements stall for seconds, one notice gives the reason and another reports the recovery", async () => {
   using notice = new StallNotice(terminal, "orders", reason, () => 0);
   notice.begin();
   notice.begin();

@@ -16,7 +16,7 @@ function printed(batches: string[][], headers: DecodedRecord["headers"] = []): s
 
 const [ZERO, DOUBLE] = ["0000000000000000", "4029000000000000"];
 
-test("zeros leave the guess to the records that follow", () => {
+test("an all-zero value does not decide the guessed number type; a later record does", () => {
   expect(printed([[ZERO], [DOUBLE, ZERO]])).toEqual(["12.5", "0"]);
   expect(printed([[...Array<string>(500).fill(ZERO), DOUBLE]]).at(-1)).toBe("12.5");
 });

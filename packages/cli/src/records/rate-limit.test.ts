@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { RateLimit } from "./rate-limit.ts";
 
-test("a minute without records does not let a minute's records go at once", () => {
+test("an idle minute does not allow a burst of a minute's worth of records", () => {
   const now = vi.spyOn(performance, "now").mockReturnValue(0);
   onTestFinished(() => now.mockRestore());
   const limit = new RateLimit(10, 100);

@@ -17,11 +17,11 @@ async function listening<S extends Server>(server: S): Promise<S> {
   return server;
 }
 
-test("a node in ZooKeeper's place is recognized by its answer in HTTP/2", async () => {
+test("an Ottla node at ZooKeeper's address is recognized by its HTTP/2 response", async () => {
   expect(await zookeeperAt(await listening(createHttp2Server()))).toBe("ottla");
 });
 
-test("ZooKeeper itself closes the connection", async () => {
+test("a server that closes the connection, as ZooKeeper does, is not taken for an Ottla node", async () => {
   const zookeeper = createServer((socket) => socket.once("data", () => socket.end()));
   expect(await zookeeperAt(await listening(zookeeper))).toBe("other");
 });

@@ -39,7 +39,7 @@ const kraft = {
   KAFKA_INTER_BROKER_LISTENER_NAME: "INSIDE",
 };
 
-test("a broker of KRaft has its listeners for containers and the host, and its controller's port", async () => {
+test("the variables of a KRaft broker become the node's id, listeners, voters and controller port", async () => {
   const { config } = await nodeWith(kraft);
   expect(config.nodeId).toBe(4);
   expect(config.listeners.map(named)).toEqual(["INSIDE://0.0.0.0:9092", "HOST://0.0.0.0:9094"]);
@@ -48,7 +48,7 @@ test("a broker of KRaft has its listeners for containers and the host, and its c
   expect(config.nodeListeners.map(at)).toEqual(["0.0.0.0:9093"]);
 });
 
-test("Ottla's own ports make room for those of the file, and one sentence says so", async () => {
+test("Ottla's gRPC and HTTP ports move when Kafka's listeners use them, and a note gives the new ports", async () => {
   const { config, notes } = await nodeWith(kraft);
   expect([config.grpcListeners, config.httpListeners].flat().map(at)).toEqual(["0.0.0.0:9193", "0.0.0.0:9194"]);
   expect(notes.join("\n")).toMatch(/own clients at 9193, health and metrics at 9194/);
@@ -63,14 +63,14 @@ test("CLUSTER_ID and the variables of Redpanda are named as having no effect", a
   expect(notes).toEqual([expect.stringMatching(/no effect here: CLUSTER_ID \(.*\); REDPANDA_ENVIRONMENT \([^;]*$/)]);
 });
 
-test("a container without variables of Kafka is as it was", async () => {
+test("an environment without Kafka variables is left unchanged", async () => {
   const { config, notes, env } = await nodeWith({ OTTLA_NODE_ID: "3" });
   expect(env).toEqual({ ...imageDefaults, OTTLA_NODE_ID: "3" });
   expect(notes).toEqual([]);
   expect(config.dataDir).toBe("/data");
 });
 
-test("the image sets what counts as unset", () => {
+test("the Dockerfile sets the same defaults that the translation treats as not set by the user", () => {
   const dockerfile = readFileSync(new URL("../../../../../Dockerfile", import.meta.url), "utf8");
   for (const [name, value] of Object.entries(imageDefaults)) expect(dockerfile).toContain(`${name}=${value}`);
   expect(dockerfile).toContain("OTTLA_REPLACES_KAFKA=true");
@@ -103,7 +103,7 @@ test.each([
   expect(config.listeners.map(named)).toEqual(listeners);
 });
 
-test("an advertised listener without a host is told as clients reach it", async () => {
+test("an advertised listener without a host is dropped, so that the node advertises the address that each client used", async () => {
   const { config } = await nodeWith({
     KAFKA_LISTENERS: "INSIDE://:9092,OUTSIDE://:9094",
     KAFKA_ADVERTISED_LISTENERS: "INSIDE://:9092,OUTSIDE://localhost:9094",
@@ -124,7 +124,7 @@ test.each([
   expect(config.dataDir).toBe(directory);
 });
 
-test("a volume of somebody else's is refused with the line that helps", async () => {
+test("a volume that belongs to another user is rejected, and the error gives the Compose line that fixes it", async () => {
   await expect(nodeWith({}, { mounts: ["/bitnami/kafka"], ownerIfUnwritable: () => 1001 })).rejects.toThrow(
     /\/bitnami\/kafka belongs to user 1001.*user: "1001"/,
   );
@@ -164,7 +164,7 @@ test("a single broker needs no ZooKeeper", async () => {
   expect(config).toMatchObject({ nodeId: 1, processRoles: ["controller", "broker"] });
 });
 
-test("one of several brokers is refused without a controller in ZooKeeper's place, and joins it otherwise", async () => {
+test("a broker of a ZooKeeper cluster with several brokers joins an Ottla controller at ZooKeeper's address, and is rejected without one", async () => {
   const second = { ...withZookeeper, KAFKA_BROKER_ID: "2" };
   await expect(nodeWith(second)).rejects.toThrow(/This is broker 2.*ottla image for the service at zoo:2181/);
   await expect(nodeWith({ ...withZookeeper, KAFKA_DEFAULT_REPLICATION_FACTOR: "3" })).rejects.toThrow(
@@ -182,7 +182,7 @@ test("with a list of voters nobody asks for ZooKeeper", async () => {
   expect(config.nodeListeners.map(at)).toEqual(["0.0.0.0:9095"]);
 });
 
-test("a broker stays what it was at its first start, whatever answers in ZooKeeper's place", async () => {
+test("a broker keeps the roles of its first start, whatever now runs at ZooKeeper's address", async () => {
   const founded = await nodeWith(withZookeeper, {
     exists: (path) => /^\/data\/(controller|meta.properties)$/.test(path),
     askZookeeper: () => Promise.resolve("ottla"),
@@ -231,7 +231,7 @@ const withPasswords = {
   KAFKA_CLIENT_PASSWORDS: "oolong,assam",
 };
 
-test("where Kafka's clients need a password, nobody comes in without one at another port", async () => {
+test("when Kafka's listener requires SASL, gRPC requires it too, and the node listener stays on loopback", async () => {
   const { config } = await nodeWith(withPasswords);
   expect(initialUsers(config.saslInitialUsers)).toEqual([
     { user: "ann", password: "oolong" },
@@ -247,7 +247,7 @@ test("where Kafka's clients need a password, nobody comes in without one at anot
   expect((await nodeWith(openController)).config.nodeListeners.map(at)).toEqual(["127.0.0.1:9093"]);
 });
 
-test("several nodes with passwords between them are refused until somebody decides", async () => {
+test("several nodes with SASL between them are rejected until OTTLA_NODE_SECURITY_PROTOCOL is set", async () => {
   const two = { ...withPasswords, KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: "0@tea:9093,1@milk:9093" };
   await expect(nodeWith(two)).rejects.toThrow(/CONTROLLER speaks SASL_PLAINTEXT.*ottla cert.*OTTLA_NODE_SECURITY_PROTOCOL/);
   const { config } = await nodeWith({ ...two, OTTLA_NODE_SECURITY_PROTOCOL: "PLAINTEXT" });
@@ -344,7 +344,7 @@ test("where a listener has settings of its own for certificates, the one for gRP
   });
 });
 
-test("a listener that alone asks for certificates has the authorities of the node, and gRPC follows the most open listener", async () => {
+test("gRPC requires client certificates from the node's truststore only if every Kafka listener requires them", async () => {
   const env = { ...certified, KAFKA_SSL_KEYSTORE_LOCATION: "/secrets/tea.pem", KAFKA_SSL_TRUSTSTORE_LOCATION: "/secrets/ca.pem" };
   const { config } = await nodeWith(env);
   expect([config.sslTruststoreLocation, clientAuthOf(config, "grpc")]).toEqual(["/secrets/ca.pem", "required"]);
@@ -365,13 +365,16 @@ test("without an advertised port, clients are told the one that the broker opens
   expect([...config.listeners, ...config.advertisedListeners].map(at)).toEqual(["0.0.0.0:19092", "tea:19092"]);
 });
 
-test.each([";", " ", "\n", "$'\\n'"])("topics to create may have the separator %j, and then both policies", async (separator) => {
-  const { topics } = await nodeWith({
-    KAFKA_CREATE_TOPICS: ["orders:3:1", "prices:1:1:compact,delete"].join(separator.length === 1 ? separator : "\n"),
-    KAFKA_CREATE_TOPICS_SEPARATOR: separator,
-  });
-  expect(topics).toMatchObject([{ name: "orders" }, { name: "prices", configs: { "cleanup.policy": "compact,delete" } }]);
-});
+test.each([";", " ", "\n", "$'\\n'"])(
+  "with KAFKA_CREATE_TOPICS_SEPARATOR %j, a topic can have cleanup.policy=compact,delete",
+  async (separator) => {
+    const { topics } = await nodeWith({
+      KAFKA_CREATE_TOPICS: ["orders:3:1", "prices:1:1:compact,delete"].join(separator.length === 1 ? separator : "\n"),
+      KAFKA_CREATE_TOPICS_SEPARATOR: separator,
+    });
+    expect(topics).toMatchObject([{ name: "orders" }, { name: "prices", configs: { "cleanup.policy": "compact,delete" } }]);
+  },
+);
 
 test("topics to create are read, and a wrong entry is named", async () => {
   const { topics } = await nodeWith({ KAFKA_CREATE_TOPICS: "orders:3:1, prices:1:1:compact" });
@@ -382,7 +385,7 @@ test("topics to create are read, and a wrong entry is named", async () => {
   await expect(nodeWith({ KAFKA_CREATE_TOPICS: "orders:three" })).rejects.toThrow(/"orders:three".*orders:3:1/);
 });
 
-test("larger messages for Kafka's clients need no second setting", async () => {
+test("a larger KAFKA_MESSAGE_MAX_BYTES raises the gRPC message limit too", async () => {
   const { config } = await nodeWith({ KAFKA_MESSAGE_MAX_BYTES: "20971520" });
   expect(config.messageMaxBytes).toBe(20_971_520);
   expect(config.grpcMaxMessageBytes).toBeGreaterThan(20_971_520);

@@ -58,6 +58,6 @@ test.each([
   [["--set", "redpanda.enable_sasl=true"], /enable_sasl=true is refused/],
   [["--config", "/x.yaml"], /--config is refused/],
   [["--unheard-of"], /not a flag of redpanda start/],
-])("%j is refused: its effect would be missing", (flags, message) => {
+])("%j is rejected, because ignoring it would silently change the behavior", (flags, message) => {
   expect(() => redpandaEnvironment(flags, {})).toThrow(message);
 });

@@ -26,7 +26,7 @@ async function kafka(tool: string, ...args: string[]): Promise<{ code: number; o
 
 const server = (): string[] => ["--bootstrap-server", node.kafkaBootstrap.join(",")];
 
-test("every command that the image has by its name does something, or says what does", { tags: "slow" }, async () => {
+test("every Kafka tool name that the image installs is known to the emulation", { tags: "slow" }, async () => {
   const install = readFileSync(new URL("../../../../../deploy/kafka-names/install.sh", import.meta.url), "utf8");
   const loops = install
     .split(/^for name in /m)
