@@ -14,7 +14,7 @@ test.each<[string, Login["proof"], string]>([
   );
 });
 
-test("a record that names the command gets no flags", () => {
+test("connection flags are added to the command, not to a record whose text contains an ottla command", () => {
   const login = { grpcSecurityProtocol: "PLAINTEXT", user: null, proof: null };
   const command = "printf '%s\\n' 'run npx ottla start' |\n  npx ottla produce notes";
   expect(withConnectionFlags(command, { address: "ottla-1:9093", login })).toBe(`${command} -b ottla-1:9093`);

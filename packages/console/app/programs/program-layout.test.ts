@@ -6,7 +6,7 @@ import { layOut } from "./program-layout.ts";
 const gaps = { beside: 1, below: 2 };
 const square = { width: 4, height: 4 };
 
-test("boxes that follow each other stand below each other, and two that share a box beside each other above it", () => {
+test("a box is placed below its inputs, and two inputs of one box are placed side by side", () => {
   const { boxes, width, height } = layOut(
     [square, square, square, square],
     [

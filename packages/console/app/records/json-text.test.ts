@@ -16,7 +16,7 @@ test("indenting and compacting change only whitespace", () => {
   expect(compactJson(JSON.stringify(value, null, 2))).toBe(JSON.stringify(value));
 });
 
-test("depth costs neither stack nor square length", () => {
+test("deeply nested JSON does not overflow the stack, and its indented text grows only linearly", () => {
   const deep = `${"[".repeat(20_000)}${"]".repeat(20_000)}`;
   expect([...membersOf(deep)]).toEqual([[0, deep.slice(1, -1)]]);
   expect(indentedJson(deep).length).toBeLessThan(30 * deep.length);
