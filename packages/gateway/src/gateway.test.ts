@@ -52,7 +52,7 @@ async function open(authenticate: () => Promise<Caller>): Promise<{ gateway: Gat
   return { gateway, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-test("many open calls over gRPC keep nobody from the HTTP API", async () => {
+test("300 open gRPC calls do not block the HTTP API", async () => {
   const { gateway, url } = await open(() => Promise.resolve(caller));
   const reading = { name: services.read, accept: (session: Session) => gateway.accept(session, caller) };
   const calls = Array.from({ length: 300 }, () => dialWithin(reading, {}, { dialling: "a program", accepting: "this node" }));
@@ -70,7 +70,7 @@ test("a node that is starting sends an EventSource an empty stream, because it w
   expect(await response.text()).toMatch(/^:.*not ready.*\n$/);
 });
 
-test("finished requests leave nothing in the signal of a login session", async () => {
+test("finished requests leak nothing in the AbortSignal of their login session", async () => {
   const { signal } = new AbortController();
   const { url } = await open(() => Promise.resolve({ ...caller, signal }));
   const sizesAfterRequest = async (): Promise<unknown[]> => {

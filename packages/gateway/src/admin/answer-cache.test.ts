@@ -24,7 +24,7 @@ test.each([
   ["a small answer", 1, 2000],
   ["a megabyte", 1_000_000, 10_000],
   ["a huge answer", 5_000_000, 15_000],
-])("tabs share %s for a while, and nothing stays afterwards", async (_, characters, ageMs) => {
+])("identical calls share %s from the cache for a limited time, after which it is evicted", async (_, characters, ageMs) => {
   const { ask, advance, state, timers } = setUp(characters);
   await Promise.all([ask("listTopics"), ask("listTopics")]);
   advance(ageMs - 1);

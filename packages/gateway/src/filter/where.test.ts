@@ -40,7 +40,7 @@ test.each([
   "value.item.name == 'tea'",
   "value~total and headers.source=web",
   "value.total > 100 && value.item.name=tea AND headers.source",
-])("%s is so", (condition) => {
+])("the condition %s matches the record", (condition) => {
   expect(parseCondition(condition)(record)).toBe(true);
 });
 
@@ -56,7 +56,7 @@ test.each([
   "value~total and headers.source=shop",
   "value.total > 100 && value.item.name=coffee",
   "headers.source && value.none",
-])("%s is not so", (condition) => {
+])("the condition %s does not match the record", (condition) => {
   expect(parseCondition(condition)(record)).toBe(false);
 });
 
@@ -82,7 +82,7 @@ test.each([
   expect(parseCondition(condition)(written)).toBe(isSo);
 });
 
-test("an and within a text does not end it", () => {
+test('the word "and" inside a search text does not split the condition', () => {
   const value = Buffer.from("salt and pepper, key and value");
   expect(parseCondition("value~salt and pepper")({ ...record, value })).toBe(true);
   expect(parseCondition("value~key and value")({ ...record, value })).toBe(true);

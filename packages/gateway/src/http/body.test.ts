@@ -27,7 +27,7 @@ async function post(bytes: number) {
   return { sender, request, response, body: bodyOf(request, new AbortController().signal) };
 }
 
-test("a body may wait here for longer than its sender may be silent, and the sender then gets its whole time again", async () => {
+test("the idle timeout does not end a request whose body the server has paused, and restarts when reading resumes", async () => {
   const { sender, request, response, body } = await post(1_000_000);
   sender.end();
   await expect.poll(() => request.isPaused()).toBe(true);
