@@ -90,7 +90,7 @@ test("a file replaces an open one as soon as that is closed", async () => {
   expect(await disk.list("/")).toEqual(["old"]);
 });
 
-test("a file that another program never gives back is an error", async () => {
+test("removing a file that another program keeps open fails with EBUSY within 5 s", async () => {
   const { disk, below, clock } = new Machine();
   await (await disk.open("/a", "create")).close();
   below.fault = (operation, path) => (operation === "remove" ? new DiskError(operation, path, "EBUSY") : undefined);

@@ -177,7 +177,7 @@ test("a full disk writes a part of the data, and removing files frees space", as
   expect((await disk.space("/")).freeBytes).toBe(1000);
 });
 
-test("another program can take all the space that is free, and what is removed afterwards is free again", async () => {
+test("fill() takes all free space until unfill(), and space that is freed meanwhile can be used", async () => {
   const disk = new MemoryDisk({ capacityBytes: 1000 });
   const [a, b] = [await disk.open("/a", "create"), await disk.open("/b", "create")];
   await a.write([new Uint8Array(100)], 0);

@@ -13,7 +13,7 @@ test.each([
   expect(tracker.isFast).toBe(isFast);
 });
 
-test("reads that wait for the disk now and then are fast on average, but not steady", () => {
+test("occasional slow reads leave the disk fast on average, but no longer steady", () => {
   const latency = new LatencyTracker();
   const read = (mebibytes: number) => Array.from({ length: mebibytes }, () => latency.recordBlocking(0, 0.3, 1 << 20));
   read(64);

@@ -54,7 +54,7 @@ test("of many processes that want the lock of a dead one, exactly one takes it o
 });
 
 test.skipIf(process.platform !== "linux")(
-  "a directory in which nothing can be made is not called missing (Linux only: /sys is one)",
+  "locking an unwritable directory reports a permission error, not a missing directory (Linux only: uses /sys)",
   async () => {
     await expect(new NodeDisk().lock("/sys")).rejects.toMatchObject({ code: expect.stringMatching(/^(EACCES|EPERM|EROFS)$/) });
   },
@@ -151,7 +151,7 @@ async function lockOf(pid: number): Promise<string> {
   return `${pid} ${stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19]} ${boot.trim()}`;
 }
 
-test("where nobody can make a directory, the system's reason is told", async () => {
+test("makeDirectory fails with the operating system's error code when the directory cannot be created", async () => {
   const { disk, directory } = await open();
   await writeFile(`${directory}/file`, "");
   await expect(disk.makeDirectory(`${directory}/file`)).rejects.toMatchObject({ code: "EEXIST" });

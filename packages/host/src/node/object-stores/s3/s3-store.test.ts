@@ -110,7 +110,7 @@ describe("failures", () => {
   const reset: Answer = (response) => void response.destroy();
   const cutShort: Answer = (response) => void response.writeHead(200, { "content-length": 9 }).write("abc", () => response.destroy());
 
-  test("that pass are retried", async () => {
+  test("that are temporary are retried", async () => {
     expect(await read((await scripted([error(503, "SlowDown"), reset, cutShort, answer(200, "whole")])).store)).toBe("whole");
     const { store, requests } = await scripted([answer(429), error(400, "RequestTimeout"), answer(200)]);
     await store.put("a", [Buffer.from("abc")], signal);
@@ -134,7 +134,7 @@ describe("failures", () => {
     expect(requests).toHaveLength(4);
   });
 
-  test("behind the status 200 are retried", async () => {
+  test("in the body of a response with status 200 are retried", async () => {
     const late = error(200, "InternalError");
     const upload = await scripted([late, answer(200)]);
     await upload.store.put("a", [Buffer.from("abc")], signal);
@@ -145,7 +145,7 @@ describe("failures", () => {
     expect(await read((await scripted([late])).store)).toContain("InternalError");
   });
 
-  test("that last are given up", async () => {
+  test("that persist fail the request after four attempts", async () => {
     const { store, requests } = await scripted([error(500, "InternalError")]);
     await expect(read(store)).rejects.toMatchObject({
       kind: "unavailable",
@@ -165,7 +165,7 @@ describe("failures", () => {
     ["restore the archived object", error(403, "InvalidObjectState")],
     ["the endpoint is an S3 server", answer(404, "<html>Not found</html>")],
     ["larger than the limit", answer(200, "", { "content-length": 2 ** 40 })],
-  ])("of the setup say: %s", async (fix, given) => {
+  ])("that come from a wrong setup are not retried, and the error says: %s", async (fix, given) => {
     const { store, requests } = await scripted([given]);
     const failure: unknown = await read(store).catch((thrown: unknown) => thrown);
     expect(failure).toMatchObject({ kind: "refused", message: expect.stringContaining(fix) });
@@ -328,7 +328,7 @@ describe("deleting", () => {
     await expect(store.remove(["a", "b"], signal)).rejects.toThrow("s3:DeleteObject");
   });
 
-  test("keeps to batches when it is throttled", async () => {
+  test("retries the batch request when it is throttled, instead of deleting key by key", async () => {
     const { store, requests } = await scripted([error(400, "ThrottlingException"), answer(200, '<DeleteResult xmlns="x"/>')]);
     await store.remove(["a", "b"], signal);
     expect(requests.map(({ line }) => line)).toEqual(["POST /backups?delete=", "POST /backups?delete="]);
