@@ -118,7 +118,7 @@ test("a broker's settings are its own, and go with it", () => {
   expect([...image.brokerConfigs(1)]).toEqual([]);
 });
 
-test("a whole image counts only when its last part has come", () => {
+test("a metadata snapshot takes effect only when its last part has arrived", () => {
   const image = new ClusterImage();
   image.apply(delta(3, [topic(1)]));
   expect(image.apply(snapshot(9, 0, false, [topic(2)])).topics.size).toBe(0);
@@ -128,7 +128,7 @@ test("a whole image counts only when its last part has come", () => {
   expect([image.index, image.topicByName("t1"), image.topicByName("t2")?.partitions.length]).toEqual([9, undefined, 1]);
 });
 
-test("a whole image that broke off begins anew", () => {
+test("an interrupted metadata snapshot can restart from its first part, and a part out of order is rejected", () => {
   const image = new ClusterImage();
   image.apply(snapshot(9, 0, false, [topic(2)]));
   image.apply(snapshot(9, 0, false, [topic(2)]));

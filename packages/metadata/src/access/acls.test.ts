@@ -67,7 +67,7 @@ test.each([
   expect(decideAccess(acls(rule({ host })), strict, ask({ host: client })).allowed).toBe(expected);
 });
 
-test("a resource that no rule speaks of is open to everybody if the settings say so", () => {
+test("with allow.everyone.if.no.acl.found, everybody may access a resource that has no ACL", () => {
   const open = { ...strict, allowWithoutAcl: true };
   const all = acls(rule({ principal: "User:bob" }));
   expect(decideAccess(all, open, ask({ resource: "others" })).allowed).toBe(true);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Quotas } from "./quotas.ts";
 
-test("a quota for the second name of a client counts before those for everybody, and after one for the first name", () => {
+test("for a client with two principal names, the first name's quota wins over the second's, and both win over the default", () => {
   const quotas = new Quotas();
   const set = (name: string | undefined, value: string): void =>
     quotas.set({ entity: [{ type: "user", name }], values: [{ key: "producer_byte_rate", value }] });
