@@ -15,7 +15,7 @@ test("three voters found one cluster, and each serves as a broker of it, within 
   await clock.run(Promise.all(nodes.map((node) => node.close())));
 });
 
-test("a cluster is not founded before the last voter is there, and whoever waits says for whom", async () => {
+test("a cluster is not founded until all voters have started, and the waiting nodes log which voter is missing", async () => {
   const hosts = machines();
   const { clock } = hosts[0];
   const waiting: string[] = [];
@@ -34,7 +34,7 @@ test("a cluster is not founded before the last voter is there, and whoever waits
   await clock.run(Promise.all(nodes.map((node) => node.close())));
 });
 
-test("a broker joins by the address of one controller, and one controller alone is a node too", async () => {
+test("brokers join a controller-only node through controller.quorum.bootstrap.servers", async () => {
   const hosts = machines();
   const [one, two, three] = hosts;
   const { clock } = one;
@@ -81,7 +81,7 @@ test("a directory of another cluster is refused by name", async () => {
   await clock.run(cluster.close());
 });
 
-test("a node whose own file differs in what decides about acknowledged records follows the cluster, and says so", async () => {
+test("a node whose durability settings differ from the cluster's warns that the cluster's values apply", async () => {
   const hosts = machines();
   const { clock } = hosts[0];
   const said: string[] = [];
@@ -107,7 +107,7 @@ test("a waiting start can be aborted", async () => {
   await one.clock.run((await one.clock.run(again)).close());
 });
 
-test("voters whose lists differ found nothing and say which list is whose", async () => {
+test("voters with different controller.quorum.voters do not found a cluster, and the warning shows both lists", async () => {
   const hosts = machines();
   const [one, two] = hosts;
   const warnings: string[] = [];

@@ -7,7 +7,7 @@ import { ask, KAFKA_PORT } from "./kafka.test.kit.ts";
 const { createTopics, metadata } = kafka.apis;
 
 test.each([1, 2, 3])(
-  "node %i, which only clients can reach, names itself as nobody's leader, until the others can reach it again",
+  "node %i, cut off from the other nodes, stops naming itself as leader in Metadata until it is reconnected",
   { tags: "slow" },
   async (cut) => {
     const hosts = machines();

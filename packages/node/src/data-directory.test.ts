@@ -94,20 +94,20 @@ test.each([
   "version=1\nnode.id=x\n",
   "version=1\nnode.id=\n",
   "version=1\nnode.id=1\ncrc=00000000\n",
-])("when neither copy can be believed, both are named, and nothing is guessed: %j", async (text) => {
+])("when both copies of meta.properties are damaged, opening fails and names both files: %j", async (text) => {
   const { disk } = memoryHost();
   await write(disk, text);
   await expect(open(disk, 1)).rejects.toThrow("Cannot read /data/meta.properties and /data/meta.properties.copy: both are damaged");
 });
 
-test("one written by hand, without a checksum, counts", async () => {
+test("a hand-written meta.properties without a checksum is accepted", async () => {
   const { disk } = memoryHost();
   await write(disk, "# after the fire\nversion=1\nnode.id=7\ncluster.id=cluster-a\n");
   await using directory = await open(disk, 7);
   expect(directory.clusterId).toBe("cluster-a");
 });
 
-test.each([file, copy])("whichever bit of %s flips, the other copy tells, and both are whole again", { tags: "slow" }, async (path) => {
+test.each([file, copy])("any flipped bit in %s is repaired from the other copy", { tags: "slow" }, async (path) => {
   const { disk } = memoryHost();
   await used(disk);
   const whole = await read(disk, path);
@@ -129,7 +129,7 @@ test.each([file, copy])("whichever bit of %s flips, the other copy tells, and bo
   expect(await read(disk, path)).toEqual(whole);
 });
 
-test.each([file, copy])("%s may be gone", async (path) => {
+test.each([file, copy])("a missing %s is restored from the other copy", async (path) => {
   const { disk } = memoryHost();
   await used(disk);
   const whole = await read(disk, path);
@@ -139,7 +139,7 @@ test.each([file, copy])("%s may be gone", async (path) => {
   expect(await read(disk, path)).toEqual(whole);
 });
 
-test("of two that differ, as a power failure between them leaves it, the first is the newer one", async () => {
+test("after a power failure between writing meta.properties and its copy, meta.properties wins and the copy is updated", async () => {
   const { disk } = memoryHost();
   await (await open(disk, 7))[Symbol.asyncDispose]();
   const before = await read(disk, copy);

@@ -66,7 +66,7 @@ describe("topics", () => {
     expect(await createAll([{ ...topic, name: "old" }], { version })).toMatchObject([{ name: "old", errorCode: 0 }]);
   });
 
-  test("get the numbers of the cluster for -1, and exactly the replicas that are named", { tags: "slow" }, async () => {
+  test("get the cluster's defaults for -1, or exactly the replicas of an explicit assignment", { tags: "slow" }, async () => {
     expect(await create("by-default", { numPartitions: -1, replicationFactor: -1 })).toMatchObject([
       { numPartitions: 1, replicationFactor: 3 },
     ]);
@@ -110,7 +110,7 @@ describe("topics", () => {
     expect(await create("good")).toMatchObject([{ errorCode: errors.TOPIC_ALREADY_EXISTS.code }]);
   });
 
-  test("are not asked for by the ten thousands: the controllers would have no time for others", async () => {
+  test("are limited to 10,000 per request; a larger request closes the connection", async () => {
     const topics = Array.from({ length: 10_001 }, (_, i) => ({ ...topic, name: `t${i}` }));
     await expect(createAll(topics)).rejects.toThrow("the node closed the connection");
   });
@@ -254,7 +254,7 @@ describe("settings", () => {
     return (await ask(apis.incrementalAlterConfigs, 1, { resources, validateOnly })).responses[0];
   };
 
-  test("of a topic are complete, with their sources, types and what stands behind them", async () => {
+  test("of a topic are described with their sources, types, synonyms and documentation", async () => {
     expect(await configOf(TOPIC, "flights", "retention.ms")).toMatchObject({
       name: "retention.ms",
       value: "60000",
@@ -270,7 +270,7 @@ describe("settings", () => {
     expect((await configOf(TOPIC, "flights", "min.insync.replicas"))?.documentation).toContain("acknowledged");
   });
 
-  test("say how many replicas a majority is: Kafka's tools compare the number with those in sync", async () => {
+  test("show the default min.insync.replicas as a number, because Kafka's tools compare it with the ISR size", async () => {
     const found = async (name: string) => (await configOf(TOPIC, name, "min.insync.replicas"))?.value;
     const [alone] = await create("alone", { replicationFactor: 1 });
     expect(alone?.configs).toContainEqual(expect.objectContaining({ name: "min.insync.replicas", value: "1" }));
@@ -283,7 +283,7 @@ describe("settings", () => {
     });
   });
 
-  test("are told of a resource that a request names once", async () => {
+  test("are not described for a resource that the request names twice", async () => {
     const resources = ["flights", "flights", ""].map((resourceName) => ({
       resourceType: resourceName === "" ? BROKER : TOPIC,
       resourceName,
@@ -298,7 +298,7 @@ describe("settings", () => {
     expect(results[0]?.configs).toEqual([]);
   });
 
-  test("of a broker are those it runs with; another's are asked of that one", async () => {
+  test("of a broker are described only by that broker", async () => {
     expect(await configOf(BROKER, "1", "broker.rack")).toMatchObject({ value: "rack-1", configSource: 4, readOnly: true });
     const resources = [{ resourceType: BROKER, resourceName: "2", configurationKeys: null }];
     const { results } = await ask(apis.describeConfigs, 1, { resources, includeSynonyms: false });
@@ -313,7 +313,7 @@ describe("settings", () => {
     expect(await configOf(TOPIC, "flights", "retention.ms")).toMatchObject({ value: "604800000", configSource: 5 });
   });
 
-  test("that are lists take and give up items; others do not", async () => {
+  test("support APPEND and SUBTRACT only if they are lists", async () => {
     const throttled = "leader.replication.throttled.replicas";
     expect(await alter(throttled, 0, "0:1")).toMatchObject({ errorCode: 0 });
     expect(await alter(throttled, 2, "1:2,0:1")).toMatchObject({ errorCode: 0 });
@@ -336,7 +336,7 @@ describe("settings", () => {
     expect(await alter("x", 0, "1", { type: 8, resource: "1" })).toMatchObject({ errorCode: errors.INVALID_REQUEST.code });
   });
 
-  test("of the whole cluster stand behind those of topics, under the names that brokers have for them", async () => {
+  test("of the whole cluster are the defaults of topics, and appear as synonyms under their broker names", async () => {
     expect(await alter("log.segment.bytes", 0, "1048576", { type: BROKER, resource: "" })).toMatchObject({ errorCode: 0 });
     expect(await configOf(TOPIC, "flights", "segment.bytes")).toMatchObject({
       value: "1048576",
@@ -367,7 +367,7 @@ describe("settings", () => {
     expect(await alter("broker.rack", 0, "r", { type: BROKER, resource: "1" })).toMatchObject({ errorCode: errors.INVALID_CONFIG.code });
   });
 
-  test("are replaced as a whole by the older request", async () => {
+  test("are replaced as a whole by the non-incremental AlterConfigs", async () => {
     const configs = [{ name: "max.message.bytes", value: "6000" }];
     const resources = [{ resourceType: TOPIC, resourceName: "flights", configs }];
     expect((await ask(apis.alterConfigs, 2, { resources, validateOnly: false })).responses).toMatchObject([{ errorCode: 0 }]);

@@ -14,7 +14,7 @@ const ways: Record<string, (others: string, it: string) => Settings> = {
 };
 
 test.each(Object.entries(ways).flatMap(([way, settings]) => [true, false].map((leading) => ({ way, settings, leading }))))(
-  "a second process with the id of a controller ends and names the other, which goes on: $way, leader $leading",
+  "a second process with a controller's node id fails to start, and the cluster stays healthy: $way, leader $leading",
   { tags: "slow" },
   async ({ settings, leading }) => {
     const hosts = machines();

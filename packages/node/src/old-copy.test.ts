@@ -9,7 +9,7 @@ import { Node } from "./node.ts";
 const { apis } = kafka;
 
 test(
-  "a broker that was killed and comes back with an older copy of its disk is not elected, and gives nothing acknowledged up",
+  "a killed broker that returns with an older copy of its disk is not elected, so no acknowledged record is lost",
   { tags: "slow" },
   async () => {
     const [one, ...others] = machines();

@@ -218,7 +218,7 @@ test("readers of committed records see all of a transaction or nothing, in every
   expect(end.topics[0]?.partitions[0]?.offset).toBe(4);
 });
 
-test("producers of the former protocol add their partitions first, and keep their epoch", { tags: "slow" }, async () => {
+test("with transactions v1, a producer must add its partitions first, and keeps its epoch", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const producer = new Producer(cluster, "old");
   await producer.begin();
@@ -232,7 +232,7 @@ test("producers of the former protocol add their partitions first, and keep thei
 
 // One of the three leads the controllers, and each leads some of the partitions.
 test.each([1, 2, 3])(
-  "a transaction goes on when node %i is lost, and the next leaders write how it ended",
+  "a transaction continues when node %i is lost, and the new leaders write its markers",
   { tags: "slow" },
   async (lost) => {
     await using cluster = await Cluster.start();
@@ -345,7 +345,7 @@ test("readers are not sent below the start of a partition when an open transacti
   expect(await cluster.read(0, 1, 1, 1)).toMatchObject({ values: ["b"], stable: 3 });
 });
 
-test("a producer with impossible numbers is refused, and the broker goes on", async () => {
+test("transactional requests with a negative producer epoch get INVALID_PRODUCER_ID_MAPPING", async () => {
   await using cluster = await Cluster.start();
   const producer = new Producer(cluster, "payments");
   await producer.begin();
@@ -386,22 +386,26 @@ test("every replica of a partition tells which transactions are open in it", { t
   }
 });
 
-test("readers go on after a power failure that took how transactions ended, and get all that was committed", { tags: "slow" }, async () => {
-  await using cluster = await Cluster.start({ "log.flush.policy": "os" });
-  const [paid, cancelled] = [new Producer(cluster, "paid"), new Producer(cluster, "cancelled")];
-  for (const producer of [paid, cancelled]) await producer.begin();
-  expect([await paid.send(0, "a"), await cancelled.send(0, "x"), await paid.send(1, "b")]).toEqual(["NONE", "NONE", "NONE"]);
-  await cluster.restart({ isOrderly: true });
-  expect([await paid.end(true), await cancelled.end(false)]).toEqual(["NONE", "NONE"]);
-  await cluster.restart({ isOrderly: false });
-  await cluster.client.clock.advance(5_000);
-  expect(await cluster.read(0, 1)).toMatchObject({ values: ["a"], stable: 4 });
-  expect(await cluster.read(1, 1)).toMatchObject({ values: ["b"], stable: 2 });
-  expect([await cancelled.send(0, "c"), await cancelled.end(true)]).toEqual(["NONE", "NONE"]);
-  expect(await cluster.read(0, 1)).toMatchObject({ values: ["a", "c"], stable: 6 });
-});
+test(
+  "after a power failure that lost transaction markers, read_committed consumers still get exactly the committed records",
+  { tags: "slow" },
+  async () => {
+    await using cluster = await Cluster.start({ "log.flush.policy": "os" });
+    const [paid, cancelled] = [new Producer(cluster, "paid"), new Producer(cluster, "cancelled")];
+    for (const producer of [paid, cancelled]) await producer.begin();
+    expect([await paid.send(0, "a"), await cancelled.send(0, "x"), await paid.send(1, "b")]).toEqual(["NONE", "NONE", "NONE"]);
+    await cluster.restart({ isOrderly: true });
+    expect([await paid.end(true), await cancelled.end(false)]).toEqual(["NONE", "NONE"]);
+    await cluster.restart({ isOrderly: false });
+    await cluster.client.clock.advance(5_000);
+    expect(await cluster.read(0, 1)).toMatchObject({ values: ["a"], stable: 4 });
+    expect(await cluster.read(1, 1)).toMatchObject({ values: ["b"], stable: 2 });
+    expect([await cancelled.send(0, "c"), await cancelled.end(true)]).toEqual(["NONE", "NONE"]);
+    expect(await cluster.read(0, 1)).toMatchObject({ values: ["a", "c"], stable: 6 });
+  },
+);
 
-test("a partition tells its readers of an abort only where it has records of it", { tags: "slow" }, async () => {
+test("a partition gets an abort marker only if the aborted transaction wrote records to it", { tags: "slow" }, async () => {
   await using cluster = await Cluster.start();
   const producer = new Producer(cluster, "old");
   await producer.begin();
@@ -421,13 +425,17 @@ test("a partition tells its readers of an abort only where it has records of it"
   expect(await cluster.read(0, 1)).toMatchObject({ values: ["b", "c"], aborted: 1 });
 });
 
-test("a transaction that has lost its first records does not go on without them", { tags: "slow" }, async () => {
-  await using cluster = await Cluster.start({ "log.flush.policy": "os" });
-  const producer = new Producer(cluster, "payments");
-  await producer.begin();
-  expect(await producer.send(0, "a")).toBe("NONE");
-  await cluster.restart({ isOrderly: false });
-  expect(await producer.send(0, "b")).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
-  expect([await producer.end(false), await producer.send(0, "c"), await producer.end(true)]).toEqual(["NONE", "NONE", "NONE"]);
-  expect(await cluster.read(0, 1)).toMatchObject({ values: ["c"] });
-});
+test(
+  "a transaction whose first records were lost in a power failure cannot continue, and the next transaction works",
+  { tags: "slow" },
+  async () => {
+    await using cluster = await Cluster.start({ "log.flush.policy": "os" });
+    const producer = new Producer(cluster, "payments");
+    await producer.begin();
+    expect(await producer.send(0, "a")).toBe("NONE");
+    await cluster.restart({ isOrderly: false });
+    expect(await producer.send(0, "b")).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+    expect([await producer.end(false), await producer.send(0, "c"), await producer.end(true)]).toEqual(["NONE", "NONE", "NONE"]);
+    expect(await cluster.read(0, 1)).toMatchObject({ values: ["c"] });
+  },
+);

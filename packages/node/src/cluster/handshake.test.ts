@@ -121,7 +121,7 @@ describe("a node that is dialled", () => {
 
 describe("the wrong listener", () => {
   test.each([services.produce, services.fetch, services.call])(
-    "%s does not answer between nodes, and hears where it does",
+    "%s is rejected at the node listener, and the error names the listener for clients",
     async (service) => {
       const { dial } = await nodeTwo();
       await expect(dial({}, 2, service)).rejects.toThrow(
@@ -155,7 +155,7 @@ describe("the wrong listener", () => {
     await expect(dial({}, 2, services.raft, 8)).rejects.toMatchObject({ reason: { kind: "refused" } });
   });
 
-  test("a peer that does not answer is given up after two seconds", async () => {
+  test("dialling a peer that does not respond times out after two seconds", async () => {
     const { dial, one } = await nodeTwo();
     one.network.setFault({ stalled: true });
     await expect(dial({})).rejects.toMatchObject({ reason: { kind: "timeout" } });

@@ -38,7 +38,7 @@ test("a request that writes outside of the API is told where records are written
   await listener.close();
 });
 
-test.runIf(process.platform === "linux")("the system looks for peers that have gone without a word", async () => {
+test.runIf(process.platform === "linux")("accepted connections have TCP keepalive turned on", async () => {
   const listener = await HttpListener.open({ host: "127.0.0.1", port: 0 }, observed, undefined);
   const { port } = listener.address;
   const socket = connect(port, "127.0.0.1");
@@ -61,7 +61,7 @@ test("a request has room for two event ids of 10,000 partitions", async () => {
   await listener.close();
 });
 
-test("a letter that an address cannot have is named, with the way to send it", async () => {
+test("a URL with an unescaped non-ASCII character gets status 400 and a hint to encode it", async () => {
   const listener = await HttpListener.open({ host: "127.0.0.1", port: 0 }, observed, undefined);
   const socket = connect(listener.address.port, "127.0.0.1").setEncoding("utf8");
   socket.write("GET /api/topics/customers/records?contains=Köln HTTP/1.1\r\nhost: ottla\r\n\r\n");
@@ -71,7 +71,7 @@ test("a letter that an address cannot have is named, with the way to send it", a
   await listener.close();
 });
 
-test("a listener on loopback takes no requests for the names of web pages, which can be given its address", async () => {
+test("a listener on loopback rejects foreign Host headers, to prevent DNS rebinding", async () => {
   const listener = await HttpListener.open({ host: "127.0.0.1", port: 0 }, observed, undefined);
   const { port } = listener.address;
   const own = [
@@ -115,7 +115,7 @@ test("a program on this machine that reaches a listener for IPv4 and IPv6 over I
   await listener.close();
 });
 
-test("a node that serves while its replicas catch up is ready only for those who do not ask for replicas", async () => {
+test("while replicas catch up, /readyz fails and /readyz?exclude=replicas succeeds", async () => {
   const health = () => ({ live: true, serving: true, ready: false, reasons: ["1 replica is behind"] });
   const listener = await HttpListener.open({ host: "127.0.0.1", port: 0 }, { ...observed, health }, undefined);
   const get = async (path: string): Promise<unknown> => {

@@ -32,7 +32,7 @@ test("a session ends after a day, or when clients have to authenticate again", a
   }
 });
 
-test("requests that go on for long end with what their user has proven", async () => {
+test("long-running requests are aborted when their user's credentials are no longer valid", async () => {
   const { clock, sessions } = rig();
   const [ann, bob] = [proofOf("ann"), proofOf("bob")];
   const [ofAnn, ofBob] = [ann, bob].map((proof) => sessions.find(sessions.begin(proof))?.signal);
@@ -42,7 +42,7 @@ test("requests that go on for long end with what their user has proven", async (
   expect(ofAnn?.reason).toMatchObject({ error: "SASL_AUTHENTICATION_FAILED", message: expect.stringContaining("log in again") });
 });
 
-test("whoever logs in without end ends only sessions of their own", () => {
+test("a user's 101st login ends that user's oldest session, and no other user's", () => {
   const { sessions, isOpen } = rig();
   const ofBob = sessions.begin(proofOf("bob"));
   const ofAnn = Array.from({ length: 101 }, () => sessions.begin(proofOf("ann")));

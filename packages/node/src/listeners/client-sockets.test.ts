@@ -16,7 +16,7 @@ function start({ files, memoryBytes, flags = {} }: { files?: number; memoryBytes
   return { sockets, logged, fill, limits: () => sockets.usages().map(({ limit }) => limit) };
 }
 
-test("a leak in one protocol leaves connections to the other, and files to the logs", () => {
+test("Kafka clients that leak connections leave file descriptors for gRPC clients and for the logs", () => {
   const { sockets, logged, fill } = start({ files: 4096 });
   expect(fill("Kafka")).toBe(1792);
   expect(logged).toEqual([expect.stringMatching(/^Refused Kafka client peer: .* only 4096 files; .* ulimit -n$/)]);

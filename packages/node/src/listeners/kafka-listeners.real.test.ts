@@ -92,7 +92,7 @@ test("a port in use is reported with its setting, and nothing of the node stays 
   expect(node.kafkaBootstrap).toEqual([expect.stringMatching(/^127\.0\.0\.1:\d+$/)]);
 });
 
-test("whoever speaks the wrong protocol at a listener is told so, by the listener or in the log", async () => {
+test("a Kafka client at the gRPC listener causes a hint in the log, and a gRPC client at the Kafka listener gets a hint in the response", async () => {
   const said: string[] = [];
   const warn = (_: object, message: string): void => void said.push(message);
   const logger: Logger = { ...silentLogger, warn, child: () => logger };
