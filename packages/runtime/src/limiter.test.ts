@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Limiter } from "./limiter.ts";
 
-test("callers give up at once, but a job that has begun keeps its slot", async () => {
+test("an abort rejects running and queued callers immediately, but a running job keeps its slot until it ends", async () => {
   const limiter = new Limiter(1);
   const giveUp = new AbortController();
   const begun: string[] = [];

@@ -67,7 +67,7 @@ test("a sender waits for its reader", async () => {
   await sending;
 });
 
-test("whoever gives up dialling leaves no session behind", async () => {
+test("an aborted dial leaves no session behind, and closing the network ends the open ones", async () => {
   const { accepted, dial, network } = rig();
   await expect(dial({}, AbortSignal.abort(new Error("no longer needed")))).rejects.toMatchObject({ reason: { kind: "closed-here" } });
   const dialled = await dial();
