@@ -71,7 +71,7 @@ describe("logical types", () => {
     expect(roundTrip(schema, value)).toEqual(value);
   });
 
-  test("nothing is rounded or guessed", () => {
+  test("a decimal, date or timestamp that would need rounding or a guessed time zone is rejected", () => {
     expect(roundTrip(decimal, 1.5)).toBe("1.50");
     expect(() => avro(decimal).encode("1.234")).toThrow("3 digits before the point and 2 after it");
     expect(() => avro(decimal).encode("1000")).toThrow("3 digits before");
@@ -120,7 +120,7 @@ describe("a value that is read and written again keeps its branch", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("unless it is changed or copied, which is warned of once", () => {
+  test("unless it is changed or copied; a copy causes one warning", () => {
     const warnings = collectWarnings();
     const codec = avro<{ a: unknown }>(record({ a: ["int", "long", "string"] }));
     const value = codec.decode(hex("020a"));
@@ -133,14 +133,14 @@ describe("a value that is read and written again keeps its branch", () => {
     expect(warnings).toEqual([expect.stringContaining('unions: "tagged"')]);
   });
 
-  test("or it is copied and sent by another codec, which warns", () => {
+  test("unless a copy is encoded by another codec, which causes a warning", () => {
     const warnings = collectWarnings();
     const value = avro<object>(record({ a: ["float", "double"] })).decode(hex("000000803f"));
     avro(record({ a: ["null", "float", "double"] })).encode({ ...value });
     expect(warnings).toEqual([expect.stringContaining('unions: "tagged"')]);
   });
 
-  test("in a large value too, or else with a warning", () => {
+  test("for up to 10,000 unions in a value; more cause a warning", () => {
     const warnings = collectWarnings();
     const schema = { type: "array", items: record({ a: ["int", "long"] }) };
     const codec = avro(schema);
@@ -181,7 +181,7 @@ describe("a value that is read and written again keeps its branch", () => {
     [["string", "bytes"], "0202ff", '"/w=="', "bytes"],
     [["string", letters], "000241", '"A"', "string"],
     [["null", "string", { type: "long", logicalType: "timestamp-millis" }], "0400", '"1970-01-01T00:00:00.000Z"', "long"],
-  ])("or its JSON stays plain, with a warning that names the fix, in %j", (union, bytes, json, branch) => {
+  ])("unless it is converted to plain JSON, which causes a warning that names the fix, in %j", (union, bytes, json, branch) => {
     const warnings = collectWarnings();
     for (const schema of [parsed(union), parsed(union)]) expect(schema.toJson(hex(bytes), [])).toBe(json);
     expect(warnings).toEqual([expect.stringContaining(`{"$type":"${branch}","value":...}`)]);
@@ -196,7 +196,7 @@ describe("a value that is read and written again keeps its branch", () => {
     expect(parsed(union).toJson(parsed(union).fromJson(json, []), [])).toBe(stored);
   });
 
-  test("and 1.0 is still an int where there is no double", () => {
+  test("and the JSON number 1.0 is encoded as an int if the union has no double", () => {
     expect(parseSchema({ type: "AVRO", text: '["string", "int"]', references: [] }).fromJson("1.0", [])).toEqual(hex("0202"));
   });
 });
@@ -296,7 +296,7 @@ describe("hostile input", () => {
     expect(() => avro("long").decode(Buffer.alloc(300, 0xff).fill(1, 299))).toThrow("64 bits");
   });
 
-  test("a value has no more items than its bytes warrant", { tags: "slow" }, () => {
+  test("a short payload cannot expand into a huge number of empty items", { tags: "slow" }, () => {
     const empties = { type: "array", items: record({}) };
     const schema = parseSchema({ type: "AVRO", text: JSON.stringify(empties), references: [] });
     for (const read of [() => avro(empties).decode(hex("fe887a00")), () => schema.toJson(hex("fe887a00"), [])])

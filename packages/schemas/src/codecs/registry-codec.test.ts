@@ -90,17 +90,20 @@ test.for([
   ["key", 2, 1],
   ["key", 1, 0],
   ["value", 2, 0],
-] as const)("a %s schema that becomes version %i causes %i warnings that keys move", async ([part, version, count]) => {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
-  let isRegistered = false;
-  const { url } = await serve((request) => {
-    isRegistered ||= request.endsWith("/versions");
-    return isRegistered ? [200, { id: 2, subject: `orders-${part}`, version, schema: "own" }] : notFound(40403);
-  });
-  await encode(registryCodec(format).forTopic!({ topic: "orders", part, schemaRegistry: { url } }), "a");
-  expect(warn.mock.calls.filter(([text]) => String(text).includes("keys move to other partitions"))).toHaveLength(count);
-});
+] as const)(
+  "registering a %s schema as version %i causes %i warnings that keys will move to other partitions",
+  async ([part, version, count]) => {
+    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    let isRegistered = false;
+    const { url } = await serve((request) => {
+      isRegistered ||= request.endsWith("/versions");
+      return isRegistered ? [200, { id: 2, subject: `orders-${part}`, version, schema: "own" }] : notFound(40403);
+    });
+    await encode(registryCodec(format).forTopic!({ topic: "orders", part, schemaRegistry: { url } }), "a");
+    expect(warn.mock.calls.filter(([text]) => String(text).includes("keys move to other partitions"))).toHaveLength(count);
+  },
+);
 
 test("without autoRegister an unknown schema is an error that names the command", async () => {
   const { url } = await serve(() => notFound(40403));

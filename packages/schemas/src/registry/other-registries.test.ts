@@ -24,15 +24,18 @@ test("bytes that look like a GUID are a bad record to a registry without GUIDs, 
 test.each([
   ["BACKWARD", true],
   ["BACKWARD_TRANSITIVE", false],
-])("a registry that checks only against single versions is asked by its level %s", async (compatibilityLevel, isCompatible) => {
-  const registry = registryWith({
-    "/config": { compatibilityLevel },
-    "/subjects/s/versions": [1, 2],
-    "/compatibility/subjects/s/versions/1": { is_compatible: false },
-    "/compatibility/subjects/s/versions/2": { is_compatible: true },
-  });
-  expect(await registry.check("s", { type: "AVRO", text: '"int"', references: [] })).toMatchObject({ isCompatible });
-});
+])(
+  "if a registry can only check single versions, the check covers the versions that the level %s requires",
+  async (compatibilityLevel, isCompatible) => {
+    const registry = registryWith({
+      "/config": { compatibilityLevel },
+      "/subjects/s/versions": [1, 2],
+      "/compatibility/subjects/s/versions/1": { is_compatible: false },
+      "/compatibility/subjects/s/versions/2": { is_compatible: true },
+    });
+    expect(await registry.check("s", { type: "AVRO", text: '"int"', references: [] })).toMatchObject({ isCompatible });
+  },
+);
 
 test("tools read an id by the schema that it has in their topic's context", async () => {
   const linked = new SchemaRegistry({

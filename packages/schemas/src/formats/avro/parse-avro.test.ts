@@ -124,7 +124,7 @@ export type ShopDate = "A" | "B";
   });
 });
 
-test("a branch for the key length counts in a map, and is ignored for an array", () => {
+test('a branch hint named "length" applies to that key of a map, and not to an array\'s length', () => {
   const union = ["int", "long"];
   const branches = { length: "long" };
   expect([...parse({ type: "array", items: union }).fromJson("[5]", [], branches)]).toEqual([2, 0, 10, 0]);
