@@ -63,7 +63,7 @@ test.each([
   ["ssl.cipher.suites=TLS_RSA_WITH_AES_128_CBC_SHA", "has TLS_RSA_WITH_AES_128_CBC_SHA; must be some of TLS_AES_256_GCM_SHA384"],
   ["ssl.principal.mapping.rules=RULE:^CN=(.*)$", "which is not DEFAULT or RULE:pattern/replacement/"],
   ["listener.name.external.ssl.client.auth=maybe", "must be one of none, requested, required"],
-])("%s is refused with what mends it", (line, text) => {
+])("%s is rejected, and the error says how to fix it", (line, text) => {
   expect(() => settings(line)).toThrow(text);
 });
 
