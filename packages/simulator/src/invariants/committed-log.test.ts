@@ -25,7 +25,7 @@ function logOf(...epochs: readonly number[]): ReplicaLog {
   return log;
 }
 
-test("a log holds what is committed up to the first batch that it lacks or has from another leader", () => {
+test("agreesUpTo returns the first committed offset that a log lacks or has with another leader epoch", () => {
   const committed = new CommittedLog("orders-0");
   committed.commitUpTo(1, logOf(0, 0, 1), 3);
   expect([logOf(0, 0, 1, 1), logOf(0, 0), logOf(0, 0, 0), logOf(), undefined].map((log) => committed.agreesUpTo(log))).toEqual([
