@@ -28,7 +28,7 @@ test("a reader of plain JSON gets what JSON makes of the value", () => {
   expect(stringifyExactly({ a: [1, "b", null] })).toBe('{"a":[1,"b",null]}');
 });
 
-test("the stored notes keep their meaning", () => {
+test("a stored value in the existing format, with its type annotations in trailing whitespace, is read and written unchanged", () => {
   const stored = '{"a":1,"at":"1970-01-01T00:00:00.000Z","ids":["5"]} \n \n\t\n\t\n\t\t   \t \n\t \n\t\n\t\n\t  \t\n\t\n\t\t\t\n';
   const value = { a: 1, b: undefined, at: new Date(0), ids: new Set([5n]) };
   expect(parseExactly(stored)).toStrictEqual(value);

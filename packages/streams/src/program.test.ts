@@ -303,7 +303,7 @@ describe("windows", () => {
     expect(program.get(counts, window)).toBe(null);
   });
 
-  test("last as long as records follow each other; a record in a gap merges two sessions", async () => {
+  test("of sessions grow while records arrive within the gap, and a record between two sessions merges them", async () => {
     const visits = clicks
       .group()
       .window(sessions("5s", { grace: "1m" }))
@@ -325,7 +325,7 @@ describe("windows", () => {
     expect(program.get(visits, { key: "a", start: 1_000, end: 9_000 })).toBe(4);
   });
 
-  test("give the counts of a plain loop, for any records in any order", async () => {
+  test("have the same counts as a reference computation, for any records in any order", async () => {
     const record = fc.record({ key: fc.constantFrom("a", "b", "c"), timestamp: fc.nat(100_000) });
     await fc.assert(
       fc.asyncProperty(fc.array(record, { maxLength: 60 }), async (records) => {
@@ -399,7 +399,7 @@ test("a global table has all keys, whatever the partition of a record", async ()
   expect(valuesOf(program.received("all"))).toEqual(["CGN: Cologne", "XXX: undefined"]);
 });
 
-test("`process` has state for each key, and its alarms ring in time", async () => {
+test("`process` keeps state for each key, and calls wake() when stream time reaches the alarm", async () => {
   const beats = stream("beats", json<number>());
   const silent = beats.process<number, string>({
     name: "silence",

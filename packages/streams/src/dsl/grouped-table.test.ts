@@ -37,7 +37,7 @@ test("a value that moves from one group to another is counted once, and a group 
   expect(await tasks.all(perCountry)).toEqual([["FR", 1]]);
 });
 
-test("groups have the results of a plain loop over the whole table, for random changes and tasks that move", { tags: "slow" }, async () => {
+test("grouped aggregates match a reference computation, for random changes and task migrations", { tags: "slow" }, async () => {
   const change = fc.record({
     key: fc.constantFrom("a", "b", "c", "d", "e", null),
     value: fc.option(fc.record({ country: fc.constantFrom("DE", "FR", "IT", null), orders: fc.nat(9) })),
@@ -133,33 +133,30 @@ test.each([
   ["on-update", tumbling("1m", { retention: "10m" })],
   ["on-close", tumbling("1m", { retention: "10m", emit: "on-close" })],
   ["sessions", sessions("1m")],
-])(
-  "joined windows of one topic are forgotten with their windows once they are grouped, or joined by foreign key: %s",
-  async (_, windows) => {
-    const clicks = stream("clicks", json<number>());
-    const perWindow = clicks.group().window(windows as ReturnType<typeof tumbling>);
-    const names = table("names", json<string>());
-    const means = perWindow.reduce((all, value) => all + value).join(perWindow.count(), (sum, count) => sum / count);
-    const perMean = means.groupBy((mean) => `${mean}`).count({ name: "per-mean" });
-    const named = means.join(
-      names,
-      (_, { key }) => key,
-      (mean, name) => `${name} ${mean}`,
-      { name: "named" },
-    );
-    const tasks = new MovingTasks([perMean.to("per-mean-out"), named.to("named-out")], { partitions: 2 });
-    tasks.send(names, "a", "Ann");
+])("grouping or foreign-key joining a join of two windowed tables keeps no state for expired windows: %s", async (_, windows) => {
+  const clicks = stream("clicks", json<number>());
+  const perWindow = clicks.group().window(windows as ReturnType<typeof tumbling>);
+  const names = table("names", json<string>());
+  const means = perWindow.reduce((all, value) => all + value).join(perWindow.count(), (sum, count) => sum / count);
+  const perMean = means.groupBy((mean) => `${mean}`).count({ name: "per-mean" });
+  const named = means.join(
+    names,
+    (_, { key }) => key,
+    (mean, name) => `${name} ${mean}`,
+    { name: "named" },
+  );
+  const tasks = new MovingTasks([perMean.to("per-mean-out"), named.to("named-out")], { partitions: 2 });
+  tasks.send(names, "a", "Ann");
+  await tasks.settle();
+  for (let minute = 0; minute < 100; minute += 5) {
+    for (const value of [1, 3]) tasks.send(clicks, "a", value, minute * 60_000);
     await tasks.settle();
-    for (let minute = 0; minute < 100; minute += 5) {
-      for (const value of [1, 3]) tasks.send(clicks, "a", value, minute * 60_000);
-      await tasks.settle();
-    }
-    const counts = new Map(tasks.written("per-mean-out"));
-    expect(counts.get("2")).toBeGreaterThanOrEqual(19);
-    const results = tasks.written("named-out").filter(([, value]) => value === "Ann 2");
-    expect(results.length).toBeGreaterThanOrEqual(19);
-    expect(JSON.parse(results[0]![0])).toMatchObject({ key: "a", start: "1970-01-01T00:00:00.000Z" });
-    for (const store of ["per-mean-values", "named-values", "named", "named-subscriptions"])
-      expect([store, await tasks.entryCount(store)]).toEqual([store, expect.toSatisfy((count: number) => count <= 6)]);
-  },
-);
+  }
+  const counts = new Map(tasks.written("per-mean-out"));
+  expect(counts.get("2")).toBeGreaterThanOrEqual(19);
+  const results = tasks.written("named-out").filter(([, value]) => value === "Ann 2");
+  expect(results.length).toBeGreaterThanOrEqual(19);
+  expect(JSON.parse(results[0]![0])).toMatchObject({ key: "a", start: "1970-01-01T00:00:00.000Z" });
+  for (const store of ["per-mean-values", "named-values", "named", "named-subscriptions"])
+    expect([store, await tasks.entryCount(store)]).toEqual([store, expect.toSatisfy((count: number) => count <= 6)]);
+});

@@ -95,6 +95,6 @@ test.each([
       .to("names"),
     [],
   ],
-])("the loops of which the user is warned, with %s in them", (_, program, loops) => {
+])("loopTopics lists only loops that may never end, for a program with %s", (_, program, loops) => {
   expect(planOf(program).loopTopics).toEqual(loops);
 });

@@ -31,7 +31,7 @@ test("results without such numbers are written as JSON, and read as they always 
   ).toBe('\0[[["min"],"Infinity"]]\n{"min":null}');
 });
 
-test("a minimum that begins with Infinity is right in tasks that move; its topic has null until the first value", async () => {
+test("an aggregate that starts at Infinity survives task migrations, and is written to its output topic as null", async () => {
   const prices = stream("prices", json<{ kind: "tea" | "coffee"; price: number }>());
   const least = prices.group().aggregate(
     () => ({ tea: Infinity, coffee: Infinity }),

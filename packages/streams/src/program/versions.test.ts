@@ -27,7 +27,7 @@ test.each([
   ["only names have changed", counts().to("counts"), visits().group().count({ name: "per-visitor" }).to("counts")],
   ["it writes what it only remembered", counts(), counts().to("counts")],
   ["it begins to write", visits().peek(() => {}), long().to("long")],
-] satisfies [string, Program, Program][])("a program is another version where %s", (_, former, next) => {
+] satisfies [string, Program, Program][])("two topologies count as versions of the same program if %s", (_, former, next) => {
   expect(areSameProgram(programNamesOf(planOf(former)), programNamesOf(planOf(next)))).toBe("yes");
 });
 

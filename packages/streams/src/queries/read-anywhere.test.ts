@@ -55,7 +55,7 @@ const answer =
 const breakOff: RequestListener = (_, response) =>
   void response.writeHead(200, { "content-type": "application/x-ndjson" }).write(`${line}\n`, () => response.destroy());
 
-test("a partition that moves is asked for again, and a short answer that was cut off is not repeated in the result", async () => {
+test("a query retries a partition that moves, and discards a short response that was cut off", async () => {
   const away = answer(503, encodeError("This process does not own the partition, or has not opened it yet"));
   expect(await read([away, breakOff, away, answer(200, `${line}\n`)])).toEqual([["a", 1]]);
 });
@@ -90,16 +90,19 @@ test.each([
 test.each([
   ["at once", () => {}],
   ["half-way", (_, response) => void response.writeHead(200, { "content-type": "application/x-ndjson" }).write(`${line}\n`)],
-] as const satisfies readonly (readonly [string, RequestListener])[])("a process that hangs %s is given up", async (_, hangs) => {
-  const { clock } = memoryHost();
-  let isOver = false;
-  const reading = read([hangs], { clock, timeoutMs: 0 }).finally(() => (isOver = true));
-  reading.catch(() => {}); // awaited below
-  while (!isOver) await clock.advance(1_000);
-  await expect(reading).rejects.toThrow(/The response from 127.* took longer than 5000 ms/);
-});
+] as const satisfies readonly (readonly [string, RequestListener])[])(
+  "a query to a process that hangs %s fails after its timeout",
+  async (_, hangs) => {
+    const { clock } = memoryHost();
+    let isOver = false;
+    const reading = read([hangs], { clock, timeoutMs: 0 }).finally(() => (isOver = true));
+    reading.catch(() => {}); // awaited below
+    while (!isOver) await clock.advance(1_000);
+    await expect(reading).rejects.toThrow(/The response from 127.* took longer than 5000 ms/);
+  },
+);
 
-test("a partition that moves is asked for again, however long the caller took for the entries before", async () => {
+test("a query retries a partition that moves, however long the caller spent on earlier entries", async () => {
   const { clock } = nodeHost();
   let aheadMs = 0;
   const stores = {

@@ -7,7 +7,7 @@ import { tablesOf } from "./tables.ts";
 const meanings = (program: Program): Record<string, string> =>
   Object.fromEntries([...tablesOf(planOf(program))].map(([name, { meaning }]) => [name, meaning]));
 
-test("tables have the names of their stores, or those with the kind of step that computes them", () => {
+test("a table is named after its store, and a derived table after its source and the step that computes it", () => {
   const customers = table("customers", json<{ country: string }>());
   const clicks = stream("clicks", string()).group();
   const program = [

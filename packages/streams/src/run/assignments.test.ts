@@ -11,7 +11,7 @@ import type { PausedInputs } from "./paused-inputs.ts";
 import type { Task } from "../task/task.ts";
 import { Tasks } from "./tasks.ts";
 
-test("state is restored only after the former process's transaction, for whose end the committed offset waits", async () => {
+test("a task's state is restored only once its committed offset is known, which waits for the previous owner's transaction", async () => {
   const [stage] = planOf(stream("clicks", json()).to("out")).stages;
   if (stage === undefined) throw new Error("one stage");
   const inputs = new Map([["clicks", { stage, name: "clicks", partitions: 2, isInternal: false }]]);

@@ -82,7 +82,7 @@ function counting(clock: Clock, idleMs = Infinity) {
   };
 }
 
-test("at least once, the state does not say that a window's result was emitted before that is stored", async () => {
+test("with at-least-once, the changelog does not mark a window as emitted until its result has been written", async () => {
   const { clock } = memoryHost();
   const { sent, topics, take } = counting(clock);
   await clock.run(take(0, 1_000));
@@ -102,7 +102,7 @@ test("a transaction ends early when its changes take too much memory", async () 
   expect(committed.at(-1)?.offset).toBe(2 * keys.length);
 });
 
-test("the result of a window that closes without a record is committed with the offset, which the group refuses from a process that has lost the partition", async () => {
+test("the result of a window that closes on a timer is committed with the offset, so that a process that lost the partition is fenced", async () => {
   const { clock } = memoryHost();
   const { sent, committed, take, work } = counting(clock, 10_000);
   await clock.run(take(0, 1_000));

@@ -21,7 +21,7 @@ function partitionOf(topic: string, partition: number, isInternal = false) {
   };
 }
 
-test("while records are old, inputs wait a moment for one that has none, and only once until it gets some", async () => {
+test("while processing a backlog, tasks wait briefly for an input without records, and not again until it has had some", async () => {
   const { clock } = memoryHost();
   const [one, other, own] = [partitionOf("clicks", 0), partitionOf("clicks", 1), partitionOf("by-page", 0, true)];
   const tasks = [one.running, other.running, own.running];

@@ -5,7 +5,7 @@ import { planOf } from "../program/plan.ts";
 import { stream } from "../dsl/stream.ts";
 import { checkSameId } from "./same-id.ts";
 
-test("old notes stay if the group cannot be described, and a program starts even if it cannot remove them", async () => {
+test("stale process announcements are kept if the group cannot be described, and failing to delete them does not stop the start", async () => {
   const { clock } = memoryHost();
   const program = { reads: ["numbers"], writes: ["doubled"], remembers: [] };
   const removed: unknown[] = [];

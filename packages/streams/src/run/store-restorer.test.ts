@@ -16,7 +16,7 @@ const endingAt = (offset: number) => ({ offset, leaderEpoch: 0 });
 const recordsUntil = (writes: readonly Write[], nextOffset: number) =>
   writes.map((write, at) => ({ ...write, offset: nextOffset - writes.length + at, leaderEpoch: 0 }));
 
-test("a copy of a revoked partition does not overwrite the state after the partition was assigned again", async () => {
+test("the restorer of a revoked partition cannot overwrite the state after the partition was assigned again", async () => {
   const state = new MemoryState();
   const copy = (): StoreRestorer => new StoreRestorer({ clock: memoryHost().clock, state, part, ...cluster });
   const [key, older, newer] = ["a", "1", "2"].map((text) => Buffer.from(text)) as [Buffer, Buffer, Buffer];

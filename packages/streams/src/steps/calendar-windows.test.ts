@@ -23,7 +23,7 @@ describe("windows of a calendar", () => {
     expect(program.received("per-day")).toMatchObject([{ key: { key: "shop", start, end }, value: 2, timestamp: end! - 1 }]);
   });
 
-  test("have what clocks show for each record, in tasks that move", { tags: "slow" }, async () => {
+  test("put each record into its local calendar day, also across task migrations", { tags: "slow" }, async () => {
     const from = Date.parse("2026-03-20");
     const record = fc.record({ key: fc.constantFrom("a", "b"), timestamp: fc.integer({ min: from, max: from + 14 * 86_400_000 }) });
     await fc.assert(

@@ -140,7 +140,7 @@ stage 2
   test.each([
     ["on-update", "1m", 5],
     ["on-close", 0, 4],
-  ] as const)("has the results of windows that are deleted before the other table answers, with %s", async (emit, retention, count) => {
+  ] as const)("emits the results of windows that expire before the other table responds, with %s", async (emit, retention, count) => {
     const clicks = stream("clicks", json<number>());
     const counts = clicks.group().window(tumbling("1m", { emit, retention })).count();
     const named = counts.leftJoin(
@@ -191,7 +191,7 @@ stage 2
     );
   });
 
-  test("has what a plain loop over both whole tables finds, for any changes in tasks that move", { tags: "slow" }, async () => {
+  test("matches a reference join of both tables, for random changes and task migrations", { tags: "slow" }, async () => {
     const ids = fc.constantFrom("a", "b", "c", "d", null);
     const change = fc.oneof(
       fc.record({

@@ -54,7 +54,7 @@ describe("a table that is read by time", () => {
     expect([tasks.written("by-key"), tasks.written("by-choice")]).toEqual([expected, expected]);
   });
 
-  test("gives what a plain loop over its changes finds, in tasks that move", { tags: "slow" }, async () => {
+  test("matches a reference lookup in the table's history, for random changes and task migrations", { tags: "slow" }, async () => {
     const change = fc.record({ key: fc.constantFrom("a", "b"), tier: fc.option(fc.string()), timestamp: fc.nat(100) });
     const order = fc.record({ customer: fc.constantFrom("a", "b", "c"), timestamp: fc.nat(110) });
     const random = fc.infiniteStream(fc.nat(1_000_000));

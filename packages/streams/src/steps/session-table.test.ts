@@ -38,7 +38,7 @@ describe("sessions with `on-close`", () => {
     expect(program.get(visits, { key: "ann", start: 1_000, end: 9_000 })).toBe(null);
   });
 
-  test("are those of a plain loop, in tasks that move", { tags: "slow" }, async () => {
+  test("match a reference computation, for random records and task migrations", { tags: "slow" }, async () => {
     const record = fc.record({ key: fc.constantFrom("a", "b", "c"), passed: fc.nat(8) });
     await fc.assert(
       fc.asyncProperty(fc.array(record, { maxLength: 60 }), fc.infiniteStream(fc.nat()), async (records, draws) => {

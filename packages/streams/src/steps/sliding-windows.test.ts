@@ -78,7 +78,7 @@ describe("sliding windows", () => {
   const records = fc.array(fc.record({ key: fc.constantFrom("a", "b", null), timestamp: fc.nat(300) }), { maxLength: 40 });
 
   test.each(["on-update", "on-close"] as const)(
-    "have what a plain loop finds, told %s, for records in any order in tasks that move",
+    "match a reference computation with emit %s, for records in any order and task migrations",
     { tags: "slow" },
     async (emit) => {
       await fc.assert(

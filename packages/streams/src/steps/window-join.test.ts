@@ -25,7 +25,7 @@ describe("tables with `on-close` results", () => {
     expect(program.received("failed")).toMatchObject([{ key: { start: 0 }, value: "1 of 1" }]);
   });
 
-  test("are joined as in a plain loop, however rare records are", { tags: "slow" }, async () => {
+  test("match a reference join, however far apart the records are", { tags: "slow" }, async () => {
     const record = fc.record({ isError: fc.boolean(), passedMs: fc.oneof(fc.nat(50_000), fc.nat(3 * HOUR_MS)) });
     await fc.assert(
       fc.asyncProperty(fc.array(record, { maxLength: 40 }), async (records) => {

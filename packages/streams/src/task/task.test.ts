@@ -317,7 +317,7 @@ describe("state", () => {
     expect(program.received("out").map(({ key }) => key)).toEqual(["k++"]);
   });
 
-  test("writes half a character in the key of a window as Unicode's replacement", async () => {
+  test("writes a lone surrogate in a window's key as U+FFFD", async () => {
     const input = stream("s", numbers);
     const program = testProgram(
       input

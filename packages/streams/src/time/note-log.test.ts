@@ -17,7 +17,7 @@ test("watermarks and source times are both stored as `time`", () => {
   );
 });
 
-test("a program that closes does not wait for notes that no broker accepts", async () => {
+test("closing a program does not wait for progress records that no broker accepts", async () => {
   let isClosed = false;
   let refuse = (_: Error): void => {};
   const producer = {

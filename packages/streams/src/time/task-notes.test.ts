@@ -44,7 +44,7 @@ test("a stage is complete up to the time of its slowest task", () => {
   expect(timeLimitsOf(writers, known({ "orders/0": working(5_000), "orders/1": working(2_000) })).topics.get(first)!).toEqual(until(2_000));
 });
 
-test("a task without a note holds up the others, unless it cannot run", () => {
+test("a task that has not published its progress holds back stream time, unless it cannot run", () => {
   const notes = { "orders/0": working(5_000) };
   expect(timeLimitsOf(writers, known(notes)).topics.get(first)!).toEqual(until(0));
   expect(timeLimitsOf(writers, known(notes, {}, ["orders/1"])).topics.get(first)!).toEqual(until(5_000));
@@ -78,7 +78,7 @@ test("a task is not done while it has results of windows to emit that closed wit
   ).toBe(true);
 });
 
-test("a task that holds results is waited for at the end of its partition too, unless it runs an earlier version, which follows nobody", () => {
+test("a task with pending window results holds back stream time even at the end of its partition, unless it runs an earlier version", () => {
   const perShop = orders.group().window(windows("on-close")).count({ name: "per-shop" });
   const holding = writersOf(stream(perShop).keyBy(String).group().window(windows("on-update")).count({ name: "total" }));
   const ends = { "orders-0": 4, "orders-1": 10 };

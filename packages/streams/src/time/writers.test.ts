@@ -35,7 +35,7 @@ test("no stage waits if no step uses stream time", () => {
   expect(held(orders.group().window(tumbling("1m")).count().to("out"))).toEqual([]);
 });
 
-test("the topics of a foreign-key join are held only if a later step uses stream time", () => {
+test("stream time waits for the internal topics of a foreign-key join only if a later step uses stream time", () => {
   const customers = table("customers", json<{ country: string }>());
   const joined = table("open-orders", json<Order>()).join(
     customers,

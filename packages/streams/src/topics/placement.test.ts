@@ -33,7 +33,7 @@ function copies(shares: Readonly<Record<string, readonly number[]>>, count = 1, 
 const numbers = Array.from({ length: 12 }, (_, at) => at);
 const even = { a: [0, 1, 2, 3], b: [4, 5, 6, 7], c: [8, 9, 10, 11] };
 
-test("each task with state has as many copies as wanted, and none where it runs", () => {
+test("each stateful task gets the configured number of standby copies, none of them on its own process", () => {
   for (const count of [1, 2]) {
     const found = copies(even, count);
     expect(Object.values(found).flat().sort()).toEqual(Array(count).fill(numbers).flat().sort());
