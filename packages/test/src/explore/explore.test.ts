@@ -33,7 +33,7 @@ function eachOrderHasAnInvoice({ check }: Scene): void {
   });
 }
 
-test("a service that waits for its invoices loses none, whatever dies", { tags: "slow" }, async () => {
+test("a service that awaits its sends before it commits loses no invoice, whichever processes crash", { tags: "slow" }, async () => {
   const wanted = Math.ceil(50 / Number(process.env["SWEEP_STRIDE"]));
   const firstSeed = Number(process.env["SWEEP_SEED"]) + 1;
   const { seeds } = await explore({ topics, firstSeed, seeds: wanted, seconds: 600 }, (scene) => {
