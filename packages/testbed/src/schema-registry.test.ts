@@ -51,7 +51,7 @@ test(
   },
 );
 
-test("what is registered between tests stays, with its id", async () => {
+test("schemas and configs that are registered outside of a test survive a reset, with their ids", async () => {
   await calls.endTest();
   const { id } = await call("POST", "/subjects/kept-value/versions", { schema: '"int"' });
   await call("PUT", "/config/kept-value", { compatibility: "NONE" });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Gate } from "./gate.ts";
 
-test("what a frozen process was to do happens in order once it goes on", async () => {
+test("work that is queued while the gate is closed runs in order once it opens", async () => {
   const gate = new Gate();
   const done: number[] = [];
   gate.hold();

@@ -13,7 +13,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-test("a member of @ottla/client is thrown out, joins again and goes on", { tags: "slow" }, async () => {
+test("an @ottla/client consumer that is removed from its group rejoins and continues", { tags: "slow" }, async () => {
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap, clientId: "shop", logger: false });
   const memberIds = async (): Promise<string[]> =>
     (await ottla.admin().describeGroups(["billing"])).flatMap(({ members }) => members.map(({ memberId }) => memberId));
@@ -33,7 +33,7 @@ test("a member of @ottla/client is thrown out, joins again and goes on", { tags:
   await running;
 });
 
-test("a worker of @ottla/client does its jobs while each of the failed answers for share groups meets it", { tags: "slow" }, async () => {
+test("an @ottla/client share group worker finishes its jobs under each of the injected error responses", { tags: "slow" }, async () => {
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
   for (const answer of shareGroupFaults) cluster.faults.add({ ...answer, times: 1, topic: null, clientId: null });
   const consumer = ottla.consumer({ shareGroup: "workers", topics: ["jobs"], offsetReset: "earliest" });

@@ -6,7 +6,7 @@ import { Calls } from "../calls.ts";
 const TIMEOUT_MS = 60_000;
 
 test(
-  "a reset after a kill keeps the share group of a running worker, whose jobs run once, and deletes it after the worker",
+  "a reset after a broker kill keeps a share group while its worker runs, repeats no job, and deletes the group once the worker has closed",
   { tags: "slow" },
   async () => {
     await using cluster = await BrokerCluster.start(1, {});
