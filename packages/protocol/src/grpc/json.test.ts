@@ -33,7 +33,7 @@ test.each([
   ["metadata", [], "The request is []; expected an object with names"],
   ["metadata", { topicIds: ["%"] }, 'topicIds[0] is "%"; expected bytes in base64'],
   ["describeConfigs", { resources: [{ type: "TOPIC" }] }, 'resources[0].type is "TOPIC"; expected RESOURCE_UNSPECIFIED, RESOURCE_TOPIC'],
-])("%s with %j is refused by name", (name, json, text) => {
+])("%s with %j is rejected, and the error names the wrong call or field", (name, json, text) => {
   expect(() => callFromJson(name, json)).toThrow(text);
 });
 

@@ -25,7 +25,7 @@ test("a refused produce request has the error for each partition", () => {
   });
 });
 
-test("a refused fetch of offsets names the partitions that were only numbers in the request", () => {
+test("the error response to OffsetFetch has an entry for each requested partition index", () => {
   const groups = [{ groupId: "billing", topics: [{ name: "orders", partitionIndexes: [3, 5] }] }];
   expect(errorResponseFor(apis.offsetFetch, { groups }, error)).toMatchObject({
     groups: [
@@ -43,7 +43,7 @@ test("a refused join has the error once, and no members", () => {
   expect(errorResponseFor(apis.joinGroup, request, error)).toMatchObject({ errorCode: 6, memberId: "a", members: [] });
 });
 
-test("each API has such an answer in each version", () => {
+test("an error response can be encoded for every API in every version", () => {
   for (const api of Object.values(apis) as unknown as Api<unknown, unknown>[])
     for (let version = api.versions[0]; version <= api.versions[1]; version++) {
       const frame = Buffer.concat(encodeResponse(api, version, 1, errorResponseFor(api, {}, error)));
