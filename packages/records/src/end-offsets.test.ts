@@ -3,7 +3,7 @@ import { ProtocolError } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { findEndOffsets } from "./end-offsets.ts";
 
-test("an end that a new leader cannot tell yet is an error to try again after, with another way to read", async () => {
+test("when a new leader does not know its end offset yet, the error is retriable and suggests following the topic", async () => {
   const listOffsets = (): Promise<never> => Promise.reject(new ProtocolError("OFFSET_NOT_AVAILABLE", "The leader is new"));
   const ottla = { admin: () => ({ listOffsets }) } as unknown as Ottla;
   const options = { signal: new AbortController().signal, isolation: "read_committed" } as const;

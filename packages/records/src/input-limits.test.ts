@@ -42,7 +42,7 @@ test("the rows before one with too many columns are read", { tags: "slow" }, asy
   expect(lines).toEqual([2]);
 });
 
-test("the guard learns how much text is held: a list whole, lines one at a time", async () => {
+test("the input guard is told the buffered size: the whole of a JSON list, but only one line of line-based input", async () => {
   const mostHeld = async (chunks: string[]): Promise<number> => {
     let most = 0;
     const admit = (_: number, heldBytes: number): void => void (most = Math.max(most, heldBytes));

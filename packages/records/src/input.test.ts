@@ -318,7 +318,7 @@ test("only the lines asked for are read, counted through all files", async () =>
 
 const numbers = { ...csv, csv: { ...csv.csv, numbers: true } };
 
-test("with --numbers a column of CSV that has nothing else becomes numbers, in all files alike", async () => {
+test("with --numbers a CSV column becomes numbers only if it has nothing but numbers in all files", async () => {
   expect(await values(numbers, "id,price,size\n1,1.50,3\n2,,4\n", "id,price,size\n3,-2e3,XL\n")).toEqual([
     '{"id":1,"price":1.50,"size":"3"}',
     '{"id":2,"price":null,"size":"4"}',
@@ -328,7 +328,7 @@ test("with --numbers a column of CSV that has nothing else becomes numbers, in a
 });
 
 test.each(["007", "+5", "1,5", ".5", " 5", "0x10", "1e999", "12345678901234567890", "0.12345678901234567890", "NaN"])(
-  "with --numbers a column with %s keeps its texts, which would change as numbers or are none",
+  "with --numbers a column stays text if it contains %s, which is not a JSON number or would lose digits",
   async (cell) => {
     expect(await values(numbers, `a;b\n1;2\n${cell};3\n`)).toEqual(['{"a":"1","b":2}', `{"a":"${cell}","b":3}`]);
   },

@@ -38,7 +38,7 @@ test("a value is printed byte for byte, whatever it is", () => {
   expect(Buffer.concat([...recordFormat("value")({ ...record, value: Uint8Array.of(0xff, 0) })])).toEqual(Buffer.of(0xff, 0, 10));
 });
 
-test("a pattern that would show nothing of a record is refused with what there is", () => {
+test("a --format pattern without a valid placeholder is rejected, and the error lists the formats", () => {
   expect(() => recordFormat("jsn")).toThrow('--format is "jsn"; expected value, json, csv, spreadsheet or a pattern with %t topic');
   expect(() => recordFormat("%s\\n")).toThrow("--format is");
   expect(printed("%k\\x1f%o")).toBe("k\x1f2");

@@ -11,7 +11,7 @@ test.each([
   expect(parsePosition("--from", text)).toEqual(position);
 });
 
-test.each(["", "yesterday", "12x", "2001-13-01"])("%j is refused with the forms there are", (text) => {
+test.each(["", "yesterday", "12x", "2001-13-01"])("%j is rejected, and the error lists the accepted forms", (text) => {
   expect(() => parsePosition("--from", text)).toThrow(`--from is "${text}"; expected beginning, end`);
 });
 

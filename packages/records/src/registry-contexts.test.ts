@@ -26,7 +26,7 @@ test("an id is encoded by the schema that it has in the context of the topic's s
   expect(await encoder.encode({ record, line: 1, sharesLine: false })).toEqual({ key: BYTES, value: BYTES });
 });
 
-test("the label of an id, and its denial, are those of each topic's context", async () => {
+test("a schema id is resolved in each topic's own context, so a denial for one topic does not affect the others", async () => {
   const decoder = await RecordDecoder.open(registry);
   const read = async (topic: string): Promise<unknown> => {
     const record: RecordView = { topic, partition: 0, offset: 0, timestamp: 0, key: null, value: BYTES, headers: [] };
