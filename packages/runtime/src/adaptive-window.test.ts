@@ -73,7 +73,7 @@ test("small messages of an idle sender do not shrink the window", () => {
   expect(window.limitBytes).toBe(limitBytes);
 });
 
-test("the time for unconfirmed bytes is enough for the edge link before any rate is measured, and shrinks on a fast link", () => {
+test("the estimated transfer time assumes a slow link until a rate is measured, and shrinks on a fast link", () => {
   const sender = new Sender();
   expect(sender.window.transferMs(1_000_000)).toBeGreaterThan(30_000);
   sender.run(linkProfiles.region, 10_000);
