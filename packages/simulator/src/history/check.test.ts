@@ -213,7 +213,8 @@ describe("each fault put into a clean history is found", () => {
     ],
   });
   const history: History = { ...cleanHistory(1_000), dumps: [dump("node1"), dump("node2")] };
-  test("it is clean before", () => expect(check(history.events, history.drains, history.dumps)).toEqual([]));
+  test("the history has no anomaly before a fault is put in", () =>
+    expect(check(history.events, history.drains, history.dumps)).toEqual([]));
   test.each(mutations)("%s", (_, kind, mutate) => {
     const { events, drains, dumps } = { ...history, ...mutate(history) };
     expect(check(events, drains, dumps).map((anomaly) => anomaly.kind)).toContain(kind);
@@ -223,7 +224,7 @@ describe("each fault put into a clean history is found", () => {
 describe("each fault put into the history of a real cluster is found", async () => {
   const { history, findings } = await simulate({ seed: 2, faultsMs: 12_000, keepHistory: true, links: "fast" });
   if (history === null) throw new Error("The simulation kept no history");
-  test("it is clean before", () => expect(findings).toEqual([]));
+  test("the history has no anomaly before a fault is put in", () => expect(findings).toEqual([]));
   test.each(mutations)("%s", (_, kind, mutate) => {
     const { events, drains, dumps } = { ...history, ...mutate(history) };
     expect(check(events, drains, dumps).map((anomaly) => anomaly.kind)).toContain(kind);
