@@ -112,7 +112,7 @@ async function start(host: MemoryHost): Promise<Cluster> {
 
 const topic = (name: string, partitions: number) => ({ name, partitions, replicationFactor: -1, assignments: [], configs: [] });
 
-test("a topic is usable as soon as its creation is answered, and after every kind of end what was acknowledged is there", async () => {
+test("a new topic accepts records immediately, and keeps the acknowledged ones across clean stops and crashes", async () => {
   let cluster = await start(memoryHost());
   const { topics } = await cluster.call("createTopics", { topics: [topic("orders", 3)], validateOnly: false });
   const topicId = topics[0]?.topicId ?? new Uint8Array();
@@ -139,7 +139,7 @@ test("a topic is usable as soon as its creation is answered, and after every kin
   await cluster.stop();
 });
 
-test("settings, partitions, groups and deletion go through the controller and come back", async () => {
+test("config changes, new partitions, offset commits and topic deletion work between a broker and a real controller", async () => {
   const cluster = await start(memoryHost());
   const { topics } = await cluster.call("createTopics", { topics: [topic("orders", 1)], validateOnly: false });
   const topicId = topics[0]?.topicId ?? new Uint8Array();

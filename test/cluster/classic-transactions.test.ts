@@ -142,20 +142,23 @@ test.each([
   { first: true, second: false, read: ["one"] },
   { first: false, second: true, read: ["two"] },
   { first: true, second: true, read: ["one", "two"] },
-])("a transaction whose end was lost does not end with the next one ($first, then $second)", async ({ first, second, read }) => {
-  await using rig = await Rig.start();
-  await rig.add(0);
-  await rig.send(0, "one");
-  await rig.relax();
-  await rig.end(first);
-  await rig.add(0);
-  await rig.restart({ power: true });
-  await rig.send(0, "two");
-  await rig.end(second);
-  expect(await rig.committed()).toEqual(read);
-});
+])(
+  "a transaction whose marker was lost in a power failure does not take the next transaction's outcome ($first, then $second)",
+  async ({ first, second, read }) => {
+    await using rig = await Rig.start();
+    await rig.add(0);
+    await rig.send(0, "one");
+    await rig.relax();
+    await rig.end(first);
+    await rig.add(0);
+    await rig.restart({ power: true });
+    await rig.send(0, "two");
+    await rig.end(second);
+    expect(await rig.committed()).toEqual(read);
+  },
+);
 
-test("nor does it when the next one has ended without a record in the partition", async () => {
+test("an aborted transaction whose marker was lost stays aborted when the next one commits without a record in the partition", async () => {
   await using rig = await Rig.start();
   await rig.add(0);
   await rig.send(0, "one");
@@ -167,7 +170,7 @@ test("nor does it when the next one has ended without a record in the partition"
   expect(await rig.committed()).toEqual([]);
 });
 
-test("a transaction goes on after a restart also where the one before it had no part", async () => {
+test("a transaction continues after a restart in a partition that the previous transaction did not use", async () => {
   await using rig = await Rig.start();
   for (const partition of [0, 1, 1]) {
     await rig.add(partition);
@@ -182,7 +185,7 @@ test("a transaction goes on after a restart also where the one before it had no 
   expect((await rig.committed()).toSorted()).toEqual(["0", "1", "1", "begun", "gone on"]);
 });
 
-test("only the partitions of a request are refused that were not added", async () => {
+test("a Produce request fails only for the partitions that were not added to the transaction", async () => {
   await using rig = await Rig.start();
   await rig.add(1);
   expect(await rig.sendAll("one", 0, 1)).toEqual([errors.INVALID_TXN_STATE.code, 0]);

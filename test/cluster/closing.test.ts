@@ -182,7 +182,7 @@ test("on a silent network the client closes within the grace period of Kubernete
   cluster.program.network.setFault({});
 });
 
-test("it does so too while a callback waits for its send", async () => {
+test("on a silent network the client closes within 28 s even while a callback waits for its send", async () => {
   const producer = client.producer();
   let unsent: Promise<unknown> | null = null;
   const eachRecord = async (): Promise<void> => {
@@ -248,14 +248,14 @@ describe.each([0, 1])("a callback that calls close after %i pauses", (pauses) =>
     return errors;
   }
 
-  test("is told if it waits in a way that the client cannot recognize", async () => {
+  test("gets an error in the log if it waits for close in a way that the client cannot detect", async () => {
     const errors = await errorsWhile(
       (end) => new Promise((resolve) => [client.close(), end].map((each) => each.then(() => resolve(null)))),
     );
     expect(errors).toEqual([expect.stringContaining("void ottla.close()")]);
   });
 
-  test("is told nothing if it ignores the promise", async () => {
+  test("gets no error in the log if it ignores the promise", async () => {
     expect(await errorsWhile((end) => (void client.close(), end))).toEqual([]);
   });
 });

@@ -66,7 +66,7 @@ test("a controller without a vote hears of a new leader from a peer that it was 
   expect(await clock.run(admin.addVoter(1))).toContainEqual(expect.objectContaining({ nodeId: 1, voter: true }));
 });
 
-test("so does a voter that has moved, which the new leader dials at its old address", async () => {
+test("a voter that has moved finds a new leader, although that leader dials the voter's old address", async () => {
   await using nodes = new SimulatedNodes();
   const { clock } = nodes;
   const admin = await found(nodes, []);
@@ -104,7 +104,7 @@ test("controllers without a vote that reach only each other keep trying their bo
   expect(await clock.run(admin.addVoter(1))).toContainEqual(expect.objectContaining({ nodeId: 1, voter: true }));
 });
 
-test("the search for a leader leaves an empty node alone that has a former voter's id and address", async () => {
+test("an empty node with a former voter's id and address is not pulled into the old cluster, and can found a new one", async () => {
   await using nodes = new SimulatedNodes();
   const { clock } = nodes;
   const admin = await found(nodes, [1]);

@@ -134,7 +134,7 @@ describe("a classic member", () => {
     expect(await rig.committed()).toEqual([1]);
   });
 
-  test("does not repeat it for partitions that have moved meanwhile", async () => {
+  test("does not retry a rejected commit for partitions that have moved to another member", async () => {
     await using rig = await groupRig();
     await rig.send();
     const first = rig.start({ ...classic, autoCommit: false });
@@ -184,7 +184,7 @@ describe("a classic member", () => {
     await rig.settled([other], 1);
   });
 
-  test("gives up what it has kept when a member with only an eager assignor joins", async () => {
+  test("loses all its partitions and gets a new assignment when a member with only an eager assignor joins", async () => {
     await using rig = await groupRig();
     const first = rig.start(classic);
     await rig.settled([first]);

@@ -144,7 +144,7 @@ describe.each(["kafka-3.6", "kafka-4"] as const)("%s", (release) => {
     },
   );
 
-  test("offsets are sent once more after a retry, because the request without a response may have undone that", async () => {
+  test("after a retried TxnOffsetCommit the offsets are sent once more, because the unanswered request may have undone the retry", async () => {
     await using producer = kafka.client.producer();
     await producer.send(topic, { value: "a" });
     using requests = vi.spyOn(kafka.cluster.requestNames, "add");

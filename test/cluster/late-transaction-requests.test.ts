@@ -91,7 +91,7 @@ describe.each([
   test.each([
     { late: "abort", next: "commit", values: ["credit", "debit", "first"] },
     { late: "commit", next: "abort", values: ["first", "second"] },
-  ] as const)("has no transaction torn by a late $late of the one before", async ({ late, next, values }) => {
+  ] as const)("does not have its transaction split by a late $late of the previous transaction", async ({ late, next, values }) => {
     await using rig = await start(client);
     await rig.write(rig.first, 0, "second");
     const second = await rig.connect(nextNode);
@@ -103,7 +103,7 @@ describe.each([
     expect(await rig.committedValues()).toEqual(values);
   });
 
-  test.each(["AddPartitionsToTxn", "AddOffsetsToTxn"])("has no transaction begun by a late %s", async (api) => {
+  test.each(["AddPartitionsToTxn", "AddOffsetsToTxn"])("does not have a new transaction started by a late %s", async (api) => {
     await using rig = await start(client);
     const { first, producer } = rig;
     const second = await rig.connect(nextNode);
@@ -125,7 +125,7 @@ test("a second late request that is right behind the first does not pass for its
   expect(await rig.state()).toBe("ongoing");
 });
 
-test("a client without a name gets no error when it ends its transactions at other brokers, over old connections", async () => {
+test("a client that does not name its software can end its transactions at other brokers, over old connections", async () => {
   await using rig = await start({ isNamed: false });
   const { producer, once } = rig;
   const connections = [await rig.connect(2), await rig.connect(3), rig.first, await rig.connect(1)];

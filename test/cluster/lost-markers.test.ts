@@ -118,7 +118,7 @@ test("a lost marker is written again if the log fails while it is written", asyn
 describe("a transaction whose outcome the controllers have forgotten too", () => {
   const advice = /offset 0 of partition 0 of topic fragile is in doubt.*"ottla transaction resolve fragile 0 0"/;
 
-  test.each([true, false])("gets it from an operator, and its producer goes on (commit: %s)", async (commit) => {
+  test.each([true, false])("gets the outcome that an operator chooses, and its producer continues (commit: %s)", async (commit) => {
     await using nodes = new SimulatedNodes();
     const { read, resolve, write, inDoubt } = await loseTheMarker(nodes, { commit, later: 3 });
     expect(await read("read_uncommitted")).toEqual(ALL);
@@ -150,7 +150,7 @@ describe("a transaction whose outcome the controllers have forgotten too", () =>
     expect(count()).toMatchObject([{ value: 0 }]);
   });
 
-  test("is not ruled out by the list while its partition has no leader", async () => {
+  test("may be missing from the list while its partition has no leader, and the list says so", async () => {
     await using nodes = new SimulatedNodes();
     const { ottla, admin } = await loseTheMarker(nodes, { commit: true, later: 3 });
     await nodes.stop(2);
@@ -224,23 +224,26 @@ describe("a transaction whose outcome the controllers have forgotten too", () =>
     expect(await read()).toEqual([...ALL, 9]);
   });
 
-  test.each([0, 1])("is not taken for the next one of a classic producer, which can use other topics (deleted: %i)", async (deleted) => {
-    await using nodes = new SimulatedNodes();
-    const { producer, read, resolve, inDoubt } = await loseTheMarker(nodes, { commit: true, later: 3, deleted, isClassic: true });
-    const next = producer.transaction((tx) => tx.send(place.topic, { value: "8" })).catch((error: Error) => error.message);
-    await nodes.clock.advance(1_000);
-    await nodes.stop(2);
-    await nodes.start([2], IDS);
-    expect(await nodes.clock.run(next)).toEqual(expect.any(String));
-    await nodes.clock.run(
-      classicClient(nodes)
-        .producer({ transactionalId: "p" })
-        .transaction((tx) => tx.send("other", { value: "9" })),
-    );
-    expect(await inDoubt()).toMatchObject([{ firstOffset: 0 }]);
-    await resolve("commit");
-    expect(await read()).toEqual(ALL.slice(deleted));
-  });
+  test.each([0, 1])(
+    "is not confused with the next transaction of a transactions v1 producer, which can still use other topics (deleted: %i)",
+    async (deleted) => {
+      await using nodes = new SimulatedNodes();
+      const { producer, read, resolve, inDoubt } = await loseTheMarker(nodes, { commit: true, later: 3, deleted, isClassic: true });
+      const next = producer.transaction((tx) => tx.send(place.topic, { value: "8" })).catch((error: Error) => error.message);
+      await nodes.clock.advance(1_000);
+      await nodes.stop(2);
+      await nodes.start([2], IDS);
+      expect(await nodes.clock.run(next)).toEqual(expect.any(String));
+      await nodes.clock.run(
+        classicClient(nodes)
+          .producer({ transactionalId: "p" })
+          .transaction((tx) => tx.send("other", { value: "9" })),
+      );
+      expect(await inDoubt()).toMatchObject([{ firstOffset: 0 }]);
+      await resolve("commit");
+      expect(await read()).toEqual(ALL.slice(deleted));
+    },
+  );
 
   test("keeps the operator's decision although the first write of its marker fails", async () => {
     await using nodes = new SimulatedNodes();

@@ -58,7 +58,7 @@ test("a broker is drained while records flow, stopped and forgotten, and nothing
   expect((await run(read())).toSorted()).toEqual(["after", "before", "during"].flatMap((value) => [value, value, value, value]));
 });
 
-test("partitions are moved, widened and led by their first replica again, and the events say so", async () => {
+test("a partition is reassigned and its replication factor raised, and the events record both", async () => {
   await using at = await cluster();
   const { admin, run, pause } = at;
   await run(admin.createTopic({ name: "orders", assignments: [[1]] }));

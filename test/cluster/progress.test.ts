@@ -302,7 +302,7 @@ test("a pattern that the cluster cannot evaluate matches its topics, also those 
 });
 
 test.each(offsets(Math.ceil(200 / Number(process.env["SWEEP_STRIDE"])), Number(process.env["SWEEP_SEED"]) + 1))(
-  "with drawn pauses, seeks, commits, retries and rebalances, every partition that is not paused is read whole (seed %i)",
+  "with random pauses, seeks, commits, retries and rebalances, every partition that is not paused is read completely (seed %i)",
   async (seed) => {
     const random = new SeededRandom(seed);
     const done = offsets(PARTITIONS).map(() => new Set<number>());

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
-test("after all nodes were killed, none takes the logs of a new topic for strays", async () => {
+test("after all nodes were killed, no node reports the logs of a recently created topic as belonging to no topic", async () => {
   await using nodes = new SimulatedNodes();
   const ids = [1, 2, 3];
   await nodes.start(ids, ids, { "controller.log.checkpoint.records": 1 });

@@ -228,7 +228,7 @@ describe("a transaction that stays open", () => {
   });
 });
 
-test("a transaction with two commits of a member that has left since is not taken for a restored one", async () => {
+test("without a restore, a transaction that sent offsets twice still commits after its consumer has left the group", async () => {
   await using cluster = await restorable();
   await cluster.create("orders", "payments");
   await cluster.send("orders", records("old", 2));

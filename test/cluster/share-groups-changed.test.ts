@@ -85,7 +85,7 @@ test("workers wait for the end of a transaction, and get nothing of an aborted o
   await worker.close();
 });
 
-test("the first record of a worker stays its own, also when locks are short", async () => {
+test("a worker keeps the lock on its first record while its callback runs longer than the lock duration", async () => {
   await run(ottla.admin().alterGroupConfigs("workers", { "share.record.lock.duration.ms": "3000" }));
   await send("slow");
   const workers = [1, 2].map(() => work(() => new Promise<void>((resolve) => void cluster.clock.after(8_000, resolve))));
@@ -101,7 +101,7 @@ async function left(): Promise<unknown> {
   return { left: progress?.left, waiting: progress?.waiting };
 }
 
-test("nothing is left when the last record of a transaction is done", async () => {
+test("a transaction's marker does not count as an unfinished job", async () => {
   const worker = work();
   await run(ottla.producer({ transactionalId: "p" }).transaction((tx) => tx.send("jobs", { value: "1" })));
   await until(() => worker.done.length === 1);
@@ -109,7 +109,7 @@ test("nothing is left when the last record of a transaction is done", async () =
   await worker.close();
 });
 
-test("a record that was sent for later is not left any more once it is deleted", async () => {
+test("a delayed job no longer counts as unfinished once it is deleted", async () => {
   const worker = work();
   await run(ottla.producer().send("jobs", { value: "later", deliverAt: cluster.clock.wallMs() + 86_400_000 }));
   expect(await left()).toEqual({ left: 1, waiting: 1 });

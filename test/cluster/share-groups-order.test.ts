@@ -53,7 +53,7 @@ test("the next job of a key begins as soon as the controllers have committed tha
   expect([early, late]).toEqual([[0], [0, 1]]);
 });
 
-test("the jobs of a key do not step back when their leader loses the controllers, and another one takes over", async () => {
+test("the jobs of a key stay in order when their leader is cut off from the controllers and replaced", async () => {
   const worker = await begin();
   const [topic] = await run(cluster.ottla.admin().describeTopics(["jobs"]));
   const leader = topic?.partitions[0]?.leader ?? -1;

@@ -66,7 +66,7 @@ test("each record goes to one of many workers, also to those that came before it
   await run(again.close());
 });
 
-test("a record that fails is tried again after a growing pause, and then put aside with its history", async () => {
+test("a failing record is retried with a growing backoff, and then goes to the dead-letter topic with its attempt count", async () => {
   await send(["bad", "good"], "k");
   const attempts: [number, number][] = [];
   const worker = work({
@@ -95,18 +95,21 @@ test("a record that fails is tried again after a growing pause, and then put asi
   await run(worker.close());
 });
 
-test.each([{}, { deadLetterTopic: "emails-failed" }])("jobs that a worker gives up are counted for the group: %j", async (options) => {
-  await send(["bad", "worse"]);
-  const worker = work({
-    ...options,
-    retry: { attempts: 2, backoffMs: 10 },
-    eachRecord: () => Promise.reject(new Error("no such address")),
-  });
-  await cluster.clock.advance(5_000);
-  const progress = await run(ottla.admin().shareProgress("senders"));
-  await run(worker.close());
-  expect(progress.reduce((sum, { givenUp }) => sum + (givenUp ?? 0), 0)).toBe(2);
-});
+test.each([{}, { deadLetterTopic: "emails-failed" }])(
+  "jobs that fail all their attempts are counted in the group's progress: %j",
+  async (options) => {
+    await send(["bad", "worse"]);
+    const worker = work({
+      ...options,
+      retry: { attempts: 2, backoffMs: 10 },
+      eachRecord: () => Promise.reject(new Error("no such address")),
+    });
+    await cluster.clock.advance(5_000);
+    const progress = await run(ottla.admin().shareProgress("senders"));
+    await run(worker.close());
+    expect(progress.reduce((sum, { givenUp }) => sum + (givenUp ?? 0), 0)).toBe(2);
+  },
+);
 
 test("a worker that needs the order of keys is refused by a group without it, and gets it as soon as the group is changed", async () => {
   await send(["first"], "k");
@@ -141,7 +144,7 @@ test("a worker that waits for jobs gets those of a new partition without waiting
   expect(done).toEqual(["new"]);
 });
 
-test("with the order of keys, a record waits for the earlier ones of its key, wherever they are tried", async () => {
+test("with order: key, a record waits until the earlier records of its key are done, also while they are retried", async () => {
   await send(["1", "2", "3"], "ann");
   await send(["x"], "bob");
   const order: string[] = [];
@@ -183,7 +186,7 @@ test("the order of keys survives the leader of the partition, also when a group 
   await run(worker.close());
 });
 
-test("a record that was sent for later comes then, and holds up no other one", async () => {
+test("a delayed job is delivered when it is due, and does not hold up other jobs", async () => {
   // Later than a lock ends, and than a broker keeps an idle group in memory.
   const atMs = cluster.clock.wallMs() + 70_000;
   await send(["reminder"], "k", atMs);
@@ -232,7 +235,7 @@ test("a slow job after quick ones does not hold up the job that its worker has f
   }
 });
 
-test("a record that its codec cannot decode is put aside without another attempt", async () => {
+test("a record that its codec cannot decode goes to the dead-letter topic without a retry", async () => {
   await send(["{no json"]);
   const worker = ottla.consumer({ shareGroup: "senders", topics: [topic("emails", json())] });
   const running = worker.run({ deadLetterTopic: "emails-failed", eachRecord: () => {} });
@@ -328,7 +331,7 @@ test("a worker says that it waits for a topic that does not exist, and gets the 
   await run(Promise.all([client.close(), running]));
 });
 
-test("settings that mean nothing here are refused with the reason", () => {
+test("invalid options of a share group consumer are rejected with the reason", () => {
   const consumer = (options: object) => () => ottla.consumer(options as never);
   expect(consumer({ shareGroup: "g", topics: [] })).toThrow(/topics/);
   expect(consumer({ shareGroup: "g", topics: "t" })).toThrow('it must be a list, such as topics: ["t"]');

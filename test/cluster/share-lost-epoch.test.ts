@@ -4,7 +4,7 @@ import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 const IDS = [1, 2, 3];
 const place = { topic: "jobs", partition: 0 };
 
-test("a share group that may skip the records which a second unclean election brings back is reported", async () => {
+test("a warning is logged when a share group may skip records that a second unclean election has brought back", async () => {
   await using nodes = new SimulatedNodes();
   const { clock } = nodes;
   await nodes.start(IDS, IDS);

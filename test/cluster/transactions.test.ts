@@ -57,7 +57,7 @@ test.each(IDS)("transactions are committed or aborted as a whole while node %i i
   expect(await committed(at, "t")).toEqual(counted.flatMap((n) => [n, n, n]));
 });
 
-test("who begins with an id fences the former instance at once, and a transaction that nobody ends is aborted in its time", async () => {
+test("a new producer with the same transactional id fences the previous one, and a dead producer's transaction is aborted at its timeout", async () => {
   await using at = await cluster();
   const { clock } = at;
   await withTopics(at, "t");
@@ -132,7 +132,7 @@ test("each order has one payment, although a worker and the leader of the contro
   if (other !== undefined) await clock.run(Promise.all([other.consumer.close(), other.running]).then(() => other.ottla.close()));
 });
 
-test("a commit takes two syncs one after the other: of the decision, and of its markers", async () => {
+test("a commit waits for two syncs in sequence: the controllers' decision, and then the markers", async () => {
   await using at = await cluster();
   const { clock, ottla } = at;
   await withTopics(at, "t");

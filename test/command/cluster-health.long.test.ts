@@ -45,7 +45,7 @@ test("creating a topic with two replicas says that writes need both", async () =
   expect(await cluster.run("topic delete pair single")).toMatchObject({ code: 0 });
 });
 
-test("a kind without events is answered with the kinds that occurred", async () => {
+test("cluster events --kind without a match lists the kinds that have occurred", async () => {
   const stderr = expect.stringMatching(/^No events of that kind; the kinds that have occurred are .*founded, .*registered, /);
   expect(await cluster.run("cluster events --kind nonsense")).toMatchObject({ code: 0, stdout: "", stderr });
 });
@@ -162,7 +162,7 @@ test("without a third node, three replicas, its drain and the removal of a voter
   });
 });
 
-test("without a third node topics with three replicas are created and written, and it gets its own when it is back", async () => {
+test("while one of three nodes is down, a topic with three replicas can be created and written, and the node catches up when it returns", async () => {
   expect(await cluster.run("topic create late -r 3")).toMatchObject({ code: 0 });
   expect(await cluster.run("produce late", { input: "x\n" })).toMatchObject({ code: 0 });
   expect(await cluster.json("partition list late")).toMatchObject([

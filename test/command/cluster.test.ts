@@ -50,7 +50,7 @@ class RunningCluster {
   }
 }
 
-test("three nodes run in one terminal; one is killed, stopped and restarted from another; an end in order", async () => {
+test("cluster start runs three nodes, other commands kill, stop and restart one of them, and SIGTERM shuts the cluster down cleanly", async () => {
   await using directory = await temporaryDirectory();
   const dataDir = join(directory.path, "cluster");
   const cluster = new RunningCluster(dataDir, await freeBasePort());

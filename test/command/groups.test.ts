@@ -154,7 +154,7 @@ test.each([
   expect(await group(["reset-offsets", "audit", ...args.split(" ")])).toMatchObject({ code: 2, notes: expect.stringContaining(message) });
 });
 
-test("asked for the offsets of a share group, it names the command that shows them", async () => {
+test("group offsets for a share group names the command that shows its progress", async () => {
   await topicWithRecords(clientNamed("setup"), "jobs");
   await using ottla = new Ottla({ bootstrap: node.bootstrap });
   const stop = new AbortController();

@@ -23,7 +23,7 @@ async function shell(...lines: string[]): Promise<string> {
   return (await promisify(execFile)("sh", ["-c", script])).stdout;
 }
 
-test("a node secured in one step serves those who type what it prints, and again after a restart", async () => {
+test("the commands that start --secure prints work as printed, also after a restart", async () => {
   await using directory = await temporaryDirectory();
   const cwd = join(directory.path, "Ann's shop");
   await mkdir(cwd);

@@ -168,7 +168,7 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     expect(await page.evaluate("window.harmed")).toBe(undefined);
   });
 
-  test("a share group shows what is to do, in progress and for later, and begins anew", async () => {
+  test("a share group shows its ready, in-progress and delayed jobs, and its offsets can be reset", async () => {
     await ottla.admin().createTopic({ name: "mails", partitions: 1 });
     const producer = ottla.producer();
     for (const value of ["done", "slow", "next"]) await producer.send("mails", { value });

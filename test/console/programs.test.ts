@@ -49,7 +49,7 @@ describe.skipIf(browserPath === null)("programs in the console (skipped without 
     await page.reload(); // another address behind # alone loads nothing
   }
 
-  test("the steps of a program stand between its topics, also once nobody runs it, and then it is behind", async () => {
+  test("a program's page draws its steps and topics, and shows its lag after it has stopped", async () => {
     const customers = table("customers", json<{ country: string }>());
     const large = stream("orders", json<Order>())
       .filter((order) => order.total > 100)

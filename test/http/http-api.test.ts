@@ -82,7 +82,7 @@ describe("three nodes", () => {
     expect(await linesOf(await fetch(`${records}?where=key=k5`))).toMatchObject([{ key: "k5" }, { key: "k5" }, { key: "k5" }]);
   });
 
-  test("a record is sent for later as the client sends it, and a value may have a member of that name", async () => {
+  test("deliverAt over HTTP delays a record as the client does, and a plain value may have a field named deliverAt", async () => {
     const [url = ""] = nodes.map(urlOf);
     const records = `${url}/api/topics/jobs/records`;
     const topic = { name: "jobs", configs: { "retention.ms": "-1" } };
@@ -143,7 +143,7 @@ describe("three nodes", () => {
     expect(text).not.toContain('"value"');
   });
 
-  test("a search through many records finds each once, also beyond those that the first thread reads", async () => {
+  test("a long search finds each record once, also after it has moved to the reading thread", async () => {
     const [first, second] = nodes.map(urlOf);
     await fetch(`${first}/api/createTopics`, { method: "POST", headers: json, body: '{"topics":[{"name":"many","partitions":3}]}' });
     const lines = Array.from({ length: 30_000 }, (_, id) => `{"id":${id},"isEven":${id % 2 === 0}}`).join("\n");
@@ -232,7 +232,7 @@ test("numbers in CSV become numbers where their sender says so", async () => {
   expect(await write("large", "numbers", "1,2,3\n".repeat(3_000_000))).toContain("numbers=price,count");
 });
 
-test("an EventSource is told when nothing is left, and misses nothing in partitions that its topic has got meanwhile", async () => {
+test("an EventSource gets status 204 when nothing is left, and misses no record of partitions that were added meanwhile", async () => {
   const config = {
     "data.dir": join(directory, "events"),
     "grpc.listeners": "127.0.0.1:0",
@@ -316,7 +316,7 @@ test("input is read as its headers say, and as programs on Windows write it", as
   expect(values.slice(0, 5)).toEqual(["Ann", "Bob", "J\u00f6rg", { name: "Eve" }, { name: "Kim" }]);
 });
 
-test("what people get wrong with curl is refused with the right way", async () => {
+test("common mistakes with curl are rejected with a hint that shows the correct request", async () => {
   const config = {
     "data.dir": join(directory, "joined"),
     "grpc.listeners": "127.0.0.1:0",
@@ -373,7 +373,7 @@ test("an EventSource that loses its connection before the first record gets what
   expect(await textUntil(/^data: {"topic".*\n\n/m, { "last-event-id": id })).toContain('"value":{"n":2}');
 });
 
-test("a link on another page leads to the console, which shows that page nothing", async () => {
+test("a cross-site link may open the console, but other cross-site requests get status 403", async () => {
   const config = { "data.dir": join(directory, "link"), "grpc.listeners": "127.0.0.1:0", "http.listeners": "127.0.0.1:0" };
   await using node = await Node.start({ config: { ...config, "http.api.enable": "local" }, logger: silentLogger });
   const link = { "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" };
@@ -476,7 +476,7 @@ test("a node can be told to let nobody change anything over HTTP", async () => {
 test.each([
   ["asks for users too", "SASL_PLAINTEXT"],
   ["leaves that to gRPC's", "PLAINTEXT"],
-])("a user has over HTTP the rights that there are elsewhere, also if the listener %s", async (_, protocol) => {
+])("a user's ACLs apply over HTTP too, also if the HTTP listener %s", async (_, protocol) => {
   const config = {
     "data.dir": join(directory, `users-${protocol}`),
     "grpc.listeners": "127.0.0.1:0",

@@ -110,7 +110,7 @@ test.each([
   ["a column name", "", "text/csv", `${"n".repeat(10_000)}\n`, 3782],
   ["a column name that is not ASCII", "", "text/csv", `${"名".repeat(10_000)}\n`, 1911],
   ["a header", `&header=h=${"v".repeat(9_997)}`, "text/plain", "", 2207],
-])("nor may records that repeat %s", async (_, query, type, head, most) => {
+])("records that each repeat %s may not expand without limit", async (_, query, type, head, most) => {
   const check = (rows: number) => post(`topics/orders/records?dry-run${query}`, head + "1\n".repeat(rows), { "content-type": type });
   expect(await check(most)).toMatchObject({ status: 200, valid: most });
   expect(await check(most + 1)).toMatchObject({ status: 400, valid: most, message: expect.stringContaining("each record repeats") });
@@ -133,7 +133,7 @@ test.each([
     "csv",
     `${longNames.join()}\n${"1,1,1,1,1,1,1,1,1,1\n".repeat(10_000)}`,
   ],
-])("nor may records that a schema %s", async (_, topic, fields, format, text) => {
+])("the expansion limit also applies to records that a schema %s", async (_, topic, fields, format, text) => {
   await ottla.admin().createTopic({ name: topic });
   const registered = await fetch(`${node.schemaRegistry}/subjects/${topic}-value/versions`, {
     method: "POST",

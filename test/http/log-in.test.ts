@@ -110,7 +110,7 @@ test("a browser opens its own dialog only where no page has a form for the passw
   expect((await browser.post("login", { token: "x".repeat(20_000) })).status).toBe(400);
 });
 
-test("a session that began with a token ends with it", async () => {
+test("a login session that began with a token ends when the token expires", async () => {
   await using files = await CertificateFiles.create();
   const { publicKey, privateKey } = await generateKeyPair("ES256");
   const keys = join(files.directory, "keys.json");
@@ -136,7 +136,7 @@ test("a session that began with a token ends with it", async () => {
   expect((await browser.post("login", { token })).status).toBe(401);
 });
 
-test("somebody with a certificate logs in with that, and the cookie alone is worth nothing", async () => {
+test("a user logs in with a client certificate, and the session cookie is rejected without that certificate", async () => {
   await using files = await CertificateFiles.create();
   await using node = await start(files, {
     "ssl.keystore.location": await files.ofNode(1),

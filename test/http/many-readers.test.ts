@@ -24,7 +24,7 @@ afterAll(async () => {
 const write = (topic: string, body: string): Promise<Response> =>
   fetch(`${url}/api/topics/${topic}/records`, { method: "POST", headers: { "content-type": "text/plain" }, body });
 
-test("however many follow topics, others read and write, and probes are answered", async () => {
+test("at the limit of ?follow requests another one gets status 503, while reads, writes and health checks still work", async () => {
   await write("orders", "first");
   const stop = new AbortController();
   const follow = (): Promise<Response> => fetch(`${url}/api/topics/orders/records?follow`, { signal: stop.signal });

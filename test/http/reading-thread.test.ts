@@ -50,7 +50,7 @@ class Setup implements AsyncDisposable {
 const registry = (): never => expect.unreachable();
 const wanted = { topic: "orders", from: "beginning", follow: false, filter: { where: ["value.id>=0"] }, limit: Infinity };
 
-test("a search counts for the quota of its user, where it begins and in the thread where it goes on", async () => {
+test("a search's CPU time counts toward its user's quota, both on the main thread and on the reading thread", async () => {
   await using setup = await Setup.create();
   const { ottla, thread, network } = setup;
   let text = "";
@@ -77,7 +77,7 @@ test("a search counts for the quota of its user, where it begins and in the thre
   expect(text.trim().split("\n")).toHaveLength(3000);
 });
 
-test("a search that is given up, at whatever moment, ends no other", async () => {
+test("aborting a search at any moment does not end other searches", async () => {
   await using setup = await Setup.create();
   const { ottla, thread, network } = setup;
   const reading = await planRead(ottla, wanted, new AbortController().signal);

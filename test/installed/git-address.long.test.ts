@@ -7,7 +7,7 @@ import { installFromGit } from "./installation.ts";
 
 const run = promisify(execFile);
 
-test("installed from its git address, the command and the packages do the same", async () => {
+test("the command and the packages work when they are installed from the git URL", async () => {
   await using installed = await installFromGit();
   const { command, folder } = installed;
   expect((await run(command, ["--version"], { cwd: folder })).stdout).toMatch(/^\d+\.\d+\.\d+\n$/);

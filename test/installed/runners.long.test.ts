@@ -122,13 +122,16 @@ test.each([
     command: [`node_modules/${bunPackage}/bin/bun`, "test", "--timeout=60000"],
     summary: /3 pass\n 1 fail/,
   },
-])("$runner empties the cluster before each test, and fails one whose fault meets nobody", async ({ runner, hooks, command, summary }) => {
-  const file = `./isolated-${runner.replaceAll(/\W/g, "-")}.test.js`;
-  await writeFile(join(folder, file), hooks + isolated);
-  const { output } = await runTests(command[0] ?? "", [...command.slice(1), file]);
-  expect(output).toMatch(summary);
-  expect(output).toContain('No request met answer("Produce")');
-});
+])(
+  "$runner empties the cluster before each test, and fails a test whose injected fault matches no request",
+  async ({ runner, hooks, command, summary }) => {
+    const file = `./isolated-${runner.replaceAll(/\W/g, "-")}.test.js`;
+    await writeFile(join(folder, file), hooks + isolated);
+    const { output } = await runTests(command[0] ?? "", [...command.slice(1), file]);
+    expect(output).toMatch(summary);
+    expect(output).toContain('No request met answer("Produce")');
+  },
+);
 
 test("a subtest of node:test keeps the records of its parent", async () => {
   const subtests = `${header}

@@ -44,7 +44,7 @@ test("a key goes to the same partition after a load as before, also if the file 
   expect((await copy.send("orders", records)).map(({ partition }) => partition)).toEqual(partitions);
 });
 
-test("loaded records expire only by a retention of the topic's own, and the next test has the usual one again", async () => {
+test("old loaded records expire only if their topic sets retention.ms, and the default retention applies again after a reset", async () => {
   const file = join(directory, "old.jsonl");
   const timestamp = Date.now() - 40 * 86_400_000;
   await writeFile(file, ["orders", "clicks"].map((topic) => `${JSON.stringify({ topic, timestamp, value: "old" })}\n`).join(""));

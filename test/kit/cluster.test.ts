@@ -157,9 +157,10 @@ describe("one broker", () => {
 
   test.fails("a test fails if no request meets its fault", () => cluster.answer("OffsetCommit", "REBALANCE_IN_PROGRESS"));
 
-  test("unless the fault is optional", () => cluster.answer("OffsetCommit", "REBALANCE_IN_PROGRESS", { optional: true }));
+  test("a test passes if no request meets an optional fault", () =>
+    cluster.answer("OffsetCommit", "REBALANCE_IN_PROGRESS", { optional: true }));
 
-  test("a record that does not come is told from what came instead", async () => {
+  test("when received() times out, the error shows the records that did arrive and the other topics", async () => {
     await cluster.send("orders", { key: "ann", value: "tea" });
     await cluster.send("orders-failed", { value: "coffee" });
     await expect(cluster.received("orders", 2, { timeoutMs: 300 })).rejects.toThrow(
@@ -182,7 +183,7 @@ describe("one broker", () => {
     expect((await cluster.received("orders", 2)).map(({ value }) => value)).toEqual(["stored once, although sent twice", "late"]);
   });
 
-  test("a group that nobody joins is told from one that is behind", async () => {
+  test("when ready() or caughtUp() times out, the error says that nobody has joined the group or that it has committed nothing", async () => {
     await expect(cluster.ready("nobody", { timeoutMs: 100 })).rejects.toThrow(
       "The group nobody is not ready after 0.1 s: nobody has joined it",
     );
@@ -207,7 +208,7 @@ describe("one broker", () => {
     expect(await cluster.received("orders", 1)).toMatchObject([{ value: "tea" }]);
   });
 
-  test("what expires by next week is gone, and what is written afterwards is there", async () => {
+  test("passTime makes retention delete records that are older than seven days, and keeps newer ones", async () => {
     await cluster.send("orders", { value: "old" });
     await cluster.passTime("4d");
     await cluster.send("orders", { value: "new" });

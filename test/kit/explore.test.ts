@@ -3,7 +3,7 @@ import { run, stream } from "@ottla/streams";
 import { explore } from "@ottla/test";
 import { expect, test, vi } from "vitest";
 
-test("it ends with a warning before its test would time out", { timeout: 200_000 }, async () => {
+test("explore stops early with a warning when its test would otherwise time out", { timeout: 200_000 }, async () => {
   using warnings = vi.spyOn(process, "emitWarning").mockReturnValue();
   // Each seed seems to take 100 s.
   let nowMs = 0;

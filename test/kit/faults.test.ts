@@ -6,7 +6,7 @@ describe("one broker", () => {
   const cluster = useCluster({ topics: ["orders"] });
   const values = async (count: number): Promise<unknown[]> => (await cluster.received("orders", count)).map(({ value }) => value);
 
-  test.each(["freeze", "cutOff"] as const)("after %s it answers no client, until that ends", async (fault) => {
+  test.each(["freeze", "cutOff"] as const)("after %s it answers no client until it is thawed or reconnected", async (fault) => {
     await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
     const broker = cluster.broker(1);
     await ottla.admin().listTopics();

@@ -54,7 +54,7 @@ test("a share group that begins at the end gets what is sent once it is ready", 
   expect(worker.done).toEqual(["ann"]);
 });
 
-test("the options of a worker do not count for that of the next test", async () => {
+test("a reset removes the group settings that a worker brought, so the next test's worker can use others", async () => {
   {
     await using _ = startWorker();
     await cluster.ready("senders");
@@ -66,7 +66,7 @@ test("the options of a worker do not count for that of the next test", async () 
   expect(settings.find(({ name }) => name === "share.order")?.value).toBe("key");
 });
 
-test("a job for later keeps its group from catching up", async () => {
+test("a delayed job keeps its group from catching up", async () => {
   await using worker = startWorker();
   await cluster.send("emails", [
     { value: "in an hour", partition: 0, deliverAt: Date.now() + HOUR_MS },
@@ -79,7 +79,7 @@ test("a job for later keeps its group from catching up", async () => {
   expect(worker.done).toEqual(["now"]);
 });
 
-test("the end of a transaction is no job that is left", async () => {
+test("a share group catches up although its partition ends with a transaction marker", async () => {
   await using worker = startWorker();
   const producer = worker.ottla.producer({ transactionalId: "shop" });
   await producer.transaction(async (tx) => {
@@ -103,7 +103,7 @@ test("time that passes does not make a share group forget what it has done", asy
   expect(second.done).toEqual(["bob"]);
 });
 
-test("the requests of a worker meet the answers that were ordered", async () => {
+test("an injected error response reaches a share group worker", async () => {
   await cluster.answer("ShareGroupHeartbeat", "GROUP_AUTHORIZATION_FAILED");
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
   await using consumer = ottla.consumer({ shareGroup: "senders", topics: [emails] });

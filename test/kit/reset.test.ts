@@ -111,8 +111,8 @@ describe.concurrent("concurrent tests", () => {
     expect(await cluster.received("words")).toHaveLength(1);
   });
   // Vitest runs five at a time, so the last one starts after the record was sent.
-  test.for([2, 3, 4, 5])("take a place (%i)", () => firstSent);
-  test("start late", () => onLastStarted());
+  test.for([2, 3, 4, 5])("fill a concurrency slot until the first test has sent its record (%i)", () => firstSent);
+  test("include one that starts after the first test has sent its record", () => onLastStarted());
 });
 
 test("a fault that no request has met is reported by a reset", async () => {

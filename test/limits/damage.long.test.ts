@@ -116,7 +116,7 @@ function command(args: string[], node: NodeProcess): Promise<Outcome> {
 }
 
 test.each(["stopped", "killed"] as const)(
-  "a damaged segment of a node that was %s is served around, shown, listed, and given up only when told so",
+  "after a node was %s, its damaged segment is reported, other offsets are served, and only --accept-loss gives it up",
   async (end) => {
     if (end === "killed") await withNode(async () => {}, "killed");
     const [, segment = ""] = await segments();
@@ -193,7 +193,7 @@ test("damaged, empty, missing and foreign indexes change nothing", async () => {
 test.each([
   ["one file of LevelDB", (file: string) => flip(file, (size) => Math.floor(size / 2))],
   ["a missing CURRENT", (file: string) => rm(join(file, "../CURRENT"), { force: true })],
-])("%s of a checkpoint costs nothing: there are two, and the log", async (_, damage) => {
+])("%s of a checkpoint loses nothing, because the other checkpoint and the log remain", async (_, damage) => {
   const [content = ""] = await files("controller/checkpoint-a", /\.(log|ldb)$/);
   await damage(content);
   await withNode(async (client, node) => {
@@ -218,7 +218,7 @@ test("a damaged controller log stops the node, which names the file and the fix"
   expect(stderr).toMatch(/restore|copy|backup/i);
 });
 
-test("a damaged controller log is given up for what its checkpoints hold, and the node starts", async () => {
+test("controller recover rebuilds a damaged controller log from the checkpoints, and the node starts", async () => {
   const raft = await files("controller/raft", /\.log$/);
   await flip(raft.at(-1) ?? "", (size) => size - 20);
   const recovered = await ottla(["controller", "recover", "--data-dir", dataDir, "--controller-quorum-voters", "1@127.0.0.1:9095"]);

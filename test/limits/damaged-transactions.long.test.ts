@@ -86,16 +86,19 @@ test.for([true, false])("an outcome that the node has saved is kept when the off
   expect(await withNode(directory.path, committed)).toEqual(expected(outcome));
 });
 
-test.for([true, false])("any other outcome is the operator's to give (committed: %s)", async (outcome) => {
-  await using directory = await temporaryDirectory();
-  await withNode(directory.path, (node) => write(node, outcome));
-  const { name } = await damageMarker(directory.path);
-  const recover = (...flags: string[]) => ottla(["recover", "--data-dir", directory.path, ...flags]);
-  expect(await recover("--accept-loss")).toMatchObject({ code: 1, stderr: expect.stringContaining(name) });
-  expect(await recover()).toMatchObject({ code: 0, stdout: expect.stringContaining("damaged"), stderr: expect.stringContaining(name) });
-  expect(await recover("--accept-loss", outcome ? "--commit" : "--abort", name)).toMatchObject({ code: 0 });
-  expect(await withNode(directory.path, committed)).toEqual(expected(outcome));
-});
+test.for([true, false])(
+  "for a transaction without a saved outcome, --accept-loss needs --commit or --abort (committed: %s)",
+  async (outcome) => {
+    await using directory = await temporaryDirectory();
+    await withNode(directory.path, (node) => write(node, outcome));
+    const { name } = await damageMarker(directory.path);
+    const recover = (...flags: string[]) => ottla(["recover", "--data-dir", directory.path, ...flags]);
+    expect(await recover("--accept-loss")).toMatchObject({ code: 1, stderr: expect.stringContaining(name) });
+    expect(await recover()).toMatchObject({ code: 0, stdout: expect.stringContaining("damaged"), stderr: expect.stringContaining(name) });
+    expect(await recover("--accept-loss", outcome ? "--commit" : "--abort", name)).toMatchObject({ code: 0 });
+    expect(await withNode(directory.path, committed)).toEqual(expected(outcome));
+  },
+);
 
 test("a consumer stops before the transaction with an error, until the file is restored", async () => {
   await using directory = await temporaryDirectory();

@@ -68,7 +68,7 @@ describe("a connection is closed and others are served when it sends", () => {
   });
 });
 
-test("a byte at a time gets nobody an open connection for long", async () => {
+test("a connection that sends one byte at a time is closed", async () => {
   const socket = await connect();
   socket.resume();
   const closed = once(socket, "close");
@@ -89,7 +89,7 @@ test("connections that are broken off at any moment leave nothing behind", async
   expect(node.process.errors).not.toMatch(/"level":[56]0/);
 });
 
-test(`${idleConnections} idle connections cost little, others are served, and all of it comes back`, async () => {
+test(`${idleConnections} idle connections use little memory, and other clients are served meanwhile and afterwards`, async () => {
   const before = await node.residentBytes();
   const sessions: http2.ClientHttp2Session[] = [];
   try {

@@ -82,7 +82,7 @@ async function serves(): Promise<void> {
 const request = framed(kafka.apis.metadata, 9, topicAsked);
 
 // First, because what others leave behind would be counted with it.
-test("2000 idle connections cost little, others are served, and all of it comes back", async () => {
+test("2000 idle connections use little memory, do not block other clients, and are released when they close", async () => {
   await serves();
   const before = await node.residentBytes();
   const sockets: net.Socket[] = [];
@@ -117,7 +117,7 @@ describe("a connection is closed and others are served when it sends", () => {
   });
 });
 
-test("half a request that stays holds up nobody", async () => {
+test("an incomplete request does not block other clients", async () => {
   const socket = await connect();
   socket.write(request.subarray(0, request.length - 1));
   await serves();
@@ -141,7 +141,7 @@ test("a thousand connections that come and go at any byte leave nothing behind",
   expect((await node.residentBytes()) - before).toBeLessThan(120 << 20);
 });
 
-test("clients that ask for much and read nothing cost no more than is set aside for answers", async () => {
+test("clients that send large fetches and read no responses use a bounded amount of memory", async () => {
   const producer = await connect();
   for (let i = 0; i < 20; i++) await ask(producer, kafka.apis.produce, 7, batchOf(900_000));
   const before = await node.residentBytes();

@@ -156,7 +156,7 @@ test("a command of a former broker epoch is refused, and one that is sent again 
   await second.close();
 });
 
-test("a follower of a former incarnation is refused, and one that asks with a former broker epoch is fed nothing", async () => {
+test("a follower with an unknown incarnation id is rejected, and a follower with a previous broker epoch gets no records", async () => {
   const former = new Dialled(await dial(services.session));
   const formerEpoch = await register(former, 3);
   await former.close();

@@ -89,7 +89,7 @@ test("a start can be aborted, and the next one finds directory and port free", a
   expect(node.health.ready).toBe(true);
 });
 
-test("closing twice is closing once, and says that nothing was wrong", async () => {
+test("two concurrent calls of close() both succeed, and `closed` reports no error", async () => {
   const node = await Node.start({ config: settings(0), logger: silentLogger });
   await Promise.all([node.close(), node.close()]);
   expect(await node.closed).toBeNull();

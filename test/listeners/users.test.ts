@@ -81,7 +81,7 @@ test("clients over gRPC authenticate again as often as connections.max.reauth.ms
   expect(await ottla.admin().listOffsets([{ topic: "orders", partition: 0, at: "latest" }])).toMatchObject([{ offset: sent }]);
 });
 
-test("with rights on, metrics are for those who may describe the cluster", async () => {
+test("with ACLs enabled, metrics require the permission to describe the cluster", async () => {
   const node = await startSecured({ "authorizer.class.name": "acl", "super.users": "User:admin" });
   // The first users are there a moment after the node.
   await vi.waitFor(async () => expect(await statusOf(node, "/metrics", "admin:pencil")).toBe(200), { timeout: 30_000 });

@@ -79,7 +79,7 @@ test("a stream application is told to take a new id, because a reset of its offs
     expect((await back(both)).groups).toMatchObject([{ state: "not copied", detail: expect.stringContaining("with a new id") }]);
   }));
 
-test("before the finish only the groups go back", () =>
+test("before the finish, mirror back copies only the groups' offsets", () =>
   withOrders({}, async (both, source, target) => {
     await send(source, numbered(3));
     await startAndCatchUp(both);
@@ -148,7 +148,7 @@ test("a run that finds nothing new counts as proof that no tombstone is missed",
     expect((await back(both)).topics).toMatchObject([{ lag: 0, problem: null }]);
   }));
 
-test("records that were copied back, or written since, are not taken for those of a forgotten producer", () =>
+test("status and verify do not report records that were copied back, or written since, as late writes to the source", () =>
   withOrders({}, async (both, source, target) => {
     const copiedBack = (lag: number | null) => ({ state: "copied back", lag, problem: null });
     await source.admin.createTopic({ name: "quiet", partitions: 1 });

@@ -141,7 +141,7 @@ test("the rate limits the copy", () =>
     expect(mirror.copiedBytes).toBeLessThan(55_000);
   }));
 
-test("a rehearsal is deleted and copied again, once a broker that was down has removed its logs", () =>
+test("a topic from a rehearsed move is deleted, and copied again once a broker that was down has removed its logs", () =>
   withOrders({ target: { nodes: 3 } }, async (both, source, target) => {
     await send(source, ["a"]);
     await startAndCatchUp(both);
@@ -229,7 +229,7 @@ test("records that the target loses in a quiet partition are copied again", () =
     expect(await placed(target)).toHaveLength(5);
   }));
 
-test("a rehearsal's log on a broker that missed its reassignment does not come back", () =>
+test("records from a rehearsed move do not reappear from a broker that missed their reassignment and deletion", () =>
   withOrders({ target: { nodes: 3 } }, async (both, source, target) => {
     const all = [0, 1, 2];
     await source.admin.createPartitions("orders", all.length);
@@ -308,7 +308,7 @@ test("a finished topic that is deleted does not come back", () =>
     expect(await target.admin.listTopics()).not.toContain("orders");
   }));
 
-test("two unclean elections stop the copy, although the first leader's log is longer than it", () =>
+test("the copy stops after two unclean elections in the source, although the source's log is then longer than the copy", () =>
   new TwoClusters(1, { nodes: 3 }).run(async (both) => {
     const { source, target } = both;
     const configs = { "min.insync.replicas": "1", "unclean.leader.election.enable": "true" };

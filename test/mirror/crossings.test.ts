@@ -76,7 +76,7 @@ test("a tiered topic is copied from one object store into the other, and is sear
     expect(await placed(target)).toEqual(await placed(source));
   }));
 
-test("a tiered rehearsal leaves nothing in the next copy", () =>
+test("a tiered topic from a rehearsed move leaves no records in the next copy", () =>
   withOrders({ configs: TIERED, source: backedUp("source"), target: backedUp("target") }, async (both, source, target) => {
     await startAndCatchUp(both);
     await both.finish();

@@ -21,7 +21,7 @@ test("a group is ready once it has stopped, and continues with the next record",
     expect(read).toEqual(["n2", "n3"]);
   }));
 
-test("a rewind follows until the group has moved, and then nothing overwrites it", () =>
+test("a group's rewind in the source is copied, but once the group has committed in the target, nothing overwrites its offset", () =>
   withOrders({}, async (both, source, target) => {
     await send(source, numbered(9));
     both.start();
@@ -157,7 +157,7 @@ test.each(["other", "orders", null])("a group waits for its offset in an open tr
   }),
 );
 
-test("a group waits until the advice has given each of its partitions a position", () =>
+test("a group with offsets beyond the copy stays waiting until each partition is reset as the status advises", () =>
   withOrders({}, async (both, source, target) => {
     const at = (offset: number) => [0, 1].map((partition) => ({ ...ORDERS, partition, offset }));
     await source.admin.createPartitions("orders", 2);

@@ -80,7 +80,7 @@ test("progress beyond the copy does not hide the jobs that are sent after a fail
     expect(await drain(both, target)).toEqual(["new"]);
   }));
 
-test("new jobs run at the offsets of finished ones that the target has lost", () =>
+test("after the target loses finished jobs, new jobs at the same offsets still run", () =>
   withOrders({}, async (both, source, target) => {
     await startAndCatchUp(both);
     await target.admin.alterConfigs([{ resource: { topic: "orders" }, set: { "flush.policy": "os" } }]);
@@ -94,7 +94,7 @@ test("new jobs run at the offsets of finished ones that the target has lost", ()
     expect(await drain(both, target)).toEqual(["new"]);
   }));
 
-test("new jobs run at the offsets of finished ones that the source has lost", () =>
+test("after the source loses finished jobs, new jobs at the same offsets still run in the target", () =>
   withOrders({ configs: { "flush.policy": "os" } }, async (both, source, target) => {
     await send(source, numbered(3));
     await drain(both, source);
@@ -120,7 +120,7 @@ test("jobs that the source runs after the finish do not hide those of the target
 test.each([
   ["known", "are missing in the target"],
   ["unknown", "are missing otherwise"],
-])("jobs that were never copied are not said to run again after a failover whose end is %s", (end, detail) =>
+])("after a failover whose end offset is %s, the status calls uncopied jobs missing, not repeated", (end, detail) =>
   withOrders({}, async (both, source, target) => {
     await send(source, ["copied"]);
     await startAndCatchUp(both);
@@ -181,33 +181,37 @@ test("a copy of more blocks than a node has memory for is rejected", async () =>
   await expect(ottla.context.cluster.call("alterShareOffsets", { case: "alterShareOffsets", value })).rejects.toThrow("the limit is 25000");
 });
 
-test.each(["before", "after"])("new jobs run at offsets that the target loses after the finish, with progress copied %s that", (when) =>
-  withOrders({}, async (both, source, target) => {
-    await startAndCatchUp(both);
-    await target.admin.alterConfigs([{ resource: { topic: "orders" }, set: { "flush.policy": "os" } }]);
-    await send(source, numbered(3));
-    await createGroupAt(source, 2);
-    await both.finish();
-    await loseRecords(both, target);
-    await send(target, numbered(4, "new"));
-    if (when === "after") {
-      await drain(both, source);
-      await both.until(async () => expect(await starts(target)).toEqual([3]));
-    }
-    expect(await drain(both, target)).toEqual(numbered(4, "new"));
-  }),
+test.each(["before", "after"])(
+  "when the target loses records after the finish, new jobs at those offsets run, with progress copied %s the loss",
+  (when) =>
+    withOrders({}, async (both, source, target) => {
+      await startAndCatchUp(both);
+      await target.admin.alterConfigs([{ resource: { topic: "orders" }, set: { "flush.policy": "os" } }]);
+      await send(source, numbered(3));
+      await createGroupAt(source, 2);
+      await both.finish();
+      await loseRecords(both, target);
+      await send(target, numbered(4, "new"));
+      if (when === "after") {
+        await drain(both, source);
+        await both.until(async () => expect(await starts(target)).toEqual([3]));
+      }
+      expect(await drain(both, target)).toEqual(numbered(4, "new"));
+    }),
 );
 
-test.each(["source", "target"] as const)("new jobs run in the %s at lost offsets before a reset's", (site) =>
-  withOrders({ configs: { "flush.policy": "os" } }, async (both, source) => {
-    await send(source, numbered(3));
-    await createGroupAt(source, 3);
-    await loseRecords(both, source);
-    await send(source, numbered(4, "new"));
-    await startAndCatchUp(both);
-    await both.finish();
-    expect(await drain(both, both[site])).toEqual(numbered(4, "new"));
-  }),
+test.each(["source", "target"] as const)(
+  "when records below a group's reset offset are lost, new jobs at those offsets run in the %s",
+  (site) =>
+    withOrders({ configs: { "flush.policy": "os" } }, async (both, source) => {
+      await send(source, numbered(3));
+      await createGroupAt(source, 3);
+      await loseRecords(both, source);
+      await send(source, numbered(4, "new"));
+      await startAndCatchUp(both);
+      await both.finish();
+      expect(await drain(both, both[site])).toEqual(numbered(4, "new"));
+    }),
 );
 
 test("a reset beyond the log's end outlasts a restart", () =>

@@ -140,7 +140,7 @@ test("a mirror that may have missed a tombstone stops, and verify finds the key 
     expect((await verify(both.route(), () => {}))[0]?.problems).toEqual([expect.stringContaining("offset 0 has another latest value")]);
   }));
 
-test("a compacted topic that lags for longer than delete.retention.ms is only idle while nothing uncopied is compacted", () =>
+test("a compacted topic that lags for longer than delete.retention.ms is idle, not stopped, if no uncopied record was compacted", () =>
   withOrders({ configs: { ...COMPACTED, "delete.retention.ms": "5000" } }, async (both, source) => {
     await send(source, ["a=1"]);
     await startAndCatchUp(both);
@@ -223,7 +223,7 @@ function ageSyncedTime(both: TwoClusters, minutes: number): Promise<void> {
   return both.route().target.setTopic("orders", { "mirror.synced.ms": String(syncedMs) });
 }
 
-test("a topic without lag is idle once its mirror is overdue, which does not block the finish", () =>
+test("a topic without lag is shown as idle when its mirror has not reported for too long, which does not block the finish", () =>
   withOrders({}, async (both, source) => {
     await send(source, ["a"]);
     await startAndCatchUp(both);
@@ -240,7 +240,7 @@ test("a topic without lag is idle once its mirror is overdue, which does not blo
     expect((await status(both.route())).topics).toMatchObject([{ state: "copying", problem: null }]);
   }));
 
-test("a topic behind an open transaction is idle only without a mirror", () =>
+test("a topic that waits for an open transaction is shown as idle only when no mirror is running", () =>
   withOrders({}, async (both, source) => {
     const waiting = (state: string) => [{ state, problem: expect.stringContaining("open transaction") }];
     await startAndCatchUp(both);

@@ -23,7 +23,7 @@ const dataKeys = (at: Operated) =>
     .keys()
     .filter((key) => !key.startsWith("claims/"));
 
-test("a staging copy that starts after production writes and deletes nothing, and both say so", async () => {
+test("a staging copy that starts later than production neither writes to nor deletes from the store, and both clusters report the conflict", async () => {
   await using at = await copied();
   await at.startNode(1);
   await at.pass(1000);
@@ -78,7 +78,7 @@ test("a take-over by the wrong cluster deletes nothing while the other runs", as
   expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
 });
 
-test("a copy from before a move gives way in the new store, although the old claim was copied there again", async () => {
+test("a copy made before the cluster moved to a new store yields that store to the cluster, even if the old claim was copied there again", async () => {
   await using at = await copied();
   at.copyStore(OTHER);
   await at.startNode(1, { "remote.storage.url": OTHER });
@@ -132,7 +132,7 @@ test("a staging copy with a copy of the store needs no command, and production d
   expect([await at.read("archive", at.client("node-9:9093")), await at.newest(OTHER)]).toMatchObject([records(60), { problems: [] }]);
 });
 
-test("a staging copy that has had a store of its own gives way when it is given production's", async () => {
+test("a staging copy that had its own store does not take over production's store when it is pointed at it", async () => {
   await using at = await Operated.with({ orders: {} });
   await at.stop(1);
   const directory = await at.copy(1);
@@ -165,27 +165,30 @@ test("a directory that is put back takes the store over, and the later restore p
 test.each([
   ["other records at the same offsets", 10, needsConsent],
   ["no records", 0, working],
-])("a take-over by a cluster that is ahead, after its copy has uploaded %s", async (_, count, expected) => {
-  const settings = { "remote.backup.retention.ms": 60_000 };
-  await using at = await Operated.with({ archive: TIERED }, settings);
-  await at.stop(1);
-  const earlier = await at.copy(1);
-  await at.startNode(1, settings);
-  await at.send("archive", 20);
-  await at.pass(1000);
-  await at.stop(1);
-  const later = await at.copy(1);
-  await at.replace(1, earlier);
-  await at.startNode(1, settings);
-  await at.after(at.admin().takeOverBackup({ acceptLoss: true }));
-  await at.send("archive", count);
-  await at.pass(1000);
-  await at.replace(1, later);
-  await at.startNode(1, settings);
-  expect(await at.after(at.admin().takeOverBackup())).toMatchObject(expected);
-  expect(await at.after(at.admin().takeOverBackup({ acceptLoss: true }))).toMatchObject(working);
-  expect(await at.read("archive")).toEqual(records(80));
-});
+])(
+  "a cluster that is ahead of its old copy needs acceptLoss to take the store back only if records would be lost: the copy uploaded %s",
+  async (_, count, expected) => {
+    const settings = { "remote.backup.retention.ms": 60_000 };
+    await using at = await Operated.with({ archive: TIERED }, settings);
+    await at.stop(1);
+    const earlier = await at.copy(1);
+    await at.startNode(1, settings);
+    await at.send("archive", 20);
+    await at.pass(1000);
+    await at.stop(1);
+    const later = await at.copy(1);
+    await at.replace(1, earlier);
+    await at.startNode(1, settings);
+    await at.after(at.admin().takeOverBackup({ acceptLoss: true }));
+    await at.send("archive", count);
+    await at.pass(1000);
+    await at.replace(1, later);
+    await at.startNode(1, settings);
+    expect(await at.after(at.admin().takeOverBackup())).toMatchObject(expected);
+    expect(await at.after(at.admin().takeOverBackup({ acceptLoss: true }))).toMatchObject(working);
+    expect(await at.read("archive")).toEqual(records(80));
+  },
+);
 
 test.each(["damaged", "deleted"])("a take-over needs consent although the other copy's newest restore point is %s", async (fate) => {
   await using at = await copied();

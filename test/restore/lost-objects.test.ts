@@ -152,26 +152,29 @@ test("the status is not up to date until a restore point has the repair", async 
 });
 
 describe("tiered records whose object is lost", () => {
-  test.each(["extents", "pages"] as const)("are named, fail a consumer, and can be given up alone (%s)", async (kind) => {
-    await using at = await Operated.with({ archive: TIERED });
-    const { key, from, until } = (await at.objectsOf("archive"))[kind][kind === "pages" ? 0 : 1]!;
-    at.bucket().delete(key);
-    await at.restart();
-    const problem = {
-      topic: "archive",
-      partition: 0,
-      offsets: { from, until },
-      reason: expect.stringContaining("--accept-loss --topic archive"),
-    };
-    expect(await at.status()).toMatchObject({ behind: true, problems: [problem] });
-    await expect(at.read("archive")).rejects.toThrow("the object is missing");
-    await at.send("archive", 10);
-    await at.pass(1000);
-    expect(await at.after(at.admin().acceptBackupLoss({ topic: "archive", partition: 0 }))).toMatchObject(working);
-    expect([await at.read("archive"), await at.newest()]).toMatchObject([records(70, { from, until }), { problems: [] }]);
-  });
+  test.each(["extents", "pages"] as const)(
+    "are reported in the status, make a consumer fail, and can be given up without losing other records (%s)",
+    async (kind) => {
+      await using at = await Operated.with({ archive: TIERED });
+      const { key, from, until } = (await at.objectsOf("archive"))[kind][kind === "pages" ? 0 : 1]!;
+      at.bucket().delete(key);
+      await at.restart();
+      const problem = {
+        topic: "archive",
+        partition: 0,
+        offsets: { from, until },
+        reason: expect.stringContaining("--accept-loss --topic archive"),
+      };
+      expect(await at.status()).toMatchObject({ behind: true, problems: [problem] });
+      await expect(at.read("archive")).rejects.toThrow("the object is missing");
+      await at.send("archive", 10);
+      await at.pass(1000);
+      expect(await at.after(at.admin().acceptBackupLoss({ topic: "archive", partition: 0 }))).toMatchObject(working);
+      expect([await at.read("archive"), await at.newest()]).toMatchObject([records(70, { from, until }), { problems: [] }]);
+    },
+  );
 
-  test("are named once a consumer has met them, and are back with their object", async () => {
+  test("are reported once a consumer has failed on them, and can be read again when their object is restored", async () => {
     await using at = await Operated.with({ archive: TIERED });
     const { key, from, until } = (await at.objectsOf("archive")).extents[1]!;
     at.bucket().damage(key);

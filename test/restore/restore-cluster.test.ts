@@ -18,7 +18,7 @@ const offset = (group: string, at: number, topic = 0): Fact => ({
 });
 
 describe("the logs", () => {
-  test("keep their offsets, from the cut's start to its end", async () => {
+  test("keep their offsets, from the restore point's start offset to its end offset", async () => {
     await using at = new Machines();
     await writeBackup(at.stores, [
       { ...orders, name: "trimmed", cut: { startOffset: 1 } },
@@ -83,7 +83,7 @@ describe("the logs", () => {
     expect(await at.read("orders")).toEqual(ORDERS);
   });
 
-  test("of a stream application's time notes are empty", async () => {
+  test("of a stream application's task-times topic are restored empty", async () => {
     await using at = new Machines();
     const compacted = { ...orders, configs: { "cleanup.policy": "compact" } };
     const topics = [orders, ...["app-program", "app-task-times", "other-task-times"].map((name) => ({ ...compacted, name }))];

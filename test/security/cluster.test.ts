@@ -132,7 +132,7 @@ test("a node whose certificate the others refuse says so in its own log", async 
   ]);
 });
 
-test("a node that is only a broker does all that it must with a certificate that makes no controller of it", async () => {
+test("a broker-only node joins and replicates with a certificate that has only the broker role", async () => {
   await using cluster = await openCluster();
   const own = { "controller.quorum.voters": `1@127.0.0.1:${cluster.nodePorts[0]}`, "node.security.protocol": "SSL" };
   const names = ["127.0.0.1", "urn:ottla:node:2", "urn:ottla:role:broker"];
@@ -150,7 +150,7 @@ test("a node that is only a broker does all that it must with a certificate that
   for (const partition of [0, 1]) expect(await ottla.producer().send("orders", { value: "both", partition })).toMatchObject({ offset: 0 });
 });
 
-test("a running cluster moves over in two rolling restarts, while records are written", async () => {
+test("a running cluster switches to TLS between nodes in two rolling restarts, while records are written", async () => {
   await using cluster = await openCluster();
   await Promise.all(IDS.map((id) => cluster.start(id, {})));
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap });

@@ -180,7 +180,7 @@ test.each([
   });
 });
 
-test("a node that has served goes on with a rule for principals that cannot be used, and refuses whom it might concern", async () => {
+test("an existing node starts despite an unsupported principal mapping rule, and rejects the clients that reach that rule", async () => {
   await using files = await CertificateFiles.create();
   await (await start(files, {})).close();
   const logged: string[] = [];

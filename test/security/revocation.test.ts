@@ -115,7 +115,7 @@ test("connections are closed, on every listener, once their certificates are rev
   await dial(grpc.address, bob);
 });
 
-test("a node leaves a node whose certificate is revoked", async () => {
+test("a node disconnects from a peer whose certificate is revoked, and does not reconnect", async () => {
   const { security, clock, replaceList } = await open(await authority.revoke([]));
   const other = await authority.issue({ subject: "CN=node-2", names: ["127.0.0.1", "urn:ottla:node:2"] });
   const keys = { ...other, ca: authority.cert };

@@ -23,7 +23,7 @@ const redirectTo =
   (_, response) =>
     void response.writeHead(302, { location: location(), connection: "close" }).end();
 
-test("a server that cannot be reached is named with the reason, and one with a private authority with what mends it", async () => {
+test("the error for an unreachable JWKS server gives the reason, and suggests NODE_EXTRA_CA_CERTS for a private CA", async () => {
   const secured = await listen(createServer(await (await TestAuthority.create()).issue(), (_, response) => void response.end("{}")));
   const signal = AbortSignal.timeout(60_000);
   await expect(readTokenKeys(`https://127.0.0.1:${secured}/keys`, signal)).rejects.toThrow(

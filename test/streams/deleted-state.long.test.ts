@@ -2,7 +2,7 @@ import { rm } from "node:fs/promises";
 import { expect, test } from "vitest";
 import { counting } from "./counting.test.kit.ts";
 
-test("a deleted state directory is told when it can no longer be written, and restored", async () => {
+test("a program whose state directory was deleted fails when it cannot write, and restores its state at the next start", async () => {
   await using rig = await counting();
   await rm(rig.stateDirectory, { recursive: true });
   // LevelDB collects 32 MB before it begins another file, and as much again before it tells that this has failed.

@@ -5,7 +5,7 @@ import { TestNode } from "@ottla/testbed";
 import { expect, test } from "vitest";
 import { counted, counting, letters } from "./counting.test.kit.ts";
 
-test("a deleted input is told, and read again once it is there", async () => {
+test("a deleted input topic is logged, and read again once it is recreated", async () => {
   await using rig = await counting();
   await rig.admin.deleteTopics([letters.name]);
   await expect.poll(() => rig.told).toContainEqual(expect.stringMatching(/"letters" was deleted; .*ottla topic create letters/));
@@ -54,7 +54,7 @@ test("results wait for a deleted output until it is made again", async () => {
 });
 
 test.each(["program-counts-input", "program-counts-changelog"])(
-  "without its topic %s a program ends, and is not continued by mistake",
+  "a program fails when its internal topic %s is deleted, and does not start again under the same id",
   async (name) => {
     await using rig = await counting();
     await rig.admin.deleteTopics([name]);

@@ -9,14 +9,14 @@ const stride = Number(process.env["SWEEP_STRIDE"]);
 const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, at) => at + 1);
 
 // Seed 924 has a task that waits while two of its notes are on their way. Seed 1787 joins one table before and after `keyBy`.
-test.each([924, 1787])("a drawn program that once failed agrees with the reference (seed %i)", async (seed) => {
+test.each([924, 1787])("a random program that once failed agrees with the reference (seed %i)", async (seed) => {
   const drawn = drawBasicCase(seed);
   expect([...(await runLocally(drawn)), ...(await runOnCluster(drawn))]).toEqual([]);
 });
 
 // Seed 12284 repeats the changes of a grouped table. In 14641 a join gets a record while it asks whether its writers are done. In 30032
 // alarms follow a join that has nothing more to emit.
-test.each([12284, 14641, 30032])("a drawn program with all steps that once failed agrees with the reference (seed %i)", async (seed) => {
+test.each([12284, 14641, 30032])("a random program with all steps that once failed agrees with the reference (seed %i)", async (seed) => {
   const drawn = drawCase(seed);
   expect([...(await runLocally(drawn)), ...(await runOnCluster(drawn))]).toEqual([]);
 });
@@ -60,17 +60,17 @@ test.each([2, 3])("at least once, a crash does not remove a table's row from its
 });
 
 test.each(seedsUpTo(Math.floor(160 / stride)))(
-  "a drawn program agrees with the reference, whatever its processes, pace and restarts (seed %i)",
+  "a random program agrees with the reference, whatever its processes, pace and restarts (seed %i)",
   async (seed) => {
     expect(await runOnCluster(drawCase(seed))).toEqual([]);
   },
 );
 
-test.each(seedsUpTo(Math.ceil(16 / stride)))("a drawn program agrees with the reference on Kafka's protocol (seed %i)", async (seed) => {
+test.each(seedsUpTo(Math.ceil(16 / stride)))("a random program agrees with the reference on Kafka's protocol (seed %i)", async (seed) => {
   expect(await runOnCluster(drawCase(seed), "kafka")).toEqual([]);
 });
 
-test("drawn programs agree with the reference in `testProgram`", async () => {
+test("random programs agree with the reference in `testProgram`", async () => {
   for (const seed of seedsUpTo(1_000 / stride))
     expect({ seed, differences: await runLocally(drawCase(seed)) }).toEqual({ seed, differences: [] });
 });

@@ -4,7 +4,7 @@ import { run, stream, tumbling } from "@ottla/streams";
 import { expect, test } from "vitest";
 import { BOOTSTRAP, cluster } from "../cluster/three-nodes.test.kit.ts";
 
-test("windows end without further records if time goes on by itself", async () => {
+test("with idleAfter, windows close without further records", async () => {
   const { clock, ottla, program: host } = await cluster();
   await clock.run(ottla.admin().createTopics(["clicks", "counts"].map((name) => ({ name, partitions: 2 }))));
   const counts = stream("clicks", json<number>())

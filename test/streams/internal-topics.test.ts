@@ -71,7 +71,7 @@ test("a deleted copy of the offsets comes back compacted, and the program contin
     expect(described?.configs[0]?.value).toBe("compact");
   }));
 
-test("a program warns that it continues from the copy of its offsets, because a reset may have gone with the group", () =>
+test("a program whose group was deleted continues from its saved copy of the offsets, and warns that an offset reset may be lost", () =>
   simulated({ protocol: "kafka" }, async (s) => {
     const runOnce = async (): Promise<void> => {
       await using _ = await s.start(counts);
@@ -86,7 +86,7 @@ test("a program warns that it continues from the copy of its offsets, because a 
     expect(s.logged).toEqual([expect.stringMatching(/offsets of .*in-0.* have expired.*reset them again/)]);
   }));
 
-test("a reset outlasts the group once the program has started, even without a record to process", () =>
+test("an offset reset survives the deletion of the group once the program has started, even without a record to process", () =>
   simulated({ protocol: "kafka" }, async (s) => {
     const runOnce = async (): Promise<void> => {
       await using _ = await s.start(stream("in", string()).to("out"));

@@ -110,15 +110,18 @@ describe("after the offsets of its group have expired", () => {
     expect(await cluster.process("ad", "d1", { stateDirectory })).toEqual(["a1", "b1", "a2", "c1", "a3", "d1"]);
   });
 
-  test.each(["exactly-once", "at-least-once"] as const)("so does one without state, %s, and a reset still counts", async (guarantee) => {
-    await using cluster = await imitated("kafka-4");
-    const copy = stream(letters).to(topic(counted.name, string()));
-    await cluster.process("ab", "b", { guarantee }, copy);
-    await cluster.admin.deleteGroups(["program"]);
-    expect(await cluster.process("c", "c", { guarantee }, copy)).toEqual(["a", "b", "c"]);
-    await cluster.admin.commitGroupOffsets("program", [{ topic: letters.name, partition: 0, offset: 1 }]);
-    expect(await cluster.process("d", "d", { guarantee }, copy)).toEqual(["a", "b", "c", "b", "c", "d"]);
-  });
+  test.each(["exactly-once", "at-least-once"] as const)(
+    "a stateless program continues where it was, %s, and still obeys an offset reset",
+    async (guarantee) => {
+      await using cluster = await imitated("kafka-4");
+      const copy = stream(letters).to(topic(counted.name, string()));
+      await cluster.process("ab", "b", { guarantee }, copy);
+      await cluster.admin.deleteGroups(["program"]);
+      expect(await cluster.process("c", "c", { guarantee }, copy)).toEqual(["a", "b", "c"]);
+      await cluster.admin.commitGroupOffsets("program", [{ topic: letters.name, partition: 0, offset: 1 }]);
+      expect(await cluster.process("d", "d", { guarantee }, copy)).toEqual(["a", "b", "c", "b", "c", "d"]);
+    },
+  );
 
   test("a program that has moved between the two protocols counts no record twice", async () => {
     await using cluster = await imitated(null);

@@ -142,7 +142,7 @@ test.each([
   await expect(rig.start({ listen })).rejects.toThrow(message);
 });
 
-test("a port that another process has is told, and so is a process that does not listen", async () => {
+test("a port in use fails the start, and a query fails with advice if another process does not listen", async () => {
   await using rig = await counting();
   await using one = await rig.start();
   await expect(rig.start({ listen: one.address })).rejects.toThrow(/Cannot listen on 127.*in use/);
@@ -164,7 +164,7 @@ test("a listener that others reach is opened with a warning", async () => {
   expect(warnings).toEqual([expect.stringContaining(`opens ${app.address} to the network WITHOUT ENCRYPTION`)]);
 });
 
-test("a process that runs another version of the program is not asked for what that does not have", async () => {
+test("a query fails with the reason if another process runs a version of the program without that table", async () => {
   await using rig = await counting();
   const { counts, frequent, perMinute } = rig;
   await using one = await rig.start();

@@ -171,7 +171,7 @@ test("a record that fails ends the program, is left out, or goes to a topic with
   ]);
 });
 
-test("a topic may get partitions while a program reads it, unless the program remembers something by key", async () => {
+test("when an input topic gets more partitions, a stateless program reads them and a stateful program fails", async () => {
   await using rig = await counting({ logger: silentLogger });
   const { ottla, node } = rig;
   await using counter = await rig.start();
@@ -185,7 +185,7 @@ test("a topic may get partitions while a program reads it, unless the program re
   await expect(counter.finished).rejects.toThrow(/has 2 partitions, and the program's input now has 3.*new id/);
 });
 
-test("a program that remembers something else under the same name is refused, and works under another", async () => {
+test("a program whose store has changed its meaning is rejected under the same store name, and starts under a new name", async () => {
   await using rig = await counting();
   await (await rig.start()).close();
   const options = { bootstrap: rig.node.bootstrap, id: "counting", stateDirectory: rig.node.directory };
@@ -266,7 +266,7 @@ test("a program that catches up drops nothing that came in time, though partitio
   expect(app.status.dropped).toEqual({});
 });
 
-test("a record from the future that its topic has taken goes through the topics of the program, too", async () => {
+test("a record with a future timestamp that its input topic accepted also passes the program's internal topics", async () => {
   await using rig = await counting();
   const ofAnyTime = { "message.timestamp.after.max.ms": "9223372036854775807" };
   await rig.ottla.admin().alterConfigs(["words", "counts"].map((name) => ({ resource: { topic: name }, set: ofAnyTime })));
@@ -288,7 +288,7 @@ test.each([
     { id: "my program" },
     /"my program": it must be 1 to 150 letters/,
   ],
-])("%s is told at once", async (_, program, options, message) => {
+])("%s makes run() fail immediately", async (_, program, options, message) => {
   await using node = await TestNode.start();
   await expect(run(program, { bootstrap: node.bootstrap, id: "x", stateDirectory: node.directory, ...options })).rejects.toThrow(message);
 });

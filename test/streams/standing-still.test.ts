@@ -59,7 +59,7 @@ async function stopped() {
   };
 }
 
-test("a program that stood still for longer than the cluster keeps offsets goes on where it was", async () => {
+test("a program that was stopped for longer than the offset retention continues where it was", async () => {
   await using rig = await stopped();
   await rig.passDays(30);
   await rig.send();
@@ -67,7 +67,7 @@ test("a program that stood still for longer than the cluster keeps offsets goes 
   await expect.poll(() => app.store(rig.counts).get("a")).toBe(2);
 });
 
-test("offsets that an earlier version has committed stay once a program was started, though no record comes", async () => {
+test("offsets that an earlier version committed no longer expire once the program has started, even without new records", async () => {
   await using rig = await stopped();
   const place = { topic: letters.name, partition: 0 };
   await rig.admin.commitGroupOffsets("counting", [{ ...place, offset: 1, metadata: "for seven days" }]);
@@ -81,7 +81,7 @@ test("offsets that an earlier version has committed stay once a program was star
   await expect.poll(() => app.store(rig.counts).get("a")).toBe(2);
 });
 
-test("without the offsets of its group a program is refused, and goes on where it is told to", async () => {
+test("a program whose group offsets are gone does not start, and continues after the offset reset that the error suggests", async () => {
   await using rig = await stopped();
   await rig.admin.deleteGroups(["counting"]);
   await rig.send();
@@ -107,7 +107,7 @@ test("a topic that was made anew while the program stood still is read from its 
   await expect.poll(() => app.store(rig.counts).get("a")).toBe(2);
 });
 
-test("records that were removed while the program stood still are told", async () => {
+test("a program logs the input records that were deleted while it was stopped", async () => {
   await using rig = await stopped();
   for (let count = 0; count < 3; count++) await rig.send();
   await rig.admin.deleteRecords([{ topic: letters.name, partition: 0, before: 3 }]);

@@ -64,7 +64,7 @@ test.each(["exactly-once", "at-least-once"] as const)(
   },
 );
 
-test("a step that has to know a table from its first value on is refused by a program that has run without it", async () => {
+test("adding an aggregation over an existing table is rejected under the same program id, because it would miss earlier changes", async () => {
   await using node = await TestNode.start();
   await using ottla = new Ottla({ bootstrap: node.bootstrap });
   await ottla.admin().createTopic({ name: "orders", partitions: 1 });

@@ -9,7 +9,7 @@ import { clicks, counted, CountingProcess } from "./counting-process.ts";
 const partitions = 4;
 const keys = Array.from({ length: 20 }, (_, at) => `key-${at}`);
 
-test("when a process of a program is killed, another goes on with its copy, and each record counts once", async () => {
+test("when a process is killed, another continues from its standby copy, and each record is counted once", async () => {
   const directory = await mkdtemp(join(tmpdir(), "ottla-takeover-"));
   const programs: CountingProcess[] = [];
   try {

@@ -119,7 +119,7 @@ test("a record is late by the earlier records of its partition, even if the prog
   expect([await s.values("out"), await s.values("late")]).toEqual([[1], [5]]);
 });
 
-test("results that no step waits for stay in their quiet partition; the status shows them, and one warning is logged", async () => {
+test("a window in a quiet partition stays open if no later step waits for it; the status shows it, and one warning is logged", async () => {
   await using s = await scene(2);
   const warnings: object[] = [];
   const logger: Logger = { ...silentLogger, warn: (details: object) => void ("step" in details && warnings.push(details)) };

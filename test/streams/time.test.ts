@@ -9,7 +9,7 @@ interface Order {
   readonly isSlow: boolean;
 }
 
-test("what a slow process has still to write is not late, however far a fast one is", async () => {
+test("the records of a slow process are not dropped as late, however far ahead a fast process is", async () => {
   await using node = await TestNode.start();
   await using ottla = new Ottla({ bootstrap: node.bootstrap });
   const orders = topic("orders", json<Order>());

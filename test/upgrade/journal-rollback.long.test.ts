@@ -55,13 +55,16 @@ test.skipIf(whyNot !== null)(`the build before the journal refuses a crashed nod
 });
 
 // A broker without a controller, or with one that lags behind, opens its logs before it learns the cluster's level.
-test.skipIf(whyNot !== null)(`it refuses those logs even if the node does not know of metadata.version 10${skipped}`, async () => {
-  await using directory = await temporaryDirectory();
-  await copyOfFormat("9", directory.path);
-  await rm(join(directory.path, "log"), { recursive: true });
-  await copyOfFormat("10-crashed", directory.path, "log");
-  await expectRefusal(directory.path, "directory.id");
-});
+test.skipIf(whyNot !== null)(
+  `the build before the journal rejects a crashed node's logs even if the node does not know of metadata.version 10${skipped}`,
+  async () => {
+    await using directory = await temporaryDirectory();
+    await copyOfFormat("9", directory.path);
+    await rm(join(directory.path, "log"), { recursive: true });
+    await copyOfFormat("10-crashed", directory.path, "log");
+    await expectRefusal(directory.path, "directory.id");
+  },
+);
 
 test.skipIf(whyNot !== null)(`below metadata.version 10, a node can be rolled back even after a crash${skipped}`, async () => {
   await using directory = await temporaryDirectory();

@@ -9,13 +9,13 @@ function recorded(bytesAt: (done: number) => number): MemoryRecord {
   return memory;
 }
 
-test("memory that rises and stays is a level, memory that goes on rising is growth", () => {
+test("memory that rises to a plateau does not count as growth, but memory that keeps rising does", () => {
   const level = recorded((done) => Math.min(100 + done / 200, 200) * MiB);
   expect(level.grows).toBe(false);
   expect(level.tenths().map((bytes) => Math.round(bytes / MiB))).toEqual([105, 155, 200, 200, 200, 200, 200, 200, 200, 200]);
   expect(recorded((done) => (100 + done / 1000) * MiB).grows).toBe(true);
 });
 
-test("a large request near the end is no growth", () => {
+test("a single memory spike near the end does not count as growth", () => {
   expect(recorded((done) => (done === 95_000 ? 200 : 100) * MiB).grows).toBe(false);
 });
