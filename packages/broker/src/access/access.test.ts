@@ -89,7 +89,7 @@ test("rules hold for the address of the client, in each form in which a listener
   ]);
 });
 
-test("a denied request is logged once a minute per operation and resource type, with the command that would allow it", async () => {
+test("a denied request is logged once a minute per principal, operation and resource type, with the command that would allow it", async () => {
   const { access, host, image, logged } = rig();
   for (const name of ["orders", "payments"])
     expect(access.denialError(alice, "write", "topic", name)).toMatchObject({ error: "TOPIC_AUTHORIZATION_FAILED" });
