@@ -31,6 +31,6 @@ test("a field that is added to a large schema is one line, with a few lines arou
   ]);
 });
 
-test("a comparison gives up when too much differs", { tags: "slow" }, () => {
+test("a comparison returns null when too many lines differ", { tags: "slow" }, () => {
   expect(compareLines(numbered("a", 10_000), numbered("b", 10_000))).toBeNull();
 });
