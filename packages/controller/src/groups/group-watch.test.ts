@@ -259,7 +259,7 @@ test("a pause of the controllers does not extend the session of a member that di
   expect(busy.members).toEqual([]);
 });
 
-test("a consumer that gives up its partitions at the last moment stays, and has as long for the next ones", async () => {
+test("a consumer that revokes its partitions just before the rebalance timeout stays, and gets the full timeout for the next revocation", async () => {
   const busy = new BusyController();
   busy.decisions.create({ name: "t", partitions: 6 });
   const { assignment, memberEpoch: epoch } = busy.beat("a");

@@ -334,7 +334,7 @@ test("when a broker is fenced, live in-sync replicas take over, and partitions w
   expect(decisions.partitions("both")[0]).toMatchObject({ leader: 1, isr: [1], elr: [2] });
 });
 
-test("a broker that shuts down gives up its leaderships and is not unfenced again", () => {
+test("a broker that shuts down hands over its leaderships, and stays fenced until it restarts", () => {
   const decisions = cluster(2);
   decisions.create({ name: "t", partitions: 4, replicationFactor: 2 });
   decisions.command(1, { case: "shutdown", value: {} });

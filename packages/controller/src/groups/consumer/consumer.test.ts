@@ -486,7 +486,7 @@ test("a classic static member that restarts with the newer protocol takes its ow
   expect(old.heartbeat()).toBe("UNKNOWN_MEMBER_ID");
 });
 
-test("a static member that stops while it gives up partitions does not keep them from others", () => {
+test("a static member that stops while it revokes partitions does not keep them from other members", () => {
   const rig = new Rig();
   const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
   a.beat({ instanceId: "one" });
