@@ -61,7 +61,7 @@ test("300 open gRPC calls do not block the HTTP API", async () => {
   for (const call of await Promise.all(calls)) call.close();
 });
 
-test("a node that is starting sends an EventSource an empty stream, because it would give up at an error status", async () => {
+test("a starting node sends an EventSource an empty stream, because an EventSource does not reconnect after an error status", async () => {
   const { url } = await open(() => Promise.reject(new ProtocolError("BROKER_NOT_AVAILABLE", "Node 1 is not ready;\ndata: try again")));
   const records = `${url}/api/topics/orders/records`;
   expect((await fetch(records)).status).toBe(503);
