@@ -93,7 +93,7 @@ test("members share the work while one joins and one leaves: each record is proc
   ]);
 });
 
-test("the leader of the controllers, a broker too, is killed under load: no partition changes its member, and each record is processed once", async () => {
+test("the active controller, a broker too, is killed under load: no partition changes its member, and each record is processed once", async () => {
   await using at = await cluster();
   const { clock, ottla, program } = at;
   const admin = ottla.admin();

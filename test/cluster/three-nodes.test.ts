@@ -71,7 +71,7 @@ test.each(IDS)("node %d is killed under load: nothing fails, sending goes on wit
   expect(topic?.partitions.map(({ inSyncReplicas }) => inSyncReplicas.toSorted())).toEqual([IDS, IDS, IDS]);
 });
 
-test("the leader of the controllers, which leads partitions too, is cut off: sending goes on within 5 s, and it comes back in sync", async () => {
+test("the active controller, which leads partitions too, is cut off: sends continue within 5 s, and it comes back in sync", async () => {
   await using at = await cluster();
   const { clock, ottla } = at;
   const admin = ottla.admin();

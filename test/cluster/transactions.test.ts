@@ -96,7 +96,7 @@ test("a new producer with the same transactional id fences the previous one, and
   await clock.run(zombie.ottla.close());
 });
 
-test("each order has one payment, although a worker and the leader of the controllers are killed", async () => {
+test("each order has one payment, although a worker and the active controller are killed", async () => {
   await using at = await cluster();
   const { clock, ottla } = at;
   await withTopics(at, "orders", "payments");
