@@ -115,7 +115,7 @@ describe("produce over gRPC", () => {
     expect(offsets).toEqual(Array.from({ length: 50 }, (_, i) => i));
   });
 
-  test("requests that came before their client went are carried out", async () => {
+  test("requests that arrived before the client disconnected are still executed", async () => {
     const rig = await startBroker();
     const topicId = rig.controller.createTopic("orders", 1);
     await rig.host.clock.advance(50);
