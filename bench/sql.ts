@@ -13,6 +13,7 @@ import { line, machine, median, ratio } from "./support/report.ts";
 
 const SENDERS = 8;
 const BATCH = 1_000;
+const LARGE_BATCH = 10_000;
 const JOB = { text: "x".repeat(100) };
 
 interface PgClient {
@@ -54,13 +55,18 @@ if (isChosen("latency")) {
   console.log(line("commit to consumer, relay in the process", await repeat(() => latencyMs(connected)), "ms", 1));
   console.log(line("commit to consumer, relay elsewhere", await repeat(() => latencyMs(other)), "ms", 1));
 }
-if (isChosen("inserts"))
+for (const size of isChosen("inserts") ? [BATCH, LARGE_BATCH] : []) {
+  const count = 30 * Number(own.jobs);
+  const cpuMs: [number[], number[]] = [[], []];
   await compare(
-    "into the database",
-    () => consumed(30 * Number(own.jobs)),
+    `into the database, ${size} in a transaction`,
+    () => consumed(count, size, cpuMs[0]),
     "plain inserts",
-    () => inserted(30 * Number(own.jobs)),
+    () => inserted(count, size, cpuMs[1]),
   );
+  console.log(line("  CPU time of this process", cpuMs[0].slice(1), "ms"));
+  console.log(line("  with plain inserts", cpuMs[1].slice(1), "ms"));
+}
 stop.abort();
 await relay;
 for (const factor of isChosen("backlog") ? [10, 10, 100] : []) console.log(await drained(factor * Number(own.jobs)));
@@ -78,9 +84,13 @@ async function compare(what: string, ours: () => Promise<number>, peer: string, 
   console.log([line(what, one, "/s"), line(`  ${peer}`, another, "/s"), ratio("  ratio", one, another)].join("\n"));
 }
 
-async function rateOf(count: number, work: () => Promise<unknown>): Promise<number> {
+/** @param cpuMs gets the CPU time that this process has used meanwhile */
+async function rateOf(count: number, work: () => Promise<unknown>, cpuMs?: number[]): Promise<number> {
+  const cpuBefore = process.cpuUsage();
   const startMs = performance.now();
   await work();
+  const { user, system } = process.cpuUsage(cpuBefore);
+  cpuMs?.push((user + system) / 1_000);
   return (1_000 * count) / (performance.now() - startMs);
 }
 
@@ -159,7 +169,7 @@ function insert(tx: unknown, records: readonly { offset: number; value: unknown 
   return (tx as PgClient).query("insert into events select * from unnest($1::bigint[], $2::text[])", columns);
 }
 
-async function consumed(count: number): Promise<number> {
+async function consumed(count: number, size: number, cpuMs: number[]): Promise<number> {
   const name = await newTopic();
   await using producer = ottla.producer();
   await producer.sendAll(
@@ -169,21 +179,30 @@ async function consumed(count: number): Promise<number> {
   await execute(connected, "truncate events");
   await using consumer = ottla.consumer({ group: name, topics: [name], count });
   await consumer.assignment();
-  return await rateOf(count, () => consumer.runExactlyOnce({ database, eachBatch: ({ records }, tx) => insert(tx, records) }));
+  const batch = { records: size, waitMs: 1_000 };
+  return await rateOf(
+    count,
+    () => consumer.runExactlyOnce({ database, batch, eachBatch: ({ records }, tx) => insert(tx, records) }),
+    cpuMs,
+  );
 }
 
-async function inserted(count: number): Promise<number> {
+async function inserted(count: number, size: number, cpuMs: number[]): Promise<number> {
   const value = Buffer.from(JOB.text);
   await execute(connected, "truncate events");
-  return await rateOf(count, async () => {
-    for (let from = 0; from < count; from += BATCH)
-      await inTransaction((tx) =>
-        insert(
-          tx,
-          Array.from({ length: BATCH }, (_, at) => ({ offset: from + at, value })),
-        ),
-      );
-  });
+  return await rateOf(
+    count,
+    async () => {
+      for (let from = 0; from < count; from += size)
+        await inTransaction((tx) =>
+          insert(
+            tx,
+            Array.from({ length: size }, (_, at) => ({ offset: from + at, value })),
+          ),
+        );
+    },
+    cpuMs,
+  );
 }
 
 /** A relay starts behind this many rows. Whether it is done is asked of the topic, because counting the rows would slow it down. */

@@ -31,7 +31,8 @@ async function load(): Promise<void> {
   const starts = filled.getRowsJS().map(([partition, offset]) => ({ topic, partition: Number(partition), offset: Number(offset) }));
   const consumer = ottla.consumer({ group: "warehouse", assign: [topic, ...starts], offsetReset: "earliest" });
   console.log(`Loading ${topic} into ${file}`);
-  await consumer.runExactlyOnce({ database, eachBatch: append });
+  // A warehouse is fastest with few large inserts.
+  await consumer.runExactlyOnce({ database, batch: { records: 10_000, waitMs: 1_000 }, eachBatch: append });
 }
 
 async function append({ partition, records }: ConsumerBatch<ReceivedRecord>, tx: DuckDBConnection): Promise<void> {

@@ -369,3 +369,44 @@ test("a plain run after one with a database commits as usual", async () => {
   await w.run(consumer.close());
   expect(await w.run(w.ottla.admin().fetchGroupOffsets("g"))).toMatchObject([{ offset: 3 }]);
 });
+
+test("with the option batch, a transaction has more than 1,000 records, and only a failing record becomes a dead letter", async () => {
+  await w.produce(...numbered(2_500));
+  const sizes: number[] = [];
+  await w.fresh((ottla) =>
+    ottla.consumer({ ...GROUP, until: "end" }).runExactlyOnce({
+      database: w.database,
+      batch: { records: 2_000, waitMs: 60_000 },
+      deadLetterTopic: "failed",
+      eachBatch({ records }) {
+        if (records.some(({ offset }) => offset === 2_100)) throw new Error("a bad record");
+        sizes.push(records.length);
+      },
+    }),
+  );
+  expect([sizes[0], sizes.reduce((sum, size) => sum + size)]).toEqual([2_000, 2_499]);
+  expect(await w.column("select topic from ottla_outbox")).toEqual(["failed"]);
+});
+
+test.each(["close", "signal"])("records that wait for their batch to fill are stored in one transaction at a %s", async (how) => {
+  const consumer = w.client().consumer(GROUP);
+  const stop = new AbortController();
+  await w.produce("a");
+  const running = consumer.runExactlyOnce({
+    database: w.database,
+    batch: { records: 100, waitMs: 600_000 },
+    signal: stop.signal,
+    async eachBatch({ records }, tx) {
+      for (const record of records) await insert(record, tx);
+    },
+  });
+  await w.run(delay(w.clock, 7_000));
+  await w.produce("b");
+  await w.run(delay(w.clock, 7_000));
+  expect(await w.seen()).toEqual([]);
+  if (how === "close") void consumer.close();
+  else stop.abort();
+  await w.run(running);
+  expect(await w.seen()).toEqual(["a", "b"]);
+  expect(await w.column("select count(distinct xmin::text) from seen")).toEqual([1]);
+});

@@ -47,6 +47,17 @@ export interface RetryOptions {
   readonly maxBackoffMs?: number;
 }
 
+/**
+ * Lets records wait until they make a large batch. A batch is delivered early when the waiting records fill `prefetchBytes`, at the end of
+ * `until: "end"` or `count`, before its partition goes to another member, and when the consumer closes or the run's signal aborts.
+ */
+export interface BatchOptions {
+  /** The most records in a batch, all of one partition: 1 to 1 000 000. */
+  readonly records: number;
+  /** The longest time that a fetched record waits for more records: 0 to 3 600 000 ms. No transaction is open meanwhile. */
+  readonly waitMs: number;
+}
+
 /** The second argument of the callback of `run`. Without `timeoutMs`, only a function that declares this parameter gets it. */
 export interface Attempt {
   /** Aborts when `timeoutMs` has passed. */
@@ -86,7 +97,11 @@ export type RunOptions<R> = {
        */
       readonly deadLetterTopic?: string;
     }
-  | { readonly eachBatch: (batch: ConsumerBatch<R>, attempt: Attempt) => void | Promise<void> }
+  | {
+      readonly eachBatch: (batch: ConsumerBatch<R>, attempt: Attempt) => void | Promise<void>;
+      /** By default a batch has the records that have arrived, without waiting for more. */
+      readonly batch?: BatchOptions;
+    }
 );
 
 /** How `Consumer.runExactlyOnce` processes records: give either `eachRecord` or `eachBatch`. */
@@ -96,6 +111,8 @@ export interface ExactlyOnceOptions<R> {
    * `tx.send` need not be awaited, which is faster. */
   readonly eachRecord?: (record: R, tx: Transaction) => unknown;
   readonly eachBatch?: (batch: ConsumerBatch<R>, tx: Transaction) => unknown;
+  /** Only with `eachBatch`. By default a batch has the records that have arrived, without waiting for more. */
+  readonly batch?: BatchOptions;
   /**
    * The time limit for processing a record, or a batch with `eachBatch`. 30 000 ms by default. If this process crashes, its transaction may
    * stay open this long, and `read_committed` consumers of the output topics wait for it.

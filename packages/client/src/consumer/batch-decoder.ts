@@ -16,8 +16,16 @@ const MAX_FETCHED_BYTES = 2 << 20;
 const MAX_ITEMS = 20_000;
 const ITEM_BYTES = 200;
 
+/** How much to decode for a run with the option `batch`, in place of the limits above. */
+interface BatchLimits {
+  readonly records: number;
+  readonly decodedBytes: number;
+}
+
 /** The records that one call has decoded so far. */
 interface Decoded {
+  readonly maxRecords: number;
+  readonly maxItems: number;
   readonly records: RawRecord[];
   /** The number of records and headers. */
   items: number;
@@ -53,15 +61,26 @@ export class BatchDecoder {
     return this.#unfinished?.partition;
   }
 
+  /** The first offset in the partition's buffer that is not decoded yet. */
+  firstUndecoded({ position, batches: [first] }: Partition): number {
+    return Math.max(position, (first && this.#resumeOffsets.get(first)) ?? 0);
+  }
+
   /** Decodes the next records in the partition's buffer, and removes the batches that are finished.
    * @param isLazy if true, the cursor's `records` are {@link UnreadBatch}es: one for each batch, which decodes its records on demand
    * @returns a cursor from which the consumer delivers the records, and how many bytes were taken from the buffer
    * @throws ConsumeError if the very next record cannot be decoded */
-  async decodeNext(partition: Partition, isLazy: boolean): Promise<{ cursor: Cursor; bytes: number }> {
+  async decodeNext(partition: Partition, isLazy: boolean, limits?: BatchLimits): Promise<{ cursor: Cursor; bytes: number }> {
     const { generation } = partition;
-    const decoded: Decoded = { records: [], items: 0, nextOffset: partition.position };
+    const maxRecords = limits?.records ?? Number.POSITIVE_INFINITY;
+    const maxItems = limits === undefined ? MAX_ITEMS : limits.decodedBytes / ITEM_BYTES;
+    const decoded: Decoded = { maxRecords, maxItems, records: [], items: 0, nextOffset: partition.position };
     const batches: FetchedBatch[] = [];
     let [recordCount, bytes, expandedBytes] = [0, 0, 0];
+    const wantsMore = (): boolean =>
+      limits === undefined
+        ? this.#wantsMore(partition, recordCount, bytes) && expandedBytes < MIN_BYTES
+        : decoded.records.length < maxRecords && expandedBytes + decoded.items * ITEM_BYTES < limits.decodedBytes;
     do {
       const batch = partition.batches[0];
       if (batch === undefined) break;
@@ -73,7 +92,7 @@ export class BatchDecoder {
       try {
         cursor = resumed ?? (await openBatch(batch.bytes, 0, this.#compression, this.#limits));
         if (partition.generation !== generation) break; // a seek has discarded the buffer meanwhile
-        const from = Math.max(partition.position, this.#resumeOffsets.get(batch) ?? 0);
+        const from = this.firstUndecoded(partition);
         stop = isLazy
           ? addUnread(partition, batch, cursor, decoded)
           : addRecords(partition, batch, cursor, { from, isAtRecord: resumed !== null }, decoded);
@@ -98,7 +117,7 @@ export class BatchDecoder {
       bytes += batch.bytes.length;
       recordCount += batch.header.recordCount;
       decoded.nextOffset = batch.header.lastOffset + 1;
-    } while (this.#wantsMore(partition, recordCount, bytes) && expandedBytes < MIN_BYTES);
+    } while (wantsMore());
     const { records, items, nextOffset } = decoded;
     partition.decodedBytes = expandedBytes + items * ITEM_BYTES;
     const highWatermark = partition.recordsEndOffset;
@@ -167,7 +186,7 @@ function addRecords(
     if (offset < from || (endOffset !== null && offset >= endOffset)) continue;
     decoded.nextOffset = offset;
     decoded.items += 1 + headerCount;
-    if (decoded.items > MAX_ITEMS && records.length > 0) return "full";
+    if ((decoded.items > decoded.maxItems && records.length > 0) || records.length >= decoded.maxRecords) return "full";
     let headers: RawRecord["headers"];
     try {
       headers = headerBuffers(cursor.headers);

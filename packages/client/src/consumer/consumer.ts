@@ -426,7 +426,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /**
    * Ends reading, commits the processed records with `autoCommit`, and leaves the group, so that its other members get the partitions at
    * once. Does not wait for the record that is being processed, because its callback may be what calls `close`. Once that callback has
-   * finished, and before the loop or `run` ends, the consumer commits the record and leaves the group.
+   * finished, and before the loop or `run` ends, the consumer commits the record and leaves the group. The same applies to the records
+   * that wait because of the option `batch`, which the callback still gets.
    */
   close(): Promise<void> {
     this.#closed ??= this.#close();
@@ -463,16 +464,26 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   async #close(): Promise<void> {
     this.#commits?.stopTimer();
     this.#stallWatch.stop();
-    this.#closing.abort(new ClosedError("go on consuming", "this consumer"));
-    const isProcessing = this.#source.partitions.all.some(({ processing }) => processing.isActive);
-    const committed = this.#commitLast();
-    this.#finished = committed.then(() => this.#groupPartitions?.leave());
+    const { partitions } = this.#source;
+    // The records that wait for their batch to fill count as being processed: the run gets them before reading ends.
+    const deliversEarly = partitions.deliverEarly(partitions.all, () => void this.#endReading());
+    const committed = deliversEarly ? this.#commitLast() : this.#endReading();
+    const isProcessing = deliversEarly || partitions.all.some(({ processing }) => processing.isActive);
     // Leaving the group waits for the record being processed, whose callback may be awaiting this `close`. Avoid that deadlock: await only
     // the commit.
     await (isProcessing ? committed : this.#finished);
     // `#onClosed` makes the client forget this consumer. Call it only after the callbacks have finished, so that the client's `close` waits
     // too.
     this.#callbacksEnded().then(this.#onClosed, this.#onClosed);
+  }
+
+  /** Ends the reader, commits and leaves the group.
+   * @returns the commit, which never rejects */
+  #endReading(): Promise<void> {
+    this.#closing.abort(new ClosedError("go on consuming", "this consumer"));
+    const committed = this.#commitLast();
+    this.#finished = committed.then(() => this.#groupPartitions?.leave());
+    return committed;
   }
 
   async #callbacksEnded(): Promise<void> {

@@ -1,7 +1,7 @@
 // Where a consumer hands its records to `@ottla/sql`.
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerBatch } from "../records.ts";
-import type { RetryOptions } from "./api.ts";
+import type { BatchOptions, RetryOptions } from "./api.ts";
 import type { Commits } from "./commits.ts";
 import type { RecordBudget } from "./delivery-tracker.ts";
 import type { PartitionSource } from "./partition-source.ts";
@@ -20,6 +20,8 @@ export interface DatabaseRunOptions<R, Tx> {
   /** Await or return every query. The callback runs again after a rollback. */
   readonly eachRecord?: (record: R, tx: Tx) => unknown;
   readonly eachBatch?: (batch: ConsumerBatch<R>, tx: Tx) => unknown;
+  /** Only with `eachBatch`. By default a batch has up to 1 000 records that have arrived, without waiting for more. */
+  readonly batch?: BatchOptions;
   /** For a record that fails in a transaction of its own; one attempt by default. Deadlocks and lost connections do not count. */
   readonly retry?: RetryOptions;
   /** As for `run`, but the record is sent through the database's outbox, whose relay must run. */

@@ -125,7 +125,7 @@ export class FetchResponseHandler {
       partition.startsBeyondEnd = false;
       return this.#options.onPartitionReady(partition);
     }
-    const { bytes, error } = bufferBatches(partition, answer, this.#options.settings.isolation);
+    const { bytes, error } = bufferBatches(partition, answer, this.#options.settings.isolation, host.clock.monotonicMs());
     this.#options.onBuffered(bytes);
     if (error !== null) this.#options.onFailed(partition, error);
     if (partition.ready || partition.isFullyFetched) this.#options.onPartitionReady(partition);

@@ -24,6 +24,7 @@ export function bufferBatches(
   partition: Partition,
   answer: pb.FetchedPartition,
   isolation: 0 | 1,
+  receivedMs: number,
 ): { bytes: number; error: ConsumeError | null } {
   const before = partition.bufferedBytes;
   let error: ConsumeError | null = null;
@@ -45,7 +46,7 @@ export function bufferBatches(
         continue;
       }
       partition.advanceFetchOffset(header.lastOffset + 1, header.leaderEpoch);
-      partition.batches.push({ header, bytes });
+      partition.batches.push({ header, bytes, receivedMs });
       partition.bufferedBytes += bytes.length;
     }
   } catch (cause) {

@@ -45,6 +45,8 @@ export interface FetcherOptions {
   /** Called when a topic without an id has other records at offsets that this consumer had read. */
   readonly onLogChanged: (partition: Partition, change: LogChange, logStartOffset: number) => void;
   readonly onFailed: (partition: Partition, error: ConsumeError) => void;
+  /** Whether the reader wants more records of the partition for its next batch than are buffered. */
+  readonly needsMore: (partition: Partition) => boolean;
 }
 
 /**
@@ -135,8 +137,8 @@ export class Fetcher {
       if (partition.highWatermark > partition.fetchOffset && !partition.isFullyFetched) laggingPartitions++;
       const isFetchInFlight = partition.fetchState.node !== null;
       if (!partition.hasFetchOffset || blocked.has(partition) || isFetchInFlight || partition.isFullyFetched) continue;
-      // A partition is fetched at most about two responses ahead of the reader.
-      if (partition.bufferedBytes >= 2 * limitBytes) continue;
+      // A partition is fetched at most about two responses ahead of the reader, or as far as its next batch needs.
+      if (partition.bufferedBytes >= 2 * limitBytes && !this.#options.needsMore(partition)) continue;
       if (retryAtMs > nowMs) {
         nextRetryMs = Math.min(nextRetryMs, retryAtMs);
         continue;

@@ -17,6 +17,8 @@ export type RawRecord = ReceivedRecord<Uint8Array, Uint8Array>;
 export interface FetchedBatch {
   readonly header: BatchHeader;
   readonly bytes: Uint8Array;
+  /** The monotonic time at which its fetch response arrived. */
+  readonly receivedMs: number;
 }
 
 /** Decoded records of one partition. Those before `index` have been delivered. */
@@ -70,6 +72,8 @@ export class Partition {
    * delivered first.
    */
   heldBack = false;
+  /** Whether the buffered records wait for more, because a run with the option `batch` wants larger batches. */
+  isFilling = false;
   /** The fetch in flight, and when a failed fetch may be retried. */
   readonly fetchState = new FetchState();
   /** Only for a topic without an id, from the first fetch after a seek. */

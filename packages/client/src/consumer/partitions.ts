@@ -4,6 +4,9 @@ import type { Cluster } from "../connection/cluster.ts";
 import { ConsumeError } from "../errors.ts";
 import type { TopicPartition } from "../records.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
+import type { BatchOptions } from "./api.ts";
+import { BatchFill } from "./batch-fill.ts";
+import type { RecordBudget } from "./delivery-tracker.ts";
 import { DroppedRecords } from "./dropped-records.ts";
 import { Fetcher } from "./fetcher.ts";
 import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.ts";
@@ -66,6 +69,7 @@ export class Partitions {
       onDiverged: (partition, offset) => this.#truncated(partition, offset),
       onLogChanged: (partition, change, logStartOffset) => this.#onLogChanged(partition, change, logStartOffset),
       onFailed: (partition, error) => this.#fail(partition, error),
+      needsMore: (partition) => this.#ready.fill?.needsMore(partition) === true,
     });
     this.#ready = new ReadyPartitions(options, this.#fetcher, (partition) => this.markReady(partition));
     const close = (): void => {
@@ -88,6 +92,31 @@ export class Partitions {
   /** Makes the reader get batches that decode their records on demand. Called by `Consumer.unread`. */
   enableLazyDecoding(): void {
     this.#ready.decodesLazily = true;
+  }
+
+  /** Makes {@link next} wait for batches as the option `batch` says, until {@link stopFilling}. */
+  startFilling(batch: BatchOptions, budget: RecordBudget): void {
+    const { cluster, settings } = this.#options;
+    this.#ready.fill = new BatchFill({
+      batch,
+      budget,
+      prefetchBytes: settings.prefetchBytes,
+      clock: cluster.host.clock,
+      firstUndecoded: (partition) => this.#ready.firstUndecoded(partition),
+      wake: () => this.#wake(),
+    });
+    this.#fetcher.schedule();
+  }
+
+  stopFilling(): void {
+    const { fill } = this.#ready;
+    this.#ready.fill = null;
+    fill?.end(this.#all);
+  }
+
+  /** @see BatchFill.deliverEarly */
+  deliverEarly(partitions: readonly Partition[], onDone: () => void, withinMs?: number): boolean {
+    return this.#ready.fill?.deliverEarly(partitions, onDone, withinMs) === true;
   }
 
   /** Whether every partition has been delivered up to its end offset (`until: "end"`). */
@@ -154,7 +183,10 @@ export class Partitions {
    * @throws ConsumeError when a partition cannot continue: `seek` may help */
   async next(signal?: AbortSignal): Promise<Cursor | null> {
     for (;;) {
+      // This may abort either signal.
+      this.#ready.fill?.finishEarlyDeliveries();
       if (this.#options.signal.aborted || signal?.aborted) return null;
+      this.#ready.fill?.update(this.#all, this.#failure !== null);
       const decoding = this.#ready.next(this.#all);
       if (decoding !== null) {
         const cursor = await decoding;

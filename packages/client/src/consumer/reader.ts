@@ -4,7 +4,7 @@ import { ClosedError, OptionError } from "../errors.ts";
 import type { ConsumerBatch } from "../records.ts";
 import { withProcessSpans } from "./run/process-spans.ts";
 import type { Delivered } from "../telemetry/telemetry.ts";
-import type { ExactlyOnceOptions, OnDecodeError, RunOptions } from "./api.ts";
+import type { BatchOptions, ExactlyOnceOptions, OnDecodeError, RunOptions } from "./api.ts";
 import { BadRecords } from "./bad-records.ts";
 import type { Commits } from "./commits.ts";
 import type { ConsumerParts, DatabaseRunOptions } from "./database.ts";
@@ -17,7 +17,7 @@ import { CallingTask } from "./run/calling-task.ts";
 import { DeadLetterWriter } from "./run/dead-letters.ts";
 import { ExactlyOnceRun } from "./run/exactly-once.ts";
 import { ParallelRun } from "./run/parallel-run.ts";
-import { exactlyOnceSettings, runSettings, type RunSettings } from "./run/settings.ts";
+import { batchSetting, exactlyOnceSettings, runSettings, type RunSettings } from "./run/settings.ts";
 
 export interface ReaderOptions {
   readonly client: ClientContext;
@@ -39,6 +39,9 @@ export interface ReaderOptions {
   /** Does the final commit of a closed consumer. Called once the last record is processed. */
   readonly finishClose: () => Promise<void>;
 }
+
+/** Reads until the end, or until the signal aborts. */
+type Run = (signal: AbortSignal | undefined) => Promise<void>;
 
 /** Implements the ways to read from a consumer: `for await` loops, `run` and `runExactlyOnce`. Only one of them may be active at a time. */
 export class Reader<R> {
@@ -95,10 +98,11 @@ export class Reader<R> {
 
   async run(options: RunOptions<R>): Promise<void> {
     const settings = runSettings(options);
-    const { signal } = options;
     // Only ParallelRun implements retries and dead letters, so they need it even with a concurrency of 1.
     const isSequential = settings.concurrency === 1 && settings.retry.attempts === 1 && settings.deadLetterTopic === null;
-    await this.#run(() => (isSequential ? this.#runSequentially(settings, signal) : this.#runInParallel(settings, signal)));
+    await this.#run(settings.batch, options.signal, (signal) =>
+      isSequential ? this.#runSequentially(settings, signal) : this.#runInParallel(settings, signal),
+    );
   }
 
   /** @param commits the commits of the consumer's group
@@ -107,11 +111,12 @@ export class Reader<R> {
     const { client, source, group, closing, onFenced } = this.#options;
     const untraced = exactlyOnceSettings(options);
     const settings = client.telemetry === null ? untraced : withProcessSpans(untraced, client.telemetry, group);
-    const signals = options.signal === undefined ? [closing] : [closing, options.signal];
     const transactionalId = `${group}-${name}`;
     const delivery = this.#delivery;
-    const run = { client, settings, source, delivery, commits, transactionalId, signals, onFenced };
-    await this.#run(() => new ExactlyOnceRun(run).run());
+    const run = { client, settings, source, delivery, commits, transactionalId, onFenced };
+    await this.#run(settings.batch, options.signal, (signal) =>
+      new ExactlyOnceRun({ ...run, signals: signal === undefined ? [closing] : [closing, signal] }).run(),
+    );
   }
 
   async runIntoDatabase<Tx>(options: DatabaseRunOptions<R, Tx>, commits: Commits, settings: ConsumerParts["settings"]): Promise<void> {
@@ -119,13 +124,34 @@ export class Reader<R> {
     if (typeof options.database?.consume !== "function")
       throw new OptionError("database", "Cannot use this database: pass the result of an adapter of @ottla/sql, such as fromPg(pool)");
     const parts = { client, group: commits.group, settings, source, commits, budget: this.#budget, closing };
-    await this.#run(() => options.database.consume(parts, options));
+    await this.#run(batchSetting(options), options.signal, (signal) =>
+      options.database.consume(parts, signal === undefined ? options : { ...options, signal }),
+    );
   }
 
-  async #run(run: () => Promise<void>): Promise<void> {
+  async #run(batch: BatchOptions | null, signal: AbortSignal | undefined, run: Run): Promise<void> {
     this.#begin();
-    this.#running = this.#runAndCleanUp(run);
+    this.#running = this.#runAndCleanUp(() => (batch === null ? run(signal) : this.#runWithFullBatches(batch, signal, run)));
     await this.#running;
+  }
+
+  /** When the caller's signal aborts, the run first gets the records that wait for their batch to fill. */
+  async #runWithFullBatches(batch: BatchOptions, signal: AbortSignal | undefined, run: Run): Promise<void> {
+    const { partitions } = this.#options.source;
+    const ending = new AbortController();
+    const end = (): void => ending.abort(signal?.reason);
+    const endAfterDelivery = (): void => {
+      if (!partitions.deliverEarly(partitions.all, end)) end();
+    };
+    const stopListening = signal === undefined ? null : onAbort(signal, endAfterDelivery);
+    if (signal?.aborted === true) end();
+    partitions.startFilling(batch, this.#budget);
+    try {
+      await run(ending.signal);
+    } finally {
+      stopListening?.();
+      partitions.stopFilling();
+    }
   }
 
   async #runAndCleanUp(run: () => Promise<void>): Promise<void> {
@@ -142,7 +168,8 @@ export class Reader<R> {
   async #runSequentially(settings: RunSettings, signal: AbortSignal | undefined): Promise<void> {
     const { client, group, closing, source } = this.#options;
     const attempt = attemptFunction(client, settings, group);
-    const take = settings.each === "record" ? () => this.#delivery.nextRecord() : () => this.#delivery.nextBatch();
+    const maxRecords = (): number => settings.batch?.records ?? Number.POSITIVE_INFINITY;
+    const take = settings.each === "record" ? () => this.#delivery.nextRecord() : () => this.#delivery.nextBatch(maxRecords);
     // When the signal aborts, interrupt the wait for records, so that the loop ends.
     const stopListening = signal === undefined ? null : onAbort(signal, () => source.partitions.wake());
     try {

@@ -3,6 +3,7 @@ import type { Cluster } from "../connection/cluster.ts";
 import type { ConsumeError } from "../errors.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
 import { BatchDecoder } from "./batch-decoder.ts";
+import type { BatchFill } from "./batch-fill.ts";
 import { CodecWait } from "./codec-wait.ts";
 import type { Fetcher } from "./fetcher.ts";
 import type { Cursor, Partition } from "./partition.ts";
@@ -13,7 +14,7 @@ const TURN_MS = 250;
  * A partition keeps its decoded records until its next turn. Beyond this total, a turn lasts until they are processed. If the reader ends
  * it anyway, by a pause or a redelivery, they are decoded again later.
  */
-const MAX_DECODED_BYTES = 64 << 20;
+export const MAX_DECODED_BYTES = 64 << 20;
 
 interface ReadyPartitionsOptions {
   readonly cluster: Cluster;
@@ -38,6 +39,8 @@ export class ReadyPartitions {
   #turnEndsMs = 0;
   /** Whether the consumer delivers lazily decoded batches (`UnreadBatch`) instead of records. */
   decodesLazily = false;
+  /** Set during a run with the option `batch`. */
+  fill: BatchFill | null = null;
 
   /** @param onDecodable called when a partition no longer waits for a codec */
   constructor(
@@ -57,6 +60,10 @@ export class ReadyPartitions {
   /** Called when the partition may have records to deliver. */
   add(partition: Partition): void {
     if (partition.ready) this.#ready.add(partition);
+  }
+
+  firstUndecoded(partition: Partition): number {
+    return this.#decoder.firstUndecoded(partition);
   }
 
   /** Called when the partition has an error, which `next` throws after its last buffered record. */
@@ -81,6 +88,7 @@ export class ReadyPartitions {
     const partition = this.#pick();
     this.#current = partition;
     if (partition === undefined) return null;
+    this.fill?.onTaken(partition);
     if (partition.undelivered === null && !this.decodesLazily) this.#limitDecoded(all);
     return this.#cursor(partition);
   }
@@ -92,7 +100,7 @@ export class ReadyPartitions {
     const current = this.#current;
     const begun = all.filter((each) => !each.stopped && (each === current || each.undelivered !== null || each.heldBack));
     const hasRoom = begun.reduce((sum, { decodedBytes }) => sum + decodedBytes, 0) <= MAX_DECODED_BYTES;
-    if (!hasRoom || !all.some((each) => each !== current && each.ready)) {
+    if (!hasRoom || !all.some((each) => each !== current && each.ready && !each.isFilling)) {
       this.#turnEndsMs = nowMs + TURN_MS;
       return false;
     }
@@ -123,9 +131,11 @@ export class ReadyPartitions {
     const nowMs = this.#clock.monotonicMs();
     // A large batch keeps the rest of the turn, so that a fast reader decompresses it only once.
     const unfinished = this.#decoder.unfinishedPartition;
-    if (nowMs < this.#turnEndsMs && unfinished?.ready === true && this.#ready.delete(unfinished)) return unfinished;
+    if (nowMs < this.#turnEndsMs && unfinished?.ready === true && !unfinished.isFilling && this.#ready.delete(unfinished))
+      return unfinished;
     this.#turnEndsMs = nowMs + TURN_MS;
     for (const partition of this.#ready) {
+      if (partition.isFilling) continue;
       this.#ready.delete(partition);
       if (partition.ready) return partition;
     }
@@ -142,7 +152,7 @@ export class ReadyPartitions {
     }
     try {
       if (partition.codecWait !== null) return this.#afterWait(partition.codecWait);
-      const { cursor, bytes } = await this.#decoder.decodeNext(partition, this.decodesLazily);
+      const { cursor, bytes } = await this.#decoder.decodeNext(partition, this.decodesLazily, this.fill?.limits);
       this.#fetcher.onBufferFreed(bytes);
       // A seek or the partition's removal increments its `generation`.
       if (cursor.generation !== partition.generation) return "obsolete";

@@ -69,7 +69,7 @@ const OPTIONS_OF_MEMBERS = [
 ];
 
 /** Options of `run`, which users easily pass to the consumer by mistake. */
-const OPTIONS_OF_RUN = ["concurrency", "retry", "order", "deadLetterTopic", "eachRecord", "eachBatch"];
+const OPTIONS_OF_RUN = ["concurrency", "retry", "order", "deadLetterTopic", "eachRecord", "eachBatch", "batch"];
 
 /** Validates the options of a consumer and fills in the defaults.
  * @throws OptionError */

@@ -123,7 +123,7 @@ function causeOf(partition: Partition, isReaderBusy: boolean): Cause | null {
   const { processed, fetchOffset, fetchState, highWatermark } = partition;
   if (partition.processing.isActive || (partition.openBatch.isAtRedelivered && !partition.paused))
     return { cause: "processing", reason: `the record at offset ${processed} is still being processed or retried` };
-  if (partition.paused || partition.failure !== null || (partition.finished && !partition.heldBack)) return null;
+  if (partition.paused || partition.isFilling || partition.failure !== null || (partition.finished && !partition.heldBack)) return null;
   if (partition.ready || partition.heldBack) return partition.suspended ? null : TURN;
   if (partition.unstableSinceMs !== null)
     return { cause: "transaction", reason: "an open transaction has yet to commit the offset at which it starts" };

@@ -24,8 +24,6 @@ import { type Outcome, transact, type Work } from "./transaction.ts";
 const ALIGN_EVERY_MS = 5_000;
 /** No further record is added to a transaction after this time, so that it holds its locks briefly. */
 const MAX_FILL_MS = 100;
-/** With this many records, a multi-row INSERT of up to 32 columns stays below every database's limit on the number of values. */
-const MAX_RECORDS = 1_000;
 
 /** Implements `Consumer.runExactlyOnce` with a database. A transaction has records of one partition. */
 export class DatabaseRun<Tx> {
@@ -211,7 +209,7 @@ export class DatabaseRun<Tx> {
       this.#outage.end();
       if (outcome.kind === "committed") {
         await this.#positions.advance(partition, aligned, outcome.nextOffset);
-        this.#limits.set(partition, Math.min(2 * limit, MAX_RECORDS));
+        this.#limits.set(partition, Math.min(2 * limit, this.#settings.maxRecords));
       }
       return outcome;
     } catch (error) {
@@ -221,7 +219,7 @@ export class DatabaseRun<Tx> {
   }
 
   #limitOf(partition: Partition): number {
-    return this.#limits.get(partition) ?? MAX_RECORDS;
+    return this.#limits.get(partition) ?? this.#settings.maxRecords;
   }
 
   /** @throws the error if it needs an operator */

@@ -5,12 +5,16 @@ import { DEFAULT_TIMEOUT_MS } from "../sql/executor.ts";
 import { runReturned } from "../sql/lending.ts";
 
 const MAX_GROUP_LENGTH = 255;
+/** With this many records, a multi-row INSERT of up to 32 columns stays below every database's limit on the number of values. */
+const DEFAULT_MAX_RECORDS = 1_000;
 
 export type Batch = ConsumerBatch<ReceivedRecord<unknown, unknown>>;
 
 export interface RunSettings<Tx> {
   readonly each: "record" | "batch";
   readonly callback: (next: Batch | Batch["records"][number], tx: Tx) => unknown;
+  /** The most records in a transaction. */
+  readonly maxRecords: number;
   readonly retry: RetrySettings;
   readonly deadLetterTopic: string | null;
   readonly onDecodeError: OnDecodeError;
@@ -26,6 +30,7 @@ export function runSettings<R, Tx>(
     "database",
     "eachRecord",
     "eachBatch",
+    "batch",
     "retry",
     "deadLetterTopic",
     "transactionTimeoutMs",
@@ -47,6 +52,8 @@ export function runSettings<R, Tx>(
   return {
     each: eachRecord === undefined ? "batch" : "record",
     callback: telemetry === null ? untraced : (next, tx) => telemetry.process(next, { group }, () => untraced(next, tx)),
+    // The consumer has validated `batch`, and does the waiting.
+    maxRecords: options.batch?.records ?? DEFAULT_MAX_RECORDS,
     retry: retrySettings(options.retry, 1),
     deadLetterTopic,
     onDecodeError: settings.onDecodeError ?? (deadLetterTopic === null ? "stop" : { deadLetterTopic }),

@@ -159,10 +159,18 @@ export class Handover {
 
   /** Waits until no record of the partitions is in progress. */
   async #finishRecords(leaving: readonly Partition[], signal: AbortSignal): Promise<void> {
-    const { cluster, group } = this.#options;
+    const { cluster, group, partitions } = this.#options;
     const limit = deadline(cluster.host.clock, group.rebalanceTimeoutMs / 2, "Finishing the last records", signal);
-    for (const partition of leaving) partition.revoke();
+    const revoke = (): void => {
+      // Once the reconciliation is cancelled, the partitions are revoked by whatever has cancelled it.
+      if (!signal.aborted) for (const partition of leaving) partition.revoke();
+    };
     try {
+      // Records that wait for their batch to fill are delivered first.
+      await new Promise<void>((resolve) => {
+        const onDone = (): void => resolve(revoke());
+        if (!partitions.deliverEarly(leaving, onDone, group.rebalanceTimeoutMs / 4)) onDone();
+      });
       await waitUntilIdle(leaving, limit.signal);
     } catch {
       signal.throwIfAborted();

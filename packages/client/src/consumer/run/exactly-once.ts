@@ -65,7 +65,7 @@ export class ExactlyOnceRun {
   /** Resolves at the end of the records, or after a signal has aborted.
    * @throws the error of a callback, or a non-retriable error of the cluster; ProtocolError when no broker answers at the start */
   async run(): Promise<void> {
-    const { client, signals, source, delivery, onFenced, transactionalId } = this.#options;
+    const { client, signals, source, delivery, onFenced, transactionalId, settings } = this.#options;
     const { signal } = this.#ending;
     const end = (): void => {
       this.#ending.abort();
@@ -83,7 +83,7 @@ export class ExactlyOnceRun {
       await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
       if (!signal.aborted) onFenced(transactionalId);
       while (!signal.aborted) {
-        const batch = delivery.nextBatch(() => this.#records.limit);
+        const batch = delivery.nextBatch(() => Math.min(this.#records.limit, settings.batch?.records ?? Number.POSITIVE_INFINITY));
         if (batch !== undefined) await this.#process(batch);
         else if (delivery.hasBadRecord) {
           if (await delivery.handleBadRecord(signal)) await this.#process(null);

@@ -2,6 +2,7 @@ import { Fifo, type Logger, onAbort } from "@ottla/runtime";
 import type { RecordBudget } from "../delivery-tracker.ts";
 import type { Cursor, Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
+import { MAX_DECODED_BYTES } from "../ready-partitions.ts";
 import type { RunSettings } from "./settings.ts";
 import { tasksOf, type Task } from "./task.ts";
 
@@ -29,7 +30,7 @@ export type Pause = (wait: Promise<boolean>) => Promise<boolean>;
 export interface ParallelRunOptions {
   readonly source: PartitionSource;
   readonly logger: Logger;
-  readonly settings: Pick<RunSettings, "each" | "order" | "concurrency">;
+  readonly settings: Pick<RunSettings, "each" | "order" | "concurrency" | "batch">;
   /** How many more records may be delivered (the option `count`). */
   readonly budget: RecordBudget;
   /** Any of these signals ends the run, once the tasks in progress are finished. */
@@ -119,7 +120,7 @@ export class ParallelRun {
     const { partition, generation } = cursor;
     const unfinished = this.#unfinishedOf(partition, generation);
     // Records that were processed ahead of the first unfinished one are redelivered after a crash. The lookahead limits their number.
-    const perTake = settings.each === "record" ? MAX_RECORD_TASKS : Number.POSITIVE_INFINITY;
+    const perTake = settings.each === "record" ? MAX_RECORD_TASKS : (settings.batch?.records ?? Number.POSITIVE_INFINITY);
     const maxRecords = settings.order === "key" ? this.#lookahead - unfinished.length : perTake;
     for (const task of tasksOf(cursor, settings, Math.min(budget.left, maxRecords))) {
       budget.left -= task.records.length;
@@ -208,13 +209,19 @@ export class ParallelRun {
   }
 
   readonly #pause: Pause = async (wait) => {
-    if (this.#running - this.#busy >= MAX_PAUSING) return await wait;
+    if (this.#running - this.#busy >= MAX_PAUSING || this.#holdsLargeBatches) return await wait;
     this.#freeSlot();
     const goesOn = await wait;
     if (goesOn && this.#busy >= this.#options.settings.concurrency) await new Promise<void>((resolve) => this.#resuming.push(resolve));
     else this.#busy++;
     return goesOn;
   };
+
+  /** With the option `batch`, `MAX_PAUSING` tasks could take gigabytes. */
+  get #holdsLargeBatches(): boolean {
+    if (this.#options.settings.batch === null) return false;
+    return [...this.#unfinished.keys()].reduce((sum, { decodedBytes }) => sum + decodedBytes, 0) > MAX_DECODED_BYTES;
+  }
 
   #freeSlot(): void {
     const resume = this.#busy > this.#options.settings.concurrency ? undefined : this.#resuming.shift();
