@@ -2,6 +2,7 @@ import { expect, expectTypeOf, test } from "vitest";
 import type { RecordOf } from "../consumer/api.ts";
 import { ProduceError, RecordDecodeError } from "../errors.ts";
 import type { Transaction } from "../producer/api.ts";
+import type { Producer } from "../producer/producer.ts";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { json, type SchemaCodec } from "./codec.ts";
 import { topic, type Topic } from "./topic.ts";
@@ -33,6 +34,27 @@ test("only a topic without tombstones has values that are never null", () => {
     await transaction.send(orders, { value: maybe });
     // @ts-expect-error The value is of another type.
     await transaction.send(orders, { value: { id: "1" } });
+  }).toBeFunction();
+});
+
+test("a topic of a union type without tombstones accepts each member of the union, and nothing else", () => {
+  type Mail = { kind: "confirm"; order: string } | { kind: "report"; day: string };
+  const mails = topic("mails", json<Mail>(), { tombstones: false });
+  const levels = topic("levels", json<"low" | "high" | 0 | null>(), { tombstones: false });
+  expectTypeOf(async (producer: Producer, transaction: Transaction, mail: Mail) => {
+    await producer.send(mails, { value: { kind: "report", day: "Monday" } });
+    await producer.sendAll(mails, [{ value: { kind: "report", day: "Monday" } }, { value: { kind: "confirm", order: "7" } }]);
+    await transaction.send(mails, { value: { kind: "confirm", order: "7" } });
+    await transaction.sendAll(mails, [{ value: mail }, { value: { kind: "confirm", order: "7" } }]);
+    await producer.sendAll(levels, [{ value: "low" }, { value: 0 }]);
+    // @ts-expect-error The field belongs to the other member.
+    await producer.send(mails, { value: { kind: "report", order: "7" } });
+    // @ts-expect-error No member has this field.
+    await producer.send(mails, { value: { kind: "report", day: "Monday", hour: 9 } });
+    // @ts-expect-error The union has no such member.
+    await producer.send(levels, { value: "medium" });
+    // @ts-expect-error The value must not be null.
+    await producer.send(levels, { value: null });
   }).toBeFunction();
 });
 
