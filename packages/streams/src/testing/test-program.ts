@@ -1,4 +1,4 @@
-import { json, type ConsumerRecord, type Topic } from "@ottla/client";
+import type { ConsumerRecord, Topic } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
 import { encodeField } from "@ottla/protocol";
 import type { Stream } from "../dsl/stream.ts";
@@ -27,6 +27,13 @@ export interface TestRecord<K> {
   readonly timestamp?: number;
 }
 
+/** A topic that the program writes to. */
+interface Sink {
+  /** The codecs of the first step that writes to the topic. */
+  readonly codecs: TopicUse;
+  readonly records: StreamRecord<Uint8Array | null, Uint8Array | null>[];
+}
+
 /**
  * Runs a program without a cluster, one record at a time: each `send` resolves once the record is processed, with all records that follow
  * from it in other topics.
@@ -52,7 +59,8 @@ export class TestProgram {
   readonly #globals: GlobalValues;
   /** Collects the output records of the tasks until the next commit. */
   readonly #outbox = new Outbox();
-  readonly #written = new Map<string, StreamRecord[]>();
+  /** The topics that the program writes to, without the internal ones. */
+  readonly #sinks = new Map<string, Sink>();
   #time = 0;
   #offset = 0;
 
@@ -60,6 +68,9 @@ export class TestProgram {
   constructor(plan: Plan) {
     this.#plan = plan;
     this.#globals = new GlobalValues(plan.globalTables);
+    for (const { writes } of plan.stages.flatMap(({ steps }) => steps))
+      if (writes !== null && !writes.isInternal && !this.#sinks.has(this.#nameOf(writes)))
+        this.#sinks.set(this.#nameOf(writes), { codecs: writes, records: [] });
     const { clock } = nodeHost();
     this.#tasks = plan.stages.map(
       (stage) =>
@@ -108,9 +119,25 @@ export class TestProgram {
     this.#globals.set(table, topic.key.encode(key), value === null ? null : topic.value.encode(value));
   }
 
-  /** The records that the program has written to a topic, in order. */
-  received<V = unknown, K = string>(topic: string): readonly StreamRecord<V, K>[] {
-    return (this.#written.get(topic) ?? []) as StreamRecord<V, K>[];
+  /** The records that the program has written to a typed topic, in order, decoded with the codecs of that topic.
+   * @throws TypeError if no step of the program writes to the topic */
+  received<V, K>(topic: Topic<V, K, never, never>): readonly StreamRecord<V, K>[];
+  /** The records that the program has written to a topic, in order.
+   * @throws TypeError if no step of the program writes to the topic */
+  received<V = unknown, K = string>(topic: string): readonly StreamRecord<V, K>[];
+  received(topic: string | Topic<unknown, unknown, never, never>): readonly StreamRecord[] {
+    const name = typeof topic === "string" ? topic : topic.name;
+    const sink = this.#sinks.get(name);
+    if (sink === undefined) {
+      const names = Array.from(this.#sinks.keys(), (each) => `"${each}"`).join(", ") || "no topic";
+      throw new TypeError(`Cannot get the records of the topic "${name}", because the program never writes to it; it writes to ${names}`);
+    }
+    const { key: keys, value: values } = typeof topic === "string" ? sink.codecs : topic;
+    return sink.records.map((record) => ({
+      ...record,
+      key: record.key && keys.decode(record.key),
+      value: record.value && values.decode(record.value),
+    }));
   }
 
   /** The current value of a key of a table. */
@@ -177,16 +204,7 @@ export class TestProgram {
       timestamp,
       headers: (headers as [string, Uint8Array | null][]).map(([key, value]) => ({ key, value })),
     };
-    if (!isInternal) {
-      // `received` returns decoded records, so the output is decoded with the codecs of the step that writes the topic.
-      const uses = [...this.#plan.topicNames].flatMap(([use, name]) => (name === topic ? [use] : []));
-      const writes = this.#plan.stages
-        .flatMap(({ steps }) => steps)
-        .find((step) => step.writes !== null && uses.includes(step.writes))?.writes;
-      const { key: keys, value: values } = writes ?? { key: json(), value: json() };
-      const read = { ...written, key: written.key && keys.decode(written.key), value: written.value && values.decode(written.value) };
-      this.#written.set(topic, [...(this.#written.get(topic) ?? []), read]);
-    }
+    if (!isInternal) this.#sinks.get(topic)?.records.push(written);
     if (loops >= MAX_LOOPS)
       throw new Error(
         `The program has written to "${topic}", which it reads, ${MAX_LOOPS} times because of one record: end the loop with a step that drops finished records, such as filter`,
