@@ -2,6 +2,8 @@
 export interface Timer {
   /** Idempotent; after it the callback does not run. */
   cancel(): void;
+  /** Lets the process exit while the timer is pending. Only the timers of the real clock's `after` have it. */
+  unref?(): void;
 }
 
 /** Tells the time and runs timers. Measure durations with `monotonicMs`; the wall clock only stamps records and decides retention. */

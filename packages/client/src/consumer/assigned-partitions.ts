@@ -27,6 +27,7 @@ export class AssignedPartitions implements PartitionSource {
     this.#options = options;
     const { cluster, settings, signal } = options;
     this.partitions = new Partitions(options);
+    options.commits?.renewOffsetsOf(() => this.partitions.all, signal);
     this.#topics = new AssignedTopics(cluster, settings.assignments);
     this.#missing = new MissingTopics(cluster.host.clock, cluster.logger);
     signal.addEventListener("abort", () => this.#topics.unwatch(), { once: true });

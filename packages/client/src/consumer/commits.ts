@@ -5,6 +5,7 @@ import { AdminError, GroupError, type Failure } from "../errors.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../records.ts";
 import type { LateCommits } from "./group/classic/late-commits.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
+import { OffsetRenewal, type StoredOffset } from "./offset-renewal.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
 import { TransactionOffsets } from "./transaction-offsets.ts";
@@ -52,6 +53,11 @@ export class Commits {
   /** null for a consumer that is not a member of the group. */
   #committer: Committer | null = null;
   readonly #rollback: OffsetRollback;
+  readonly #renewal: OffsetRenewal;
+  /** The commit that renews offsets, while it is in flight. */
+  #renewing: Promise<unknown> | null = null;
+  /** The partitions that the consumer reads. */
+  #partitions: () => readonly Partition[] = () => [];
   /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
   retentionMs = 0;
   /** Set by @ottla/streams: finds start offsets for partitions without a committed offset. `offsetReset` applies to those left out. */
@@ -70,6 +76,45 @@ export class Commits {
     this.#cluster = cluster;
     this.#group = group;
     this.#rollback = new OffsetRollback(cluster, group, (partitions, limits) => this.#fetch(partitions, limits));
+    this.#renewal = new OffsetRenewal({
+      cluster,
+      group,
+      partitions: () => this.#partitionsThatCanExpire(),
+      fetch: (partitions, limits) => this.#fetch(partitions, limits),
+      commit: (select) => this.#afterEarlierCommits(() => this.#renew(select())),
+    });
+  }
+
+  /** Keeps the committed offsets of the consumer's partitions from expiring, until the signal aborts. */
+  renewOffsetsOf(partitions: () => readonly Partition[], signal: AbortSignal): void {
+    this.#partitions = partitions;
+    this.#renewal.start(signal);
+  }
+
+  /**
+   * The offsets of a member last as long as it subscribes to their topic. Once its group is empty, their retention time starts anew, except
+   * with Kafka's consumer protocol: there it counts from the commit, so a restart can delete the offsets of quiet partitions.
+   */
+  #partitionsThatCanExpire(): readonly Partition[] {
+    if (this.#committer === null) return this.#partitions();
+    const isClassic = this.#committer.lateCommits !== undefined;
+    if (isClassic || this.#cluster.isOttla) return [];
+    // The drop-in adds offsets to a transaction without this object, while it processes their records.
+    return this.#partitions().filter(({ processing }) => !processing.isActive);
+  }
+
+  /** Makes a single attempt, because the group may have other offsets by the time of a second one. */
+  async #renew(stored: readonly StoredOffset[]): Promise<void> {
+    if (stored.length === 0) return;
+    const offsets = stored.map(([partition, { offset, leaderEpoch, metadata }]) =>
+      toOffsetCommit({ partition, offset, leaderEpoch, metadata }),
+    );
+    const member = this.#committer?.identity();
+    const value = { group: this.#group, retentionMs: this.retentionMs, offsets, member, transaction: undefined, renewal: {} };
+    const sent = this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { once: true });
+    this.#renewing = sent.catch(() => {}).then(() => (this.#renewing = null)); // the error is thrown below
+    const refused = (await sent).offsets.find(({ errorCode }) => errorCode !== 0);
+    if (refused !== undefined) throw new ProtocolError(errorName(refused.errorCode), refused.errorMessage);
   }
 
   get group(): string {
@@ -90,11 +135,15 @@ export class Commits {
   /** Commits the offsets, after all earlier commits.
    * @throws AdminError naming each offset that was refused; ProtocolError */
   commitOffsets(offsets: readonly OffsetToStore[], limits: CallLimits = {}): Promise<void> {
-    const earlier = this.#lastCommit;
     const { metadataOf } = this;
     const marked = metadataOf && offsets.map((each) => ({ ...each, metadata: metadataOf(each.partition) }));
     const withEpochs = (marked?.filter(({ metadata }) => metadata !== undefined) ?? offsets).map(withEpoch);
-    const stored = abortable(earlier, limits.signal).then(() => this.#store(withEpochs, limits));
+    return this.#afterEarlierCommits(() => this.#store(withEpochs, limits), limits.signal);
+  }
+
+  #afterEarlierCommits(commit: () => Promise<void>, signal?: AbortSignal): Promise<void> {
+    const earlier = this.#lastCommit;
+    const stored = abortable(earlier, signal).then(commit);
     // If this commit is aborted before its turn, `earlier` may still be running, so the next commit must wait for `earlier` instead.
     this.#lastCommit = stored.catch(() => earlier); // the caller gets the error through `stored`
     return stored;
@@ -105,12 +154,30 @@ export class Commits {
    * @throws like {@link commitOffsets} */
   async storeInTransaction(transaction: OffsetTransaction, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
+    if (transaction.followsExpiry && this.#committer === null) await this.#requireNoSuccessor();
     await this.#store(withEpochs, {}, transaction);
     for (const { partition, offset } of offsets) partition.inTransaction = { offset, beganAt: transaction.beganAt };
     if (this.#committer === null) this.#offsetsIn(transaction).add(withEpochs);
     return () => {
       for (const { partition, offset, leaderEpoch } of withEpochs) this.#noteCommitted(partition, offset, leaderEpoch);
     };
+  }
+
+  /**
+   * An expired transactional id no longer shows whether another instance had fenced this one. The group rejects such an instance if it is a
+   * member. Otherwise the group's offsets show it.
+   * @throws GroupError if somebody else has committed beyond this consumer
+   */
+  async #requireNoSuccessor(): Promise<void> {
+    const known = this.#partitions().filter(({ committed }) => committed >= 0);
+    if (known.length === 0) return;
+    for (const [{ label, committed, inTransaction }, { offset }] of await this.#fetch(known, {})) {
+      // The offset may be that of an earlier transaction of this consumer, whose outcome was unknown.
+      if (offset <= committed || offset === inTransaction?.offset) continue;
+      const why = `its transactional id has expired, and another instance has moved ${label} from offset ${committed} to ${offset}`;
+      const text = `Cannot commit offsets of group "${this.#group}" with this producer: ${why}. Start a new consumer`;
+      throw new GroupError("FENCED_INSTANCE_ID", this.#group, text);
+    }
   }
 
   #offsetsIn(transaction: OffsetTransaction): TransactionOffsets<OffsetWithEpoch> {
@@ -243,6 +310,15 @@ export class Commits {
 
   async #store(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {
     if (offsets.length === 0) return;
+    const partitions = offsets.map(({ partition }) => partition);
+    await this.#renewal.whileCommitting(partitions, async () => {
+      // The offsets of a transaction do not queue behind other commits, but a renewal that arrived after them would discard them.
+      if (this.#renewing !== null) await abortable(this.#renewing, limits.signal);
+      await this.#send(offsets, limits, transaction);
+    });
+  }
+
+  async #send(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {
     for (const { partition, offset } of offsets) this.#rollback.onCommitting(partition, offset);
     let sent = offsets;
     const nextCommit = () => {

@@ -69,7 +69,7 @@ function columnOf(protocol: Protocol) {
     producerIdAttemptMs: by({ grpc: 2_000, kafka: 5_000 }),
     /** The errors for a part of a transaction that a new epoch resolves (KIP-360, KIP-890). */
     abortableErrors: by<readonly ErrorName[]>({
-      grpc: [],
+      grpc: ["INVALID_PRODUCER_ID_MAPPING"],
       kafka: [
         "INVALID_PRODUCER_ID_MAPPING",
         "INVALID_TXN_STATE",

@@ -1,5 +1,5 @@
 import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_MIRRORS, type Topic } from "@ottla/metadata";
-import { NO_OFFSET, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { NO_OFFSET, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
 import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -12,7 +12,7 @@ import { checkGroupId } from "./group-id.ts";
 import { makeRoomForConsumerGroup } from "./limits.ts";
 import { ensureGroupExists, writeOffsets } from "./write-offsets.ts";
 import { findMember, rebalanceInProgress, throwIfShareGroup } from "./members.ts";
-import { asCopied } from "./copied-offsets.ts";
+import { asCopied, isCopied } from "./copied-offsets.ts";
 
 /**
  * Commits a group's offsets, directly or as part of a transaction. Each offset is accepted or refused on its own: `outcomeOf` turns a
@@ -48,7 +48,7 @@ export function commitTopicOffsets(context: Context, call: pb.CommitTopicOffsets
   return { refused, lease, isStale };
 }
 
-type Call = Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "transaction" | "copy">;
+type Call = Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "transaction" | "copy" | "renewal">;
 
 /** Validates and collects the offsets of one commit request, then writes them together. */
 class Commit {
@@ -70,8 +70,8 @@ class Commit {
     checkGroupId(group, allowEmptyGroup);
     if (call.copy) requireMetadataVersion(entry.state, METADATA_VERSION_WITH_MIRRORS, "Offsets can be copied");
     throwIfShareGroup(entry.state, group);
-    // A member's commit creates no group: it is rejected below if its group is unknown.
-    if (!member) makeRoomForConsumerGroup(context, group, "POLICY_VIOLATION");
+    // A renewal creates no group. Neither does a member's commit: it is rejected below if its group is unknown.
+    if (!member && !call.renewal) makeRoomForConsumerGroup(context, group, "POLICY_VIOLATION");
     // A transactional commit adds the group to the producer's transaction.
     if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false, expectedNumber: 0 });
     // Older clients name no member in a transactional commit, so such a commit is not checked.
@@ -90,6 +90,7 @@ class Commit {
     const { group } = this.#call;
     requirePartition(this.#topicOf(topicId), partition);
     checkEpoch(this.#context, group, { topicId, partition });
+    if (this.#call.renewal) return this.#renew(uuidFromBytes(topicId), partition, offset);
     const bytes = metadata === "" ? 0 : Buffer.byteLength(metadata);
     if (bytes > config.offsetMetadataMaxBytes)
       throw new ProtocolError(
@@ -120,6 +121,15 @@ class Commit {
       // commit.
       else dropOlderPendingOffsets(entry, offset, entry.index);
     }
+  }
+
+  /** Restarts the retention time of a stored offset, unless it has changed or may be about to. */
+  #renew(topicId: Uuid, partition: number, offset: number): void {
+    const { state, decidedAtMs } = this.#context.entry;
+    const { group } = this.#call;
+    const stored = state.offsets.get(group, topicId, partition);
+    const isPending = [...state.pendingOffsets.ofPartition(group, topicId, partition)].length > 0;
+    if (stored?.offset === offset && !isPending && !isCopied(stored)) this.#accepted.push({ ...stored, commitTimeMs: decidedAtMs });
   }
 
   #topicOf(topicId: Uint8Array): Topic {

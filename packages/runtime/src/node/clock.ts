@@ -20,14 +20,22 @@ export const nodeClock: Clock = {
   wallMs: () => Date.now(),
   after(delayMs, run): Timer {
     let timer: NodeJS.Timeout;
+    let holdsProcess = true;
     const start = (remainingMs: number): void => {
       timer = setTimeout(
         () => (remainingMs > LONGEST_TIMEOUT_MS ? start(remainingMs - LONGEST_TIMEOUT_MS) : run()),
         Math.min(remainingMs, LONGEST_TIMEOUT_MS),
       );
+      if (!holdsProcess) timer.unref();
     };
     start(Math.max(0, Math.ceil(delayMs)));
-    return { cancel: () => clearTimeout(timer) };
+    return {
+      cancel: () => clearTimeout(timer),
+      unref() {
+        holdsProcess = false;
+        timer.unref();
+      },
+    };
   },
   // Runs `run` at some moment between these two delays, preferably when the process is awake anyway.
   between: (fromMs, untilMs, run) => coalescedTimers.add(performance.now(), fromMs, untilMs, run),

@@ -70,8 +70,8 @@ async function relayCommit(
   offsets: readonly pb.OffsetCommit[],
 ): Promise<pb.OffsetOutcome[]> {
   const { group, retentionMs, transaction, member, lease } = call;
-  // Below this metadata.version a controller may not know the command that groups the offsets by topic. It also has no `copy`.
-  if (components.image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS || call.copy !== undefined)
+  // Below this metadata.version a controller may not know the command that groups the offsets by topic. It also has no `copy` or `renewal`.
+  if (components.image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS || call.copy !== undefined || call.renewal !== undefined)
     return (await relay(components, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
   const send = (id: number | undefined): Promise<pb.CommitTopicOffsetsReply> =>
     relay(components, context, "commitTopicOffsets", { group, retentionMs, transaction, topics: byTopic(offsets), lease: id }, { member });

@@ -100,6 +100,7 @@ export class GroupPartitions implements PartitionSource {
       new NoPartitionsWatch(cluster, group, () => partitions.all.length === 0, signal),
     ];
     commits.committer = this.#member;
+    commits.renewOffsetsOf(() => partitions.all, signal);
     const stopListening = cluster.metadata.onChange(() => this.partitions.leadersMayHaveMoved());
     signal.addEventListener("abort", stopListening, { once: true });
   }

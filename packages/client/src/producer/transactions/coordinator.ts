@@ -32,6 +32,8 @@ export interface OffsetTransaction {
   readonly beganAt: number;
   /** The same for its first send; null before that. */
   firstSentAt: number | null;
+  /** Whether the transactional id has expired since the producer's last commit. */
+  readonly followsExpiry: boolean;
   /** The offsets to check after the commit. */
   readonly stored: Set<StoredOffsets>;
   /** @param cluster the consumer's, which knows the topics of the offsets */
@@ -74,6 +76,8 @@ export interface Coordinator {
   initialize(limits: CallLimits): Promise<Identity>;
   /** Called before each transaction. */
   onBegin?(producer: pb.TransactionalProducer): void;
+  /** Called in place of {@link commit} and {@link abort} for a transaction in which nothing was sent. */
+  onUnused?(): void;
   commitOffsets(
     producer: pb.TransactionalProducer,
     cluster: Cluster,

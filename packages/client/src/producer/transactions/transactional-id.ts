@@ -11,11 +11,8 @@ import { chooseCoordinator } from "./coordinators/choose-coordinator.ts";
 import type { Coordinator, Identity, OffsetTransaction, TransactionPartitions } from "./coordinator.ts";
 import { transactionClock } from "./transaction-clock.ts";
 
-/**
- * After this time without a transaction, the producer checks that the cluster still knows the id, because ids that are unused for days
- * expire.
- */
-const IDLE_MS = 3_600_000;
+/** After this time without a transaction, the producer takes a new epoch, because ids that are unused for days expire. */
+export const IDLE_MS = 3_600_000;
 
 export interface TransactionalIdOptions {
   readonly cluster: Cluster;
@@ -36,6 +33,9 @@ export class TransactionalId {
   /** The commit or abort of the last transaction, if the cluster has not confirmed it yet. */
   #unconfirmedEnd: "nothing" | "abort" | "commit" = "nothing";
   #lastUsedMs = 0;
+  /** Set from when the id is found to have expired until this producer asks for it again. */
+  #expiry: ProtocolError | null = null;
+  #hasExpiredSinceCommit = false;
   /** Those of the current transaction; null if they cannot be checked. */
   #parts: AcknowledgedParts | null = null;
   /** The error that every later transaction gets, once another instance has fenced this producer. */
@@ -63,6 +63,7 @@ export class TransactionalId {
     return {
       beganAt: ++transactionClock.now,
       firstSentAt: null,
+      followsExpiry: this.#hasExpiredSinceCommit,
       stored: new Set(),
       commitOffsets: async (cluster, offsets, limits) => {
         const answer = await this.#coordinator.commitOffsets(producer, cluster, offsets, limits);
@@ -74,6 +75,11 @@ export class TransactionalId {
 
   onAcknowledged(queue: PartitionQueue, batch: BatchStart): void {
     this.#parts?.addBatch(queue, batch);
+  }
+
+  /** See {@link Coordinator.onUnused}. */
+  onUnused(): void {
+    this.#coordinator.onUnused?.();
   }
 
   /** See {@link Coordinator.mayLoseOffsets}. */
@@ -104,6 +110,11 @@ export class TransactionalId {
     // has expired. If it has, `#abort` sets `#identity` to null.
     if (this.#identity !== null && (isIdle || this.#unconfirmedEnd !== "nothing" || this.#coordinator.needsNewEpoch))
       await this.#abort(timeoutMs, signal);
+    if (this.#expiry !== null) {
+      // Another instance may have started since the expiry was noticed, and this older one must not fence it.
+      if ((await this.#coordinator.describe({ timeoutMs, signal })) !== undefined) this.#fence(this.#expiry, { isRolledBack: false });
+      this.#expiry = null;
+    }
     if (this.#identity === null) await this.#initialize({ timeoutMs, signal });
     this.#coordinator.onBegin?.(this.#producer);
     // Apache Kafka has no restore, and there the check could only fail transactions that are whole.
@@ -133,18 +144,23 @@ export class TransactionalId {
     this.#unconfirmedEnd = "commit";
     try {
       this.#setIdentity(await this.#commitIfWhole({ timeoutMs, onRetry }));
+      this.#hasExpiredSinceCommit = false;
     } catch (error) {
       if (error instanceof TransactionError) throw error;
+      // The cluster forgets an id only after its transaction has ended, so it had aborted this one.
+      if (isUnknownId(error) && !mayBeCommitted) await this.abort(error);
       if (isFencing(error)) {
         // The epoch is stale: either the cluster has aborted the transaction, or another instance has fenced this producer. An abort tells
         // which, because it succeeds in the first case and throws in the second. If no attempt can have committed, forget the commit first,
         // so that a refused abort reports "aborted" instead of "unknown".
         if (!mayBeCommitted) this.#unconfirmedEnd = "abort";
         await this.#abort(timeoutMs);
-        if (!mayBeCommitted || this.#coordinator.hasEpochPerTransaction) throw this.#abortedByClusterError(error);
+        // If the id has expired meanwhile, the abort proves nothing.
+        const isAborted = !mayBeCommitted || (this.#coordinator.hasEpochPerTransaction && this.#identity !== null);
+        if (isAborted) throw this.#abortedByClusterError(error);
       }
       const isRefused = error instanceof ProtocolError && !error.retriable && error.error !== "UNKNOWN_SERVER_ERROR" && !mayBeCommitted;
-      const code = error instanceof ProtocolError && !isFencing(error) ? error.error : "REQUEST_TIMED_OUT";
+      const code = error instanceof ProtocolError && !isFencing(error) && !isUnknownId(error) ? error.error : "REQUEST_TIMED_OUT";
       const what = isRefused ? "was not committed" : "may or may not be committed, because the cluster did not confirm it";
       const outcome = isRefused ? "aborted" : "unknown";
       throw new TransactionError(code, name, outcome, `The transaction of "${name}" ${what}: ${messageOf(error)}`, error);
@@ -207,12 +223,12 @@ export class TransactionalId {
       this.#setIdentity(await this.#coordinator.abort(this.#producer, { timeoutMs, signal }));
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      // INVALID_PRODUCER_ID_MAPPING means that the transactional id has expired or, if the cluster still knows it, that it has another
-      // producer id now.
-      if (error.error === "INVALID_PRODUCER_ID_MAPPING" && (await this.#coordinator.describe({ signal })) === undefined) {
+      if (isUnknownId(error) && (await this.#coordinator.describe({ signal })) === undefined) {
         this.#identity = null;
+        this.#expiry = error;
+        this.#hasExpiredSinceCommit = true;
         this.#unconfirmedEnd = "nothing";
-      } else if (isFencing(error) || error.error === "INVALID_PRODUCER_ID_MAPPING") await this.#onAbortRefused(timeoutMs, error);
+      } else if (isFencing(error) || isUnknownId(error)) await this.#onAbortRefused(timeoutMs, error);
       else throw error;
     }
   }
@@ -223,17 +239,20 @@ export class TransactionalId {
    * producer is fenced.
    */
   async #onAbortRefused(timeoutMs: number, cause: ProtocolError): Promise<void> {
-    const { name } = this.#options;
-    const mayBeCommitted = this.#unconfirmedEnd === "commit";
-    if (mayBeCommitted) {
+    if (this.#unconfirmedEnd === "commit") {
       try {
         return this.#setIdentity(await this.#coordinator.commit(this.#producer, { timeoutMs }));
       } catch (error) {
-        if (!isFencing(error)) throw error;
+        if (!isFencing(error) && !isUnknownId(error)) throw error;
       }
     }
+    this.#fence(cause, { isRolledBack: await this.#isRolledBack() });
+  }
+
+  #fence(cause: ProtocolError, { isRolledBack }: { readonly isRolledBack: boolean }): never {
+    const { name } = this.#options;
+    const mayBeCommitted = this.#unconfirmedEnd === "commit";
     const what = mayBeCommitted ? "it is unknown whether its last transaction was committed" : "its open transaction was aborted";
-    const isRolledBack = await this.#isRolledBack();
     const why = isRolledBack
       ? `the cluster has lost the latest transactions of "${name}", as after a restore from a backup, so this producer is closed now`
       : `another instance has started with transactionalId "${name}" and has fenced this producer, which is closed now; ${what}`;
@@ -267,4 +286,9 @@ export class TransactionalId {
     const stored = await this.#coordinator.describe({}).catch(() => undefined); // the producer is fenced either way
     return stored !== undefined && this.#coordinator.isOlder(stored, this.#producer);
   }
+}
+
+/** Whether the error says that the transactional id has expired or, if the cluster still knows it, that it has another producer id now. */
+function isUnknownId(error: unknown): boolean {
+  return error instanceof ProtocolError && error.error === "INVALID_PRODUCER_ID_MAPPING";
 }

@@ -1,13 +1,14 @@
-import { abortable, deadline, onAbort } from "@ottla/runtime";
+import { abortable, deadline, messageOf, onAbort, type Timer } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../../callback-scope.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { ClosedError } from "../../errors.ts";
 import type { Transaction } from "../api.ts";
 import type { ProducerId } from "../partition-queue.ts";
+import { isFencing } from "../produce-response.ts";
 import { confirmOffsets } from "./confirm-offsets.ts";
 import { OpenTransaction, type RecordSender } from "./open-transaction.ts";
-import type { TransactionalId } from "./transactional-id.ts";
+import { IDLE_MS, type TransactionalId } from "./transactional-id.ts";
 
 /** The most transactions that may wait for their turn. */
 const MAX_WAITING = 10_000;
@@ -32,7 +33,9 @@ export class Transactions {
   #open: OpenTransaction | null = null;
   /** The producer id and epoch of the last transaction. */
   #lastIdentity: ProducerId | null = null;
-  #isClosing = false;
+  readonly #closing = new AbortController();
+  /** null until the first transaction has begun. */
+  #keepAlive: Timer | null = null;
 
   constructor(options: TransactionsOptions) {
     this.#options = options;
@@ -58,15 +61,39 @@ export class Transactions {
     try {
       await this.#waitForTurn(before, signal);
       await this.#options.id.begin(signal);
+      if (this.#keepAlive === null) this.#scheduleKeepAlive();
       return await this.#runAndCommit(callback, signal);
     } finally {
       end();
     }
   }
 
+  /**
+   * Runs an empty transaction now and then, for which an idle producer takes a new epoch. So the id of a running producer does not expire,
+   * and an idle producer learns that it was fenced while the cluster still knows.
+   */
+  #scheduleKeepAlive(): void {
+    const { cluster } = this.#options;
+    const { signal } = this.#closing;
+    if (signal.aborted || cluster.closing.aborted) return;
+    this.#keepAlive = cluster.host.clock.after(IDLE_MS, () => {
+      if (this.#open !== null || this.#waiting > 0) return this.#scheduleKeepAlive();
+      this.run(() => {}, signal).then(
+        () => this.#scheduleKeepAlive(),
+        (error: unknown) => {
+          if (signal.aborted) return;
+          cluster.logger.warn({ error: messageOf(error) }, "an idle producer cannot renew its transactional id");
+          if (!isFencing(error)) this.#scheduleKeepAlive();
+        },
+      );
+    });
+    this.#keepAlive.unref?.();
+  }
+
   /** Refuses new transactions, and resolves once the open one has ended. When the signal aborts, the open transaction is aborted too. */
   async close(signal: AbortSignal): Promise<void> {
-    this.#isClosing = true;
+    this.#closing.abort();
+    this.#keepAlive?.cancel();
     try {
       await abortable(this.#last, signal);
     } catch (error) {
@@ -93,7 +120,7 @@ export class Transactions {
       this.#waiting--;
       limit.cancel();
     }
-    if (this.#isClosing || cluster.closing.aborted) throw new ClosedError("begin a transaction", "this producer");
+    if (this.#closing.signal.aborted || cluster.closing.aborted) throw new ClosedError("begin a transaction", "this producer");
   }
 
   async #runAndCommit<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
@@ -116,12 +143,14 @@ export class Transactions {
       transaction.fail(error);
       // A transaction in which nothing was sent is unknown to the cluster, and needs neither an abort nor a commit.
       if (transaction.isUsed) await id.abort(refusal);
+      else id.onUnused();
       throw error;
     } finally {
       this.#open = null;
       stopListening?.();
     }
     if (transaction.isUsed) await id.commit();
+    else id.onUnused();
     for (const stored of offsets.stored) if (id.mayLoseOffsets(stored.group)) await confirmOffsets(stored, this.#options);
     // Notifies the consumers whose offsets were part of the transaction.
     transaction.onCommitted();

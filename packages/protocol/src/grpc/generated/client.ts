@@ -3355,9 +3355,11 @@ export interface CommitOffsetsCall {
   transaction: TransactionalProducer | undefined;
   /** A mirror copies the offsets from another cluster. Since metadata.version 14. */
   copy?: OffsetCopy | undefined;
+  /** Only restarts the retention time of offsets that the group has stored. Older nodes ignore this field, and commit the offsets. */
+  renewal?: OffsetRenewal | undefined;
 }
 export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<CommitOffsetsCall>({
-  empty: () => ({ group: "", offsets: [], member: undefined, retentionMs: 0, transaction: undefined, copy: undefined }),
+  empty: () => ({ group: "", offsets: [], member: undefined, retentionMs: 0, transaction: undefined, copy: undefined, renewal: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CommitOffsetsCall");
@@ -3380,12 +3382,16 @@ export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<Com
         case 50:
           m.copy = r.message(OffsetCopy, "CommitOffsetsCall.copy");
           break;
+        case 58:
+          m.renewal = r.message(OffsetRenewal, "CommitOffsetsCall.renewal");
+          break;
         default:
           r.skip(tag, "CommitOffsetsCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.renewal !== undefined) w.message(m.renewal, OffsetRenewal, "CommitOffsetsCall.renewal").tag(58);
     if (m.copy !== undefined) w.message(m.copy, OffsetCopy, "CommitOffsetsCall.copy").tag(50);
     if (m.transaction !== undefined) w.message(m.transaction, TransactionalProducer, "CommitOffsetsCall.transaction").tag(42);
     if (m.retentionMs !== 0) w.uint64(m.retentionMs, "CommitOffsetsCall.retentionMs").tag(32);
@@ -3393,6 +3399,19 @@ export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<Com
     w.messages(m.offsets, OffsetCommit, 18, "CommitOffsetsCall.offsets");
     if (m.group !== "") w.string(m.group).tag(10);
   },
+});
+
+/** An offset that differs from the stored one, was copied, or has a pending offset in a transaction is ignored without an error. */
+export type OffsetRenewal = Record<never, never>;
+export const OffsetRenewal: MessageType<OffsetRenewal> = messageType<OffsetRenewal>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("OffsetRenewal");
+      r.skip(tag, "OffsetRenewal");
+    }
+  },
+  write: () => {},
 });
 
 /** A copied offset does not expire. It gets NON_EMPTY_GROUP if the group has committed one itself, or another mirror has copied a newer one. */

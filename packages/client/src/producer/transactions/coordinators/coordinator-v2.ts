@@ -38,6 +38,11 @@ export class CoordinatorV2 implements Coordinator {
     this.#begunMs = this.#options.cluster.host.clock.monotonicMs();
   }
 
+  /** Such a transaction cannot time out, so later epochs belong to another instance. */
+  onUnused(): void {
+    this.#begunMs = Number.POSITIVE_INFINITY;
+  }
+
   commitOffsets(
     producer: pb.TransactionalProducer,
     cluster: Cluster,

@@ -1,0 +1,59 @@
+import { expect, test } from "vitest";
+import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
+import { fill, numbers, read } from "./consumer.test.kit.ts";
+
+const MINUTE_MS = 60_000;
+const partition = { topic: "t", partition: 0 };
+
+/** Starts a consumer that has read five records, and has committed only the first three. */
+async function startConsumer(cluster: FakeCluster) {
+  cluster.addTopic("t");
+  await fill(cluster, "t", numbers(5));
+  const consumer = cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "earliest", autoCommit: false });
+  await read(cluster, consumer, 5);
+  await cluster.run(consumer.commit([{ ...partition, offset: 3 }]));
+  return consumer;
+}
+
+/** The group's offsets, and whether each would survive the shortest retention time. */
+function stored(cluster: FakeCluster): { offset: number; isFresh: boolean }[] {
+  return (cluster.groups.get("g") ?? []).map(({ offset, timeMs }) => ({ offset, isFresh: cluster.clock.wallMs() - timeMs < MINUTE_MS }));
+}
+
+test("a consumer with assign renews the committed offset of a paused partition, not its position, until it is closed", async () => {
+  await using cluster = await FakeCluster.start();
+  const consumer = await startConsumer(cluster);
+  consumer.pause();
+  for (let minute = 0; minute < 3; minute++) {
+    await cluster.clock.advance(MINUTE_MS);
+    expect(stored(cluster)).toEqual([{ offset: 3, isFresh: true }]);
+  }
+  await cluster.run(consumer.close());
+  await cluster.clock.advance(MINUTE_MS);
+  expect(stored(cluster)).toEqual([{ offset: 3, isFresh: false }]);
+});
+
+test("an offset that an administrator has reset is renewed where it is, and a deleted offset stays deleted", async () => {
+  await using cluster = await FakeCluster.start();
+  await startConsumer(cluster);
+  await cluster.run(cluster.client().admin().resetGroupOffsets("g", ["t"], "beginning"));
+  await cluster.clock.advance(3 * MINUTE_MS);
+  expect(stored(cluster)).toEqual([{ offset: 0, isFresh: true }]);
+  cluster.groups.delete("g");
+  await cluster.clock.advance(MINUTE_MS);
+  expect(stored(cluster)).toEqual([]);
+});
+
+test("an offset is not renewed while an open transaction has a newer one", async () => {
+  await using cluster = await FakeCluster.start();
+  const consumer = await startConsumer(cluster);
+  const producer = cluster.client().producer({ transactionalId: "payments", transactionTimeoutMs: 10 * MINUTE_MS });
+  const during = producer.transaction(async (tx) => {
+    await tx.commitOffsets(consumer);
+    await new Promise<void>((resolve) => cluster.clock.after(2 * MINUTE_MS, resolve));
+    return stored(cluster);
+  });
+  expect(await cluster.run(during)).toEqual([{ offset: 3, isFresh: false }]);
+  await cluster.clock.advance(2 * MINUTE_MS);
+  expect(stored(cluster)).toEqual([{ offset: 5, isFresh: true }]);
+});

@@ -1,0 +1,115 @@
+import { messageOf, type Timer } from "@ottla/runtime";
+import type { pb } from "@ottla/protocol";
+import type { CallLimits, Cluster } from "../connection/cluster.ts";
+import type { Partition } from "./partition.ts";
+
+/**
+ * A consumer may not be allowed to read `offsets.retention.minutes`, so this suits its lowest value of one minute: an offset is renewed
+ * at most two intervals after its commit.
+ */
+const INTERVAL_MS = 20_000;
+/** Fewer failures in a row are usual during a failover, and are not logged. */
+const FAILURES_BEFORE_WARNING = 3;
+
+export type StoredOffset = readonly [Partition, pb.FetchedOffset];
+
+export interface OffsetRenewalOptions {
+  readonly cluster: Cluster;
+  readonly group: string;
+  /** The partitions whose offsets can expire. */
+  readonly partitions: () => readonly Partition[];
+  readonly fetch: (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
+  /** Commits the offsets that `select` returns once all earlier commits of the consumer have ended. */
+  readonly commit: (select: () => readonly StoredOffset[]) => Promise<void>;
+}
+
+/**
+ * Keeps the committed offsets of a running consumer from expiring on quiet partitions. It commits again what the group has stored, and never
+ * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set.
+ */
+export class OffsetRenewal {
+  readonly #options: OffsetRenewalOptions;
+  /** The partitions for which the consumer has begun or ended a commit since the last round began. */
+  #recent = new WeakSet<Partition>();
+  /** How many commits are under way for each partition. */
+  readonly #committing = new Map<Partition, number>();
+  /** The group's offsets in the last round that fetched them. */
+  readonly #lastSeen = new WeakMap<Partition, number>();
+  #failures = 0;
+  #timer: Timer | null = null;
+
+  constructor(options: OffsetRenewalOptions) {
+    this.#options = options;
+  }
+
+  /** Renews offsets until the signal aborts. */
+  start(signal: AbortSignal): void {
+    signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
+    this.#schedule(signal);
+  }
+
+  /** Runs a commit of the consumer. Its partitions are not renewed meanwhile, which could overwrite it with the older offsets. */
+  async whileCommitting(partitions: readonly Partition[], commit: () => Promise<void>): Promise<void> {
+    this.#count(partitions, 1);
+    try {
+      await commit();
+    } finally {
+      this.#count(partitions, -1);
+    }
+  }
+
+  #count(partitions: readonly Partition[], change: number): void {
+    for (const partition of partitions) {
+      const count = (this.#committing.get(partition) ?? 0) + change;
+      if (count === 0) this.#committing.delete(partition);
+      else this.#committing.set(partition, count);
+      this.#recent.add(partition);
+    }
+  }
+
+  #schedule(signal: AbortSignal): void {
+    if (signal.aborted) return;
+    this.#timer = this.#options.cluster.host.clock.after(INTERVAL_MS, () => void this.#runRound(signal).then(() => this.#schedule(signal)));
+    this.#timer.unref?.();
+  }
+
+  async #runRound(signal: AbortSignal): Promise<void> {
+    const { cluster, group } = this.#options;
+    try {
+      await this.#renew(signal);
+      this.#failures = 0;
+    } catch (error) {
+      if (signal.aborted || ++this.#failures !== FAILURES_BEFORE_WARNING) return;
+      const text = `cannot renew the committed offsets of group "${group}"; if this lasts for offsets.retention.minutes, they expire`;
+      cluster.logger.warn({ group, error: messageOf(error) }, text);
+    }
+  }
+
+  async #renew(signal: AbortSignal): Promise<void> {
+    const { partitions, fetch, commit } = this.#options;
+    const isQuiet = (partition: Partition): boolean => !this.#recent.has(partition) && !this.#committing.has(partition);
+    const quiet = partitions().filter(isQuiet);
+    this.#recent = new WeakSet();
+    if (quiet.length === 0) return;
+    const due: StoredOffset[] = [];
+    for (const [partition, stored] of await fetch(quiet, { signal })) {
+      const lastSeen = this.#lastSeen.get(partition) ?? partition.committed;
+      this.#lastSeen.set(partition, stored.offset);
+      // A plain commit would discard the pending offset of a transaction, and would end the copying of a mirrored offset.
+      if (stored.pending || stored.copied) continue;
+      if (stored.offset < 0 && lastSeen >= 0) this.#warnOfMissingOffset(partition);
+      // An offset that somebody else has just committed needs no renewal, and may be about to change again.
+      if (stored.offset >= 0 && (stored.offset === lastSeen || stored.offset === partition.committed)) due.push([partition, stored]);
+    }
+    await commit(() => (signal.aborted ? [] : due.filter(([partition]) => isQuiet(partition) && !partition.revokedSignal.aborted)));
+  }
+
+  /** The offset is not stored again, because an administrator may have deleted it on purpose. */
+  #warnOfMissingOffset({ label, topic, partition }: Partition): void {
+    const { cluster, group } = this.#options;
+    cluster.logger.warn(
+      { group, topic: topic.name, partition },
+      `the offset of group "${group}" for ${label} was deleted or has expired; until the next commit, a restarted consumer starts at offsetReset`,
+    );
+  }
+}
