@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { fill, read } from "../../consumer/consumer.test.kit.ts";
+import { GroupError } from "../../errors.ts";
 import { FakeCluster } from "../../testing/fake-cluster.test.kit.ts";
 import type { Producer } from "../producer.ts";
 import { IDLE_MS } from "./transactional-id.ts";
@@ -69,7 +70,7 @@ test.each([
   const consumer = cluster.client().consumer({ assign: ["in"], group: "g", offsetReset: "earliest", autoCommit: false, count: 2 });
   const ended = consumer
     .runExactlyOnce({ eachRecord: ({ value }, tx) => tx.send("t", { value }) })
-    .catch((error: { error: string }) => error.error);
+    .catch((error: unknown) => (error instanceof GroupError ? error.error : error));
   await cluster.clock.advance(1_000);
   cluster.transactions.byId.clear();
   cluster.groups.set(
