@@ -90,7 +90,7 @@ kafka-configs.sh --alter --entity-type groups --entity-name jobs \\
 
 The dead-letter topic receives rejected records, and those that reach \`share.delivery.count.limit\`. Without \`copy.record.enable\`, it receives only headers that point to the original, such as \`__dlq.errors.topic\`. If it cannot be written for 30 seconds, the records are skipped and the node logs them.
 
-As in Kafka, a record that keeps failing is [delivered with fewer others each time](share-groups.md#jobs-that-crash-their-worker).
+As in Kafka, a record that keeps failing is [delivered with fewer others each time](share-groups.md#jobs-that-crash-their-worker). Also as in Kafka, a consumer that closes uses up one delivery of each record that it has fetched and not acknowledged, even if the application never saw the record. Where consumers come and go often, raise the delivery limit and set a dead-letter topic.
 
 Unlike in Kafka, you need write permission on a topic to make it a dead-letter topic. Anyone who may change a group's settings can have its rejected records copied, so grant that only to users who may read its topics.
 
@@ -99,6 +99,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 | Fetch size | Whole batches, which can exceed \`max.poll.records\` unless \`share.acquire.mode=record_limit\` | Never more than \`max.poll.records\` |
 | \`fetch.min.bytes\` | A fetch waits for that many bytes | No effect: one record is enough |
 | A record that waits for a retry | Blocks the records more than 2,000 offsets after it | Blocks nothing, and may be redelivered after later records |
+| A released record | Is delivered before all later records | Is delivered after the records that are available already, so that it holds up no others |
 | Changing \`share.isolation.level\` | Applies from the next fetch | Applies to a partition when its leader changes, or after a minute without fetches. So does \`share.order=none\`. Ottla's own \`share.order=key\` applies from the next fetch. |
 | Partitions per member | Can be just one | All of them, with up to eight members. In larger groups, at least three per topic, and each partition has at least eight members. |
 | Members after a controller election | Are known | Are unknown until their next heartbeat. Meanwhile the group looks empty, and can be reset or deleted. |
