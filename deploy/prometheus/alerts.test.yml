@@ -54,6 +54,13 @@ tests:
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="billing"}', values: 600x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 91800x400 }
       - { series: 'ottla_share_group_removed_records_total{instance="a:9094",group="senders",topic="emails"}', values: _x300 3x100 }
+      - { series: 'ottla_share_group_dropped_records_total{instance="a:9094",group="senders",topic="emails"}', values: 0x300 1x100 }
+      - { series: 'ottla_share_group_lag_records{instance="a:9094",group="senders",topic="emails",partition="0"}', values: 7x400 }
+      - { series: 'ottla_share_group_lag_records{instance="a:9094",group="busy",topic="emails",partition="0"}', values: 9x400 }
+      - { series: 'ottla_share_group_lag_records{instance="a:9094",group="done",topic="emails",partition="0"}', values: 0x400 }
+      - { series: 'kafka_consumergroup_members{instance="b:9094",consumergroup="senders"}', values: 0x400 }
+      - { series: 'kafka_consumergroup_members{instance="b:9094",consumergroup="busy"}', values: 2x400 }
+      - { series: 'kafka_consumergroup_members{instance="b:9094",consumergroup="done"}', values: 0x400 }
       - { series: 'ottla_share_group_blocked{instance="a:9094",group="senders",topic="emails",partition="0"}', values: 1x400 }
       - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 2x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 600x400 }
@@ -64,7 +71,7 @@ tests:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 21 }]
+        exp_samples: [{ labels: "{}", value: 23 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m
@@ -81,6 +88,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, group: billing }
             exp_annotations: { summary: "The group billing is 10m 0s behind" }
+      - alertname: OttlaJobsWithoutWorkers
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { severity: warning, group: senders }
+            exp_annotations: { summary: "The share group senders has 7 unfinished jobs and no workers" }
       - alertname: OttlaDiskLow
         eval_time: 90m
         exp_alerts:

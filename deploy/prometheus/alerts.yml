@@ -112,6 +112,23 @@ groups:
         annotations:
           summary: "Jobs of the topic {{ $labels.topic }} were deleted before the share group {{ $labels.group }} had finished them"
 
+      - alert: OttlaJobsDropped
+        expr: >-
+          sum by (group, topic) (increase(ottla_share_group_dropped_records_total[1h]) > 0
+          or (ottla_share_group_dropped_records_total > 0 unless ottla_share_group_dropped_records_total offset 1h))
+        labels: { severity: warning }
+        annotations:
+          summary: "The share group {{ $labels.group }} has dropped jobs of the topic {{ $labels.topic }} at its delivery limit"
+
+      - alert: OttlaJobsWithoutWorkers
+        expr: >-
+          sum by (group) (ottla_share_group_lag_records) > 0
+          and on (group) label_replace(kafka_consumergroup_members == 0, "group", "$1", "consumergroup", "(.*)")
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The share group {{ $labels.group }} has {{ $value }} unfinished jobs and no workers"
+
       - alert: OttlaShareGroupBlocked
         expr: max by (group, topic) (ottla_share_group_blocked) > 0
         for: 5m

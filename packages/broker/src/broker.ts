@@ -315,7 +315,7 @@ export class Broker implements AsyncDisposable {
       ...this.#clients.samples(),
       ...this.authentication.samples(),
       ...this.#tiering.samples(),
-      ...shareSamples(this.#shareGroups.all(), this.#shareGroups.removedRecords.all()),
+      ...shareSamples(this.#shareGroups.all(), this.#shareGroups.lostRecords.all()),
       ...brokerSamples({
         nodeId: this.#options.nodeId,
         config: this.#options.config,

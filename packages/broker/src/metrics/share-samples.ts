@@ -1,5 +1,5 @@
 import type { Labels, Metric } from "@ottla/host";
-import type { RemovedCount } from "../share-groups/removed-records.ts";
+import type { LostCounts } from "../share-groups/lost-records.ts";
 import type { SharePartition } from "../share-groups/share-partition.ts";
 import type { GroupPosition } from "./group-series.ts";
 
@@ -7,7 +7,8 @@ import type { GroupPosition } from "./group-series.ts";
 const MAX_SHOWN = 10_000;
 
 /** The delivery metrics of share groups, for the partitions that this broker leads. */
-export function shareSamples(all: Iterable<SharePartition>, removed: Iterable<RemovedCount>): Metric[] {
+export function shareSamples(all: Iterable<SharePartition>, lost: Iterable<LostCounts>): Metric[] {
+  const lostCounts = [...lost];
   const rows = [...all].slice(0, MAX_SHOWN).map(({ group, partition, activity }) => ({
     labels: { group, topic: partition.topicName, partition: String(partition.index) } as Labels,
     activity: { ...activity, blocked: activity.blockedReason === undefined ? 0 : 1 },
@@ -48,7 +49,13 @@ export function shareSamples(all: Iterable<SharePartition>, removed: Iterable<Re
       type: "counter",
       name: "ottla_share_group_removed_records_total",
       help: "Records that retention or an administrator deleted before the share group had finished them",
-      values: Array.from(removed, ({ group, topic, count }) => ({ labels: { group, topic }, value: count })),
+      values: lostCounts.map(({ group, topic, removed }) => ({ labels: { group, topic }, value: removed })),
+    },
+    {
+      type: "counter",
+      name: "ottla_share_group_dropped_records_total",
+      help: "Records that reached share.delivery.count.limit in a share group without a dead-letter topic",
+      values: lostCounts.map(({ group, topic, dropped }) => ({ labels: { group, topic }, value: dropped })),
     },
   ];
 }

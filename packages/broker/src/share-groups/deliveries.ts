@@ -72,6 +72,11 @@ export interface AcquiredRecord {
   readonly deliveries: number;
 }
 
+export interface DroppedRecords {
+  readonly firstOffset: number;
+  count: number;
+}
+
 /** A record that was given up and is not yet in the dead-letter topic. */
 export interface DeadRecord extends AcquiredRecord {
   readonly isRejected: boolean;
@@ -115,6 +120,8 @@ export class Deliveries {
   redeliveryCount = 0;
   /** How many records were removed from the log before they were finished. For those that the group had not seen, every offset counts. */
   removedCount = 0;
+  /** The records that have reached the delivery limit without a dead-letter topic; null if there are none. */
+  dropped: DroppedRecords | null = null;
 
   /** @param end every record before it is finished, except those that are restored */
   constructor(end: number, restoring?: Restoring) {
@@ -489,7 +496,10 @@ export class Deliveries {
 
   #giveUp(record: Unfinished, { hasDeadLetterTopic }: DeliveryLimits, reason: NonNullable<DeadReason>): void {
     this.givenUpCount++;
-    if (!hasDeadLetterTopic) return this.#finish(record);
+    if (!hasDeadLetterTopic) {
+      if (reason !== "rejected") (this.dropped ??= { firstOffset: record.offset, count: 0 }).count++;
+      return this.#finish(record);
+    }
     this.#locked.delete(record);
     record.member = null;
     this.#dead.set(record, reason);

@@ -1,42 +1,55 @@
-import { BoundedMap, type Logger } from "@ottla/host";
+import { BoundedMap, type Clock, type Logger } from "@ottla/host";
+import { ClientWarnings } from "../client-warnings.ts";
 import type { SharePartition } from "./share-partition.ts";
 
-/** Limit on the pairs of group and topic that have a count. Beyond it, the oldest pair is dropped. */
+/** Limit on the pairs of group and topic that have counts. Beyond it, the oldest pair is dropped. */
 const MAX_COUNTS = 10_000;
+const WARN_EVERY_MS = 60_000;
 
-export interface RemovedCount {
+/** How many records of a topic a share group has lost. */
+export interface LostCounts {
   readonly group: string;
   readonly topic: string;
-  readonly count: number;
+  /** Retention or an administrator deleted them before the group had finished them. */
+  removed: number;
+  /** They reached the delivery limit, and the group has no dead-letter topic. */
+  dropped: number;
 }
 
 /**
- * Counts and logs the records that were deleted from this broker's partitions before a share group had finished them. The counts outlast
- * the share partitions, which are evicted when their group has no members: the very case in which most records are lost.
+ * Counts and logs the records of this broker's partitions that a share group will never process, although no worker has decided so. The
+ * counts outlast the share partitions, which are evicted when their group has no members: the very case in which most records are lost.
  */
-export class RemovedRecords {
+export class LostRecords {
   readonly #logger: Logger;
-  readonly #counts = new BoundedMap<string, RemovedCount>(MAX_COUNTS);
+  readonly #warnings: ClientWarnings;
+  readonly #counts = new BoundedMap<string, LostCounts>(MAX_COUNTS);
 
-  constructor(logger: Logger) {
+  constructor({ clock, logger }: { readonly clock: Clock; readonly logger: Logger }) {
     this.#logger = logger;
+    this.#warnings = new ClientWarnings(clock, logger, WARN_EVERY_MS);
   }
 
-  all(): Iterable<RemovedCount> {
+  all(): Iterable<Readonly<LostCounts>> {
     return this.#counts.values();
   }
 
   /** Starts to count for a share partition that was just loaded. A counter must be seen at 0 for its first increase to be noticed. */
   watch(share: SharePartition): void {
-    this.#add(share, 0);
+    this.#countsOf(share);
     this.collect(share);
   }
 
   /** Reports what a share partition has lost since the last call. */
   collect(share: SharePartition): void {
+    this.#collectRemoved(share);
+    this.#collectDropped(share);
+  }
+
+  #collectRemoved(share: SharePartition): void {
     const count = share.takeRemovedCount();
     if (count === 0) return;
-    this.#add(share, count);
+    this.#countsOf(share).removed += count;
     const { group } = share;
     const { topicName: topic, index: partition, startOffset } = share.partition;
     this.#logger.warn(
@@ -45,8 +58,28 @@ export class RemovedRecords {
     );
   }
 
-  #add({ group, partition: { topicName: topic } }: SharePartition, count: number): void {
-    const key = `${topic} ${group}`;
-    this.#counts.set(key, { group, topic, count: (this.#counts.get(key)?.count ?? 0) + count });
+  #collectDropped(share: SharePartition): void {
+    const dropped = share.takeDropped();
+    if (dropped === null) return;
+    const { count, firstOffset: offset } = dropped;
+    this.#countsOf(share).dropped += count;
+    const { group, deliveryLimit } = share;
+    const { topicName: topic, index: partition } = share.partition;
+    const others = count === 1 ? "" : ` and ${count - 1} more`;
+    this.#warnings.warn(
+      keyOf(share),
+      { group, topic, partition, offset, count },
+      `Share group "${group}" has dropped the record at offset ${offset} of partition ${partition} of topic "${topic}"${others}: no worker finished it in ${deliveryLimit} deliveries (share.delivery.count.limit). To keep such records, set errors.deadletterqueue.topic.name for the group`,
+    );
   }
+
+  #countsOf(share: SharePartition): LostCounts {
+    const counts = this.#counts.get(keyOf(share)) ?? { group: share.group, topic: share.partition.topicName, removed: 0, dropped: 0 };
+    this.#counts.set(keyOf(share), counts);
+    return counts;
+  }
+}
+
+function keyOf({ group, partition }: SharePartition): string {
+  return `${partition.topicName} ${group}`;
 }

@@ -1,3 +1,4 @@
+import { type Logger, silentLogger } from "@ottla/host";
 import { uuidToBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { kafkaRig } from "../clients/kafka/apis/kafka-client.test.kit.ts";
@@ -28,3 +29,20 @@ test(
     expect(await take("group-0")).toMatchObject([{ firstOffset: 0, deliveries: 2 }]);
   },
 );
+
+test("records that reach the delivery limit without a dead-letter topic are all counted, and logged once a minute", async () => {
+  const warnings: unknown[] = [];
+  const logger: Logger = { ...silentLogger, warn: (_, message) => void warnings.push(message), child: () => logger };
+  const config = { groupShareDeliveryCountLimit: 2, groupShareRecordLockDurationMs: 1_000 };
+  const { broker, host, topicId, client } = await kafkaRig({ batches: 3, logger, config });
+  const worker = client();
+  const partitions = [{ topicId: uuidToBytes(topicId), partition: 0 }];
+  // The worker never acknowledges a record, so each of its locks expires.
+  for (let fetches = 0; fetches < 6; fetches++) {
+    await worker.call("shareFetch", { group: "workers", memberId: "one", maxWaitMs: 0, maxRecords: 1, maxBytes: 0, partitions });
+    await host.clock.advance(3_000);
+  }
+  const metric = broker.samples().find(({ name }) => name === "ottla_share_group_dropped_records_total");
+  expect(metric?.values).toEqual([{ labels: { group: "workers", topic: "orders" }, value: 3 }]);
+  expect(warnings).toEqual([expect.stringContaining('"workers" has dropped the record at offset 0 of partition 0 of topic "orders"')]);
+});

@@ -7,7 +7,7 @@ import type { Partition } from "../partition/partition.ts";
 import { DeadLetters, type DeadLetterComponents } from "./dead-letters.ts";
 import type { LockObserver } from "./lock-observer.ts";
 import { ProgressWriter } from "./progress-writer.ts";
-import { RemovedRecords } from "./removed-records.ts";
+import { LostRecords } from "./lost-records.ts";
 import { SharePartition } from "./share-partition.ts";
 import type { ShareComponents } from "./share-components.ts";
 import { UnfinishedLimit } from "./unfinished-limit.ts";
@@ -40,7 +40,7 @@ interface FetchingMember {
 export class ShareGroups {
   /** Called each time a share partition is loaded. Only simulations set this. */
   observeLocks: ((partition: Partition) => LockObserver) | null = null;
-  readonly removedRecords: RemovedRecords;
+  readonly lostRecords: LostRecords;
   readonly #components: ShareComponents;
   readonly #writer: ProgressWriter;
   readonly #deadLetters: DeadLetters;
@@ -55,7 +55,7 @@ export class ShareGroups {
   constructor(components: Omit<ShareComponents, "keyScans" | "unfinishedLimit"> & DeadLetterComponents) {
     const unfinishedLimit = new UnfinishedLimit(groupLimits(components.config).unfinishedRecords);
     this.#components = { ...components, keyScans: new BoundedMap(MAX_KEY_SCANS), unfinishedLimit };
-    this.removedRecords = new RemovedRecords(components.logger);
+    this.lostRecords = new LostRecords(components);
     this.#writer = new ProgressWriter(components.controllerLink);
     this.#deadLetters = new DeadLetters(components);
   }
@@ -228,7 +228,7 @@ export class ShareGroups {
     this.#open.get(key)?.close(idleOrNotLeader());
     this.#open.set(key, opened);
     this.#recount();
-    this.removedRecords.watch(opened);
+    this.lostRecords.watch(opened);
     this.#timer ??= this.#tickLater();
     return opened;
   }
@@ -251,7 +251,7 @@ export class ShareGroups {
       for (const [key, share] of this.#open) {
         // Records released by an expired lock are written too, so that delivery counts survive a change of the leader.
         if (share.isOpen && share.isBusy && share.tick(nowMs, wallMs)) this.writeSoon(share);
-        this.removedRecords.collect(share);
+        this.lostRecords.collect(share);
         // "Dead" records are those that the group has given up. They go to the dead-letter topic.
         if (share.hasDead) this.#deadLetters.startWriting(share, () => this.writeSoon(share));
         if (share.isOpen) share.closeIfDeleted(nowMs, EVICT_AFTER_MS);

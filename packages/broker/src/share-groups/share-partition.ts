@@ -4,7 +4,7 @@ import type { WaitingFetch } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
 import { DownloadPendingError } from "../partition/reading/download-errors.ts";
 import { encodeRuns } from "./blocks.ts";
-import type { DeadRecord, Deliveries, DeliveryLimits, AcquiredRecord } from "./deliveries.ts";
+import type { DeadRecord, Deliveries, DeliveryLimits, DroppedRecords, AcquiredRecord } from "./deliveries.ts";
 import { isSuspect } from "./fetch-limit.ts";
 import type { LockObserver } from "./lock-observer.ts";
 import { isRemoteError } from "./record-reading.ts";
@@ -302,6 +302,13 @@ export class SharePartition implements WaitingFetch {
     const count = this.#deliveries.removedCount;
     this.#deliveries.removedCount = 0;
     return count;
+  }
+
+  /** The records that have reached the delivery limit without a dead-letter topic since the last call; null if there are none. */
+  takeDropped(): DroppedRecords | null {
+    const { dropped } = this.#deliveries;
+    this.#deliveries.dropped = null;
+    return dropped;
   }
 
   /** The parts of acknowledgements that are at or above the group's start offset, below which all records are finished. */
