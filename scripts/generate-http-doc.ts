@@ -76,6 +76,14 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
     "acknowledges records; asks the partition's leader (`?node=`)",
     { group: "emails", memberId: "m1", partitions: [{ ...partition, outcomes: [{ firstOffset: 0, lastOffset: 9, kind: "ACCEPT" }] }] },
   ],
+  shareReclaim: [
+    "moves a member's locks to a new leader; asks that leader (`?node=`)",
+    {
+      group: "emails",
+      memberId: "m1",
+      partitions: [{ ...partition, leaderEpoch: 2, locks: [{ offset: 9, deliveries: 1, leaderEpoch: 1 }] }],
+    },
+  ],
   describeShareOffsets: ["the progress of a share group", { group: "emails" }],
   alterShareOffsets: [
     "resets the offsets of a share group without members",

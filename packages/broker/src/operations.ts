@@ -36,6 +36,7 @@ import { shareAcknowledge } from "./operations/share/acknowledge.ts";
 import { shareFetch } from "./operations/share/fetch.ts";
 import { shareHeartbeat } from "./operations/share/heartbeat.ts";
 import { alterShareOffsets, deleteShareOffsets, describeShareOffsets } from "./operations/share/offsets.ts";
+import { limitReclaimedLocks, shareReclaim } from "./operations/share/reclaim.ts";
 import { createPartitions, createTopics, deleteTopics } from "./operations/topics/topics.ts";
 import {
   abortTransaction,
@@ -106,6 +107,7 @@ const calls = {
   shareHeartbeat: { needs: requiredRights.shareHeartbeat, answer: shareHeartbeat },
   shareFetch: { needs: requiredRights.shareFetch, waits: true, answer: shareFetch },
   shareAcknowledge: { needs: requiredRights.shareAcknowledge, answer: shareAcknowledge },
+  shareReclaim: { needs: requiredRights.shareReclaim, limit: limitReclaimedLocks, waits: true, answer: shareReclaim },
   describeShareOffsets: { needs: requiredRights.describeShareOffsets, limit: limitRepeatedPartitions, answer: describeShareOffsets },
   alterShareOffsets: { needs: requiredRights.alterShareOffsets, answer: alterShareOffsets },
 

@@ -154,8 +154,10 @@ class Simulation {
       hasRetention: scenario.sharers > 0 || scenario.remote !== null,
       observer: (nodeId) => invariants.observer(nodeId),
       onBroker(broker) {
-        broker.inspect().shareGroups.observeLocks = ({ topicId, index, leaderEpoch }) =>
-          invariants.lockObserver(`${topicId}-${index}`, leaderEpoch, () => clock.monotonicMs(), clocksAgree);
+        broker.inspect().shareGroups.observeLocks = ({ topicId, index, leaderEpoch, leader }) => {
+          const leadership = { leaderEpoch, completeSinceEpoch: leader?.record.completeSinceEpoch ?? leaderEpoch };
+          return invariants.lockObserver(`${topicId}-${index}`, leadership, () => clock.monotonicMs(), clocksAgree);
+        };
       },
       onReplayed(nodeId, index, term, records) {
         invariants.onReplayed(nodeId, index, term, records);

@@ -282,7 +282,7 @@ export class StandInController {
         const { group, topicId, partition } = command.value;
         const written = this.#shareProgress.get(`${group} ${Buffer.from(topicId).toString("hex")} ${partition}`);
         const { progress, blocks = [] } = written ?? this.shareProgress;
-        return { case: "readShareProgress", value: { progress, blocks, configs } };
+        return { case: "readShareProgress", value: { progress, blocks, configs, reclaimingMembers: [] } };
       }
       case "writeShareProgress": {
         for (const { progress, blocks } of command.value.changes) {

@@ -93,7 +93,7 @@ export class Deliveries {
   readonly #backlog = new Backlog();
   /** Records that are available for delivery, in the order in which they became available. */
   #available = new Set<Unfinished>();
-  /** Records that would be available, but cannot be read at present. */
+  /** Records that would be available, but cannot be read at present, or may be locked by an earlier leader. */
   readonly #setAside = new Set<Unfinished>();
   readonly #locked = new Set<Unfinished>();
   /** Records that wait for the delivery time that their producer has set, on the wall clock. */
@@ -263,6 +263,60 @@ export class Deliveries {
     return taken.sort((one, other) => one.offset - other.offset);
   }
 
+  /**
+   * Locks records for a member that got them from an earlier leader. A record's delivery count does not rise, because the delivery goes on.
+   * @param mayDisplace whether a later delivery takes the lock from an earlier one. That is right while all locks are reclaimed ones: the
+   *   member of the earlier delivery had lost its lock without knowing it.
+   * @returns the deliveries whose lock the member holds now
+   */
+  reclaim<Claim extends AcquiredRecord>(
+    member: string,
+    claims: readonly Claim[],
+    lockedUntilMs: number,
+    limits: DeliveryLimits,
+    mayDisplace: boolean,
+  ): Claim[] {
+    let hasEndedWait = false;
+    const granted = claims.filter(({ offset, deliveries }) => {
+      const record = this.#unfinished.get(offset);
+      if (record === undefined || this.#dead.has(record)) return false;
+      if (record.member === member && record.deliveries === deliveries) return true;
+      // Unless the count is higher, that delivery has ended: its lock expired, or the member released the record.
+      if (deliveries <= record.deliveries || deliveries > Math.max(limits.deliveries, record.deliveries + 1)) return false;
+      if (record.member === null ? this.#locked.size >= limits.taken || !this.#takeTurnOfKey(record) : !mayDisplace) return false;
+      // The stored end of a pause is rounded up, and clocks differ, so a record that was delivered may still be waiting here.
+      hasEndedWait ||= record.pause !== null || record.notBeforeMs > 0;
+      this.#available.delete(record);
+      this.#setAside.delete(record);
+      this.#locked.add(record);
+      Object.assign(record, { member, deliveries, lockedUntilMs, lastDelivery: null, pause: null, notBeforeMs: 0 });
+      return true;
+    });
+    if (hasEndedWait) for (const schedule of [this.#scheduled, this.#paused]) schedule.remove((record) => record.member !== null);
+    return granted;
+  }
+
+  /**
+   * Makes a record the first of its key, unless another one is in progress. A delayed record joins its queue when it is due, so an earlier
+   * leader may have had another order than the offsets give.
+   */
+  #takeTurnOfKey(record: Unfinished): boolean {
+    if (record.key === null) return true;
+    const first = this.#order.firstOf(record.key);
+    if (first === record) return true;
+    if (first !== null) {
+      if (first.member !== null || !this.#unfinished.has(first.offset)) return false;
+      this.#available.delete(first);
+      this.#setAside.delete(first);
+    }
+    this.#order.moveToFront(record.key, record);
+    return true;
+  }
+
+  isFinished(offset: number): boolean {
+    return offset < this.#next && !this.#unfinished.has(offset) && this.#backlog.runsIn(offset, offset + 1).length === 0;
+  }
+
   /** Withholds the available records below an offset until {@link resumeSetAside}, so that members get the others meanwhile. */
   setAsideBelow(offset: number): void {
     for (const record of this.#available) {
@@ -270,6 +324,10 @@ export class Deliveries {
       this.#available.delete(record);
       this.#setAside.add(record);
     }
+  }
+
+  get setAsideCount(): number {
+    return this.#setAside.size;
   }
 
   get hasSetAside(): boolean {
@@ -445,7 +503,8 @@ export class Deliveries {
       const { notBeforeMs, pause } = record;
       const pausedUntilMs = pause?.pausedUntilMs ?? 0;
       const pauseMs = pause?.pauseMs ?? 0;
-      const deliveries = encodeDeliveries(record.deliveries, this.#dead.get(record) ?? null);
+      // A delivery is stored when it ends. So a leader change uses up no attempt, and the next leader can tell which ones are in progress.
+      const deliveries = encodeDeliveries(record.deliveries - (record.member === null ? 0 : 1), this.#dead.get(record) ?? null);
       const last = runs.at(-1);
       const isAlike =
         last?.deliveries === deliveries &&

@@ -18,6 +18,17 @@ export class KeyOrder<Item> {
     return first(queue) === item;
   }
 
+  /** The record of a key that may be delivered; null if the key has none. */
+  firstOf(key: number): Item | null {
+    const queue = this.#queues.get(key);
+    return queue ? first(queue) : null;
+  }
+
+  /** Makes a record the first of its key, whether or not it is in the queue already. */
+  moveToFront(key: number, item: Item): void {
+    this.#queues.set(key, new Set([item, ...(this.#queues.get(key) ?? [])]));
+  }
+
   /** Removes a finished record.
    * @returns the record that has become the first of its key; null if none has */
   remove(key: number, item: Item): Item | null {

@@ -7,6 +7,8 @@ import type { pb } from "@ottla/protocol";
 export interface LockObserver {
   /** The member has acquired the ranges of offsets in `taken`. */
   onAcquired(member: string, taken: readonly pb.TakenRecords[], lockedUntilMs: number): void;
+  /** The member has got back the locks that an earlier leader gave it for these deliveries. */
+  onReclaimed(member: string, locks: readonly pb.ReclaimedLock[], lockedUntilMs: number): void;
   /** The member has acknowledged records.
    * @param renewedUntilMs the new expiry time of the locks that this acknowledgement renews */
   onAcknowledged(member: string, outcomes: readonly pb.ShareOutcome[], renewedUntilMs: number): void;

@@ -105,6 +105,17 @@ export class RecordSearch {
     }
   }
 
+  /** Scans the log up to and including an offset, unless its end or the limit of unfinished records comes first.
+   * @param requireOpen throws once the share partition is closed */
+  async findThrough(offset: number, requireOpen: () => void): Promise<void> {
+    for (;;) {
+      requireOpen();
+      const { firstUnseenOffset } = this.#deliveries;
+      if (firstUnseenOffset > offset || this.#isFull || firstUnseenOffset >= this.#readableEnd()) return;
+      await (this.#runningScan ??= this.#findNext(offset + 1 - firstUnseenOffset).finally(() => (this.#runningScan = null)));
+    }
+  }
+
   /** Marks as finished the records that retention or an administrator has removed since the last call.
    * @returns whether the start of the log has moved */
   forgetRemoved(): boolean {

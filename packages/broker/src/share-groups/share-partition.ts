@@ -6,6 +6,7 @@ import { DownloadPendingError } from "../partition/reading/download-errors.ts";
 import { encodeRuns } from "./blocks.ts";
 import type { DeadRecord, Deliveries, DeliveryLimits, DroppedRecords, AcquiredRecord } from "./deliveries.ts";
 import { isSuspect } from "./fetch-limit.ts";
+import { LockHandover } from "./lock-handover.ts";
 import type { LockObserver } from "./lock-observer.ts";
 import { isRemoteError } from "./record-reading.ts";
 import { RecordSearch } from "./record-search.ts";
@@ -55,13 +56,16 @@ interface WriteFence {
 
 /**
  * The state of one share group in one partition that this broker leads: which member holds which records, and which records are finished
- * (never delivered again). Locks are in memory only. The controllers store what is finished, and refuse writes from a former leader.
+ * (never delivered again). Locks are in memory only, and members reclaim them from the next leader. The controllers store what is
+ * finished, and refuse writes from a former leader.
  */
 export class SharePartition implements WaitingFetch {
   readonly group: string;
   readonly partition: Partition;
   /** Set by simulations, which check the locks. */
   observer: LockObserver | null = null;
+  /** Called when the leadership, the log or the topic has changed. */
+  readonly watchers = new Set<() => void>();
   readonly #components: ShareComponents;
   readonly #fence: WriteFence;
   /** The unfinished records with their locks and delivery counts. */
@@ -76,6 +80,10 @@ export class SharePartition implements WaitingFetch {
   readonly #keepsOrder: boolean;
   /** Fetches that wait for records, the longest waiting first. */
   readonly #waitingFetches = new Set<() => void>();
+  /** The end of the progress that an earlier leader stored; null if this state does not continue an earlier leader's, as after a reset. */
+  #inheritedEnd: number | null = null;
+  /** Null unless this leader is waiting for members to reclaim their locks. */
+  #handover: LockHandover | null = null;
   /** When locks and the start of the log were last checked. */
   #checkedMs = 0;
   /** When a member last fetched. */
@@ -108,10 +116,14 @@ export class SharePartition implements WaitingFetch {
   /** Loads the group's progress from the controllers. A group without progress starts where share.auto.offset.reset says.
    * @throws ProtocolError of the controllers, or because this broker does not lead the partition */
   static async open(components: ShareComponents, group: string, partition: Partition, timeoutMs: number): Promise<SharePartition> {
-    const { epoch: leaderEpoch } = partition.requireLeader();
+    const { epoch: leaderEpoch, startOffset: epochStartOffset } = partition.requireLeader();
     const groupPartition = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index, leaderEpoch };
     // Records below `progress.end` are finished, except those in `blocks`, which each cover a range of offsets.
-    const { progress, blocks, configs } = await components.controllerLink.command("readShareProgress", groupPartition, timeoutMs);
+    const { progress, blocks, configs, reclaimingMembers } = await components.controllerLink.command(
+      "readShareProgress",
+      groupPartition,
+      timeoutMs,
+    );
     const groupOverrides = new Map(configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
     const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(components.config, groupOverrides);
     const source = { partition, isolation, keepsOrder: shareOrder === "key" };
@@ -126,7 +138,16 @@ export class SharePartition implements WaitingFetch {
       : initialDeliveries(components, source, shareAutoOffsetReset));
     // The group has no write yet, so make the first write store its start offset.
     if (write === 0) deliveries.markStartUnreported();
-    return new SharePartition(components, group, source, fence, deliveries);
+    const opened = new SharePartition(components, group, source, fence, deliveries);
+    if (!hasBegun || write === 0 || progress.leaderEpoch === leaderEpoch) return opened;
+    opened.#inheritedEnd = progress.end;
+    if (reclaimingMembers.length > 0)
+      opened.#handover = new LockHandover(epochStartOffset, reclaimingMembers, components.clock.monotonicMs(), opened.lockMs);
+    return opened;
+  }
+
+  get leaderEpoch(): number {
+    return this.#fence.leaderEpoch;
   }
 
   /**
@@ -160,12 +181,13 @@ export class SharePartition implements WaitingFetch {
   }
 
   /**
-   * Whether a fetch waits, or any record is locked, waits for its delivery time or a retry, waits for the object store or the dead-letter
+   * Whether a request or a handover of locks waits, or any record is locked, waits for its delivery time or a retry, waits for the object store or the dead-letter
    * topic, or blocks its key.
    */
   get isBusy(): boolean {
     const { lockedCount, delayedCount, hasSetAside, hasDead, hasBlockedKeys } = this.#deliveries;
-    return lockedCount > 0 || delayedCount > 0 || hasSetAside || hasDead || hasBlockedKeys || this.#waitingFetches.size > 0;
+    const isWaiting = this.#waitingFetches.size > 0 || this.watchers.size > 0 || this.#handover !== null;
+    return lockedCount > 0 || delayedCount > 0 || hasSetAside || hasDead || hasBlockedKeys || isWaiting;
   }
 
   /** How long ago a member last fetched; 0 while the partition is busy. */
@@ -216,7 +238,7 @@ export class SharePartition implements WaitingFetch {
       );
     this.#resetCheck ??= this.#closeIfReset();
     await this.#resetCheck;
-    await this.#scan(room.maxRecords);
+    if (!this.#isScanHeldUp) await this.#scan(room.maxRecords);
     this.requireOpen();
     try {
       return await this.#acquireAvailable(member, room, isAbandoned);
@@ -241,9 +263,56 @@ export class SharePartition implements WaitingFetch {
     }
   }
 
+  /** During a handover the scan passes withheld records to reach new ones, but it does not read a whole backlog into memory for that. */
+  get #isScanHeldUp(): boolean {
+    return this.#handover !== null && this.#deliveries.setAsideCount >= this.#limits().taken;
+  }
+
+  /** Locks the records that a member got from earlier leaders, and notes that the member has no others.
+   * @returns the offsets whose lock the member does not get, because the group has `finished` them or for another reason (`lost`)
+   * @throws ProtocolError when this broker does not lead any more, or cannot read the records yet */
+  async reclaim(member: string, locks: readonly pb.ReclaimedLock[]): Promise<Pick<pb.ReclaimedPartition, "lost" | "finished">> {
+    const { record, startOffset: epochStartOffset } = this.partition.requireLeader();
+    // After an unclean election, an offset may belong to another record than the one that the member has.
+    const { completeSinceEpoch = this.leaderEpoch } = record;
+    const inheritedEnd = this.#inheritedEnd ?? -1;
+    const claims = locks.filter(
+      ({ offset, leaderEpoch }) => inheritedEnd >= 0 && leaderEpoch >= completeSinceEpoch && offset < epochStartOffset,
+    );
+    if (claims.length > 0) {
+      this.#handover?.prolong(this.#components.clock.monotonicMs());
+      const lastOffset = claims.reduce((last, { offset }) => Math.max(last, offset), 0);
+      const wasEndKnown = this.partition.highWatermark >= epochStartOffset;
+      await this.#search.findThrough(lastOffset, () => this.requireOpen());
+      if (!wasEndKnown && this.#deliveries.firstUnseenOffset <= lastOffset)
+        throw new ProtocolError(
+          "OFFSET_NOT_AVAILABLE",
+          `The new leader does not yet know that offset ${lastOffset} is committed: try again`,
+        );
+    }
+    this.requireOpen();
+    const lockEndMs = this.#lockEndMs();
+    const granted = this.#deliveries.reclaim(member, claims, lockEndMs, this.#limits(), this.#handover !== null);
+    this.observer?.onReclaimed(member, granted, lockEndMs);
+    this.#handover?.onReported(member);
+    this.#endHandoverIfOver();
+    const finished = claims.filter(({ offset }) => offset < inheritedEnd && this.#deliveries.isFinished(offset));
+    const settled = new Set([...granted, ...finished]);
+    return { lost: locks.flatMap((lock) => (settled.has(lock) ? [] : lock.offset)), finished: finished.map(({ offset }) => offset) };
+  }
+
+  #endHandoverIfOver(): void {
+    if (!this.#handover?.isOver(this.#components.clock.monotonicMs())) return;
+    this.#handover = null;
+    // The next write stores this leader's epoch, so that it does not wait again if it loads the state again.
+    this.#deliveries.markStartUnreported();
+    this.#deliveries.resumeSetAside();
+    this.wakeNext();
+  }
+
   /** Tries again the tiered records that could not be read, unless their download is still running. */
   #resumeTiered(): void {
-    if (!this.#deliveries.hasSetAside || this.#batches.isDownloading) return;
+    if (!this.#deliveries.hasSetAside || this.#handover !== null || this.#batches.isDownloading) return;
     this.#deliveries.resumeSetAside();
     this.wakeNext();
   }
@@ -253,6 +322,7 @@ export class SharePartition implements WaitingFetch {
     { maxRecords, maxBytes, maxSentBytes, fetchedBefore }: FetchRoom,
     isAbandoned: () => boolean,
   ): Promise<TakenRecords | null> {
+    if (this.#handover !== null) this.#deliveries.setAsideBelow(this.#handover.endOffset);
     const lockEndMs = this.#lockEndMs();
     const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits(), fetchedBefore);
     if (taken.length === 0) return null;
@@ -424,6 +494,7 @@ export class SharePartition implements WaitingFetch {
   releaseMemberUntouched(member: string): void {
     this.observer?.onMemberLeft(member);
     this.#deliveries.releaseAllUntouched(member);
+    this.#handover?.onReported(member);
     this.wakeNext();
   }
 
@@ -440,6 +511,7 @@ export class SharePartition implements WaitingFetch {
    * @returns whether to write to the controllers now
    */
   tick(nowMs: number, wallMs: number): boolean {
+    this.#endHandoverIfOver();
     if (this.#deliveries.endDueWaits(wallMs, nowMs)) this.wakeNext();
     if (nowMs - this.#checkedMs < CHECK_EVERY_MS) return this.mustWrite;
     this.#checkedMs = nowMs;
@@ -490,9 +562,9 @@ export class SharePartition implements WaitingFetch {
     this.wakeNext();
   }
 
-  /** Wakes all waiting fetches, because the leadership, the log or the topic has changed. */
+  /** Wakes all waiting requests, because the leadership, the log or the topic has changed. */
   onPartitionChanged(): void {
-    for (const wake of [...this.#waitingFetches]) wake();
+    for (const wake of [...this.#waitingFetches, ...this.watchers]) wake();
   }
 
   /** Returns the changes since the last call, to be written to the controllers; null if there are none. */
@@ -527,7 +599,7 @@ export class SharePartition implements WaitingFetch {
     const maxLocks = this.#limits().taken;
     if (this.#deliveries.lockedCount >= maxLocks) return false;
     const isScanWaiting = this.#awaitedDownload !== null && this.partition.downloadsEnded < this.#awaitedDownload;
-    return this.#deliveries.availableCount > 0 || (!isScanWaiting && this.#search.mayFindMore);
+    return this.#deliveries.availableCount > 0 || (!isScanWaiting && !this.#isScanHeldUp && this.#search.mayFindMore);
   }
 
   get #settings(): GroupConfig {

@@ -54,6 +54,7 @@ export const requiredRights = {
   shareHeartbeat: { group: "read", topic: "describe", apis: ["ShareGroupHeartbeat"] },
   shareFetch: { group: "read", topic: "read", quota: "consumer_byte_rate", apis: ["ShareFetch"] },
   shareAcknowledge: { group: "read", topic: "read", apis: ["ShareAcknowledge"] },
+  shareReclaim: { group: "read", topic: "read" },
   describeShareOffsets: { group: "describe", topic: "describe", apis: ["DescribeShareGroupOffsets"] },
   alterShareOffsets: { group: "read", topic: "read", apis: ["AlterShareGroupOffsets"] },
   deleteShareOffsets: { group: "delete", topic: "read", apis: ["DeleteShareGroupOffsets"] },

@@ -14,6 +14,7 @@ import { QuorumChecks } from "./quorum.ts";
 import { RecordLocks } from "./record-locks.ts";
 import { RemoteChecks, type RemoteChecksOptions } from "./remote/remote-checks.ts";
 import { RetryPauses } from "./retry-pauses.ts";
+import { type Leadership, RunningJobs } from "./running-jobs.ts";
 import { checkTruncation } from "./truncation.ts";
 import { Violation } from "./violation.ts";
 
@@ -57,6 +58,7 @@ export class Invariants {
   readonly #appends: AppendChecks;
   readonly #quorum = new QuorumChecks();
   readonly #retryPauses = new Map<string, RetryPauses>();
+  readonly #runningJobs = new Map<string, RunningJobs>();
   /** For each node, the index of its metadata image when it was last checked. */
   readonly #imageIndexes = new Map<number, number>();
   #nodeChecks = 0;
@@ -173,11 +175,16 @@ export class Invariants {
 
   /**
    * Returns the observer for the record locks of the share group at one leader of a partition. A record is locked by one member at a time
-   * (J4), and not during its retry pause (J8).
+   * (J4), not during its retry pause (J8), and not while a worker is running it under the lock of an earlier leader (J9).
    */
-  lockObserver(log: string, leaderEpoch: number, nowMs: () => number, clocksAgree: boolean): LockObserver {
+  lockObserver(log: string, leadership: Leadership, nowMs: () => number, clocksAgree: boolean): LockObserver {
     const pauses = getOrCreate(this.#retryPauses, log, () => new RetryPauses(this.nameOf(log), clocksAgree));
-    return new RecordLocks(this.nameOf(log), leaderEpoch, pauses, nowMs, (violation) => this.#ledger.report(violation));
+    const checks = { pauses, jobs: this.runningJobs(log) };
+    return new RecordLocks(this.nameOf(log), leadership, checks, nowMs, (violation) => this.#ledger.report(violation));
+  }
+
+  runningJobs(log: string): RunningJobs {
+    return getOrCreate(this.#runningJobs, log, () => new RunningJobs(this.nameOf(log)));
   }
 
   /** Called when a member of the share group has acquired a record whose transaction was never committed (J5). */

@@ -1,7 +1,13 @@
 import type { LockObserver } from "@ottla/broker";
 import { assert, pb } from "@ottla/protocol";
 import type { RetryPauses, ShareLeader } from "./retry-pauses.ts";
+import type { Leadership, RunningJobs } from "./running-jobs.ts";
 import { Violation } from "./violation.ts";
+
+export interface ChecksAcrossLeaders {
+  readonly pauses: RetryPauses;
+  readonly jobs: RunningJobs;
+}
 
 /**
  * Checks that a leader never lets a second member of the share group acquire a record while it is locked (J4 of
@@ -10,19 +16,30 @@ import { Violation } from "./violation.ts";
  */
 export class RecordLocks implements LockObserver, ShareLeader {
   readonly leaderEpoch: number;
+  readonly #leadership: Leadership;
   readonly #pauses: RetryPauses;
+  readonly #jobs: RunningJobs;
   /** When each list of acknowledgements was applied. */
   readonly #acknowledgedMs = new WeakMap<readonly pb.ShareOutcome[], number>();
   readonly #name: string;
   readonly #nowMs: () => number;
   readonly #report: (violation: Violation) => void;
-  /** The locks, by offset. */
-  readonly #locks = new Map<number, { readonly member: string; readonly untilMs: number }>();
+  /** The locks, by offset. `reclaimed` is the delivery count of a lock that came from an earlier leader. */
+  readonly #locks = new Map<number, { readonly member: string; readonly untilMs: number; readonly reclaimed?: number }>();
 
   /** @param name the partition's name, for messages
-   * @param pauses shared by all leaders of the partition */
-  constructor(name: string, leaderEpoch: number, pauses: RetryPauses, nowMs: () => number, report: (violation: Violation) => void) {
-    this.leaderEpoch = leaderEpoch;
+   * @param checks shared by all leaders of the partition */
+  constructor(
+    name: string,
+    leadership: Leadership,
+    { pauses, jobs }: ChecksAcrossLeaders,
+    nowMs: () => number,
+    report: (violation: Violation) => void,
+  ) {
+    this.leaderEpoch = leadership.leaderEpoch;
+    this.#leadership = leadership;
+    this.#jobs = jobs;
+    jobs.onLoaded(leadership, nowMs());
     this.#pauses = pauses;
     this.#name = name;
     this.#nowMs = nowMs;
@@ -31,7 +48,7 @@ export class RecordLocks implements LockObserver, ShareLeader {
 
   /** Called by the partition's leader when a member acquires the offset ranges in `taken`, which are then locked until `untilMs`. */
   onAcquired(member: string, taken: readonly pb.TakenRecords[], untilMs: number): void {
-    for (const { firstOffset, lastOffset } of taken)
+    for (const { firstOffset, lastOffset, deliveries } of taken)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         const lock = this.#locks.get(offset);
         if (lock !== undefined && this.#nowMs() < lock.untilMs) {
@@ -46,7 +63,23 @@ export class RecordLocks implements LockObserver, ShareLeader {
         this.#locks.set(offset, { member, untilMs });
         const tooEarly = this.#pauses.onAcquired(this, offset, this.#nowMs());
         if (tooEarly !== null) this.#report(tooEarly);
+        const running = this.#jobs.onAcquired(this.#leadership, offset, { member, deliveries, sinceMs: this.#nowMs(), untilMs });
+        if (running !== null) this.#report(running);
       }
+  }
+
+  /** A reclaimed lock may only replace the reclaimed lock of an earlier delivery, which had ended under an earlier leader. */
+  onReclaimed(member: string, locks: readonly pb.ReclaimedLock[], untilMs: number): void {
+    this.#jobs.onReported(this.#leadership, member);
+    for (const { offset, deliveries } of locks) {
+      const lock = this.#locks.get(offset);
+      const isHeld = lock !== undefined && this.#nowMs() < lock.untilMs;
+      if (isHeld && lock.member === member) continue;
+      if (isHeld && (lock.reclaimed ?? Infinity) >= deliveries)
+        this.#report(new Violation("J4", `${member} has reclaimed ${this.#name}@${offset}, while ${lock.member} holds its lock`));
+      this.#locks.set(offset, { member, untilMs, reclaimed: deliveries });
+      this.#jobs.onExtended(member, offset, untilMs);
+    }
   }
 
   /** @param untilMs the new expiry time of the locks that are renewed */
@@ -54,9 +87,12 @@ export class RecordLocks implements LockObserver, ShareLeader {
     this.#acknowledgedMs.set(outcomes, this.#nowMs());
     for (const { firstOffset, lastOffset, kind } of outcomes)
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
-        if (this.#locks.get(offset)?.member !== member) continue;
-        if (kind === pb.ShareOutcome_Kind.RENEW) this.#locks.set(offset, { member, untilMs });
-        else this.#locks.delete(offset);
+        const lock = this.#locks.get(offset);
+        if (lock?.member !== member) continue;
+        if (kind === pb.ShareOutcome_Kind.RENEW) {
+          this.#locks.set(offset, { ...lock, untilMs });
+          this.#jobs.onExtended(member, offset, untilMs);
+        } else this.#end(member, offset);
       }
   }
 
@@ -67,6 +103,11 @@ export class RecordLocks implements LockObserver, ShareLeader {
   }
 
   onMemberLeft(member: string): void {
-    for (const [offset, lock] of this.#locks) if (lock.member === member) this.#locks.delete(offset);
+    for (const [offset, lock] of this.#locks) if (lock.member === member) this.#end(member, offset);
+  }
+
+  #end(member: string, offset: number): void {
+    this.#locks.delete(offset);
+    this.#jobs.onEnded(member, offset);
   }
 }

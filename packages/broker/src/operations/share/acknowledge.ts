@@ -38,7 +38,11 @@ export async function shareAcknowledge(
         return null;
       } catch (cause) {
         const error = asProtocolError(cause);
-        const leader = isNotLeaderError(error) ? leaderHint(components, uuidFromBytes(topicId), index) : undefined;
+        // A broker that leads again in a later epoch has lost the locks too. The hint tells the member that it can reclaim them.
+        const leader =
+          isNotLeaderError(error) || error.error === "INVALID_RECORD_STATE"
+            ? leaderHint(components, uuidFromBytes(topicId), index)
+            : undefined;
         return { topicId, partition: index, errorCode: error.code, errorMessage: error.message, leader };
       }
     }),

@@ -78,6 +78,7 @@ export async function shareFetch(
           leader: undefined,
           records: acquired.records,
           taken: acquired.taken,
+          leaderEpoch: sharePartition.leaderEpoch,
         });
         if (acquired.endsFetch) break;
       } catch (cause) {
@@ -110,7 +111,16 @@ function failed(
   error: ProtocolError,
 ): pb.SharedPartition {
   const leader = isNotLeaderError(error) ? leaderHint(components, uuidFromBytes(topicId), partition) : undefined;
-  return { topicId, partition, errorCode: error.code, errorMessage: error.message, leader, records: NO_BYTES, taken: [] };
+  return {
+    topicId,
+    partition,
+    errorCode: error.code,
+    errorMessage: error.message,
+    leader,
+    records: NO_BYTES,
+    taken: [],
+    leaderEpoch: undefined,
+  };
 }
 
 /** Resolves when one of the partitions may have records, or after `waitMs` at the latest.

@@ -1,9 +1,12 @@
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { type pb, ProtocolError, RECLAIMING_MEMBER_PREFIX, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import { findPartition } from "../../topics/find-topic.ts";
 import { requireShareGroupSupport } from "./group.ts";
 import { progressIn } from "./subscriptions.ts";
+
+/** A reply lists at most this many members, because a broker that takes over many partitions gets one reply for each. */
+const MAX_LISTED_MEMBERS = 200;
 
 /** Identifies a share group's progress in one partition, with the leader epoch of the requesting broker. */
 type ProgressKey = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partition" | "leaderEpoch">;
@@ -19,7 +22,17 @@ export function readShareProgress(context: Context, command: pb.ReadShareProgres
   // The group has finished the records below `record.end`, except those that `blocks` list. A block covers 1024 offsets.
   const { record, blocks } = progressIn(state, command) ?? {};
   const configs = Array.from(state.groupConfigs.of(command.group), ([name, value]) => ({ name, value }));
-  return { progress: record ?? undefined, blocks: [...(blocks?.values() ?? [])], configs };
+  const isLeaderNew = record !== undefined && record !== null && record.write > 0 && record.leaderEpoch !== command.leaderEpoch;
+  const reclaimingMembers = isLeaderNew ? reclaimingMembersOf(context, command) : [];
+  return { progress: record ?? undefined, blocks: [...(blocks?.values() ?? [])], configs, reclaimingMembers };
+}
+
+/** The members that a new leader waits for. The empty id stands for members that are not listed, so the leader waits as long as it may. */
+function reclaimingMembersOf({ entry, shareMembers }: Context, { group, topicId }: ProgressKey): string[] {
+  const topic = entry.state.topics.get(uuidFromBytes(topicId))?.name ?? "";
+  const subscribers = shareMembers.of(group).flatMap(({ memberId, topics }) => (topics.includes(topic) ? memberId : []));
+  const ids = [...subscribers, ...shareMembers.expectedIn(group)].filter((id) => id === "" || id.startsWith(RECLAIMING_MEMBER_PREFIX));
+  return ids.length > MAX_LISTED_MEMBERS ? [""] : ids;
 }
 
 /** Stores the progress of share groups, as reported by the partition leaders. */

@@ -909,6 +909,7 @@ export interface CallRequest {
     | { case: "alterBackup"; value: AlterBackupCall }
     | { case: "importBatches"; value: ImportBatchesCall }
     | { case: "resolveTransaction"; value: ResolveTransactionCall }
+    | { case: "shareReclaim"; value: ShareReclaimCall }
     | { case: undefined };
 }
 export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
@@ -1073,6 +1074,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
         case 474:
           m.call = { case: "resolveTransaction", value: r.message(ResolveTransactionCall, "CallRequest.resolveTransaction") };
           break;
+        case 482:
+          m.call = { case: "shareReclaim", value: r.message(ShareReclaimCall, "CallRequest.shareReclaim") };
+          break;
         default:
           r.skip(tag, "CallRequest");
       }
@@ -1230,6 +1234,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "resolveTransaction":
         w.message(m.call.value, ResolveTransactionCall, "CallRequest.resolveTransaction").tag(474);
         break;
+      case "shareReclaim":
+        w.message(m.call.value, ShareReclaimCall, "CallRequest.shareReclaim").tag(482);
+        break;
       case undefined:
     }
     if (m.timeoutMs !== 0) w.uint32(m.timeoutMs, "CallRequest.timeoutMs").tag(16);
@@ -1294,6 +1301,7 @@ export interface CallResponse {
     | { case: "alterBackup"; value: AlterBackupAnswer }
     | { case: "importBatches"; value: ImportBatchesAnswer }
     | { case: "resolveTransaction"; value: ResolveTransactionAnswer }
+    | { case: "shareReclaim"; value: ShareReclaimAnswer }
     | { case: undefined };
 }
 export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>({
@@ -1464,6 +1472,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         case 474:
           m.answer = { case: "resolveTransaction", value: r.message(ResolveTransactionAnswer, "CallResponse.resolveTransaction") };
           break;
+        case 482:
+          m.answer = { case: "shareReclaim", value: r.message(ShareReclaimAnswer, "CallResponse.shareReclaim") };
+          break;
         default:
           r.skip(tag, "CallResponse");
       }
@@ -1620,6 +1631,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "resolveTransaction":
         w.message(m.answer.value, ResolveTransactionAnswer, "CallResponse.resolveTransaction").tag(474);
+        break;
+      case "shareReclaim":
+        w.message(m.answer.value, ShareReclaimAnswer, "CallResponse.shareReclaim").tag(482);
         break;
       case undefined:
     }
@@ -6920,7 +6934,7 @@ export const DescribedQuota: MessageType<DescribedQuota> = messageType<Described
 /** A member's heartbeat. The answer names partitions that it should fetch from; others may fetch from them too. */
 export interface ShareHeartbeatCall {
   group: string;
-  /** Chosen by the member: a UUID. */
+  /** Chosen by the member: a UUID. With the prefix "ottla." the member promises to send ShareReclaim to every new leader. */
   memberId: string;
   /** 0: joins; -1: leaves. */
   memberEpoch: number;
@@ -7102,9 +7116,11 @@ export interface SharedPartition {
   /** Whole record batches. The member has only those of their records that `taken` names. */
   records: Uint8Array;
   taken: TakenRecords[];
+  /** The epoch of the leader that has locked the records. Absent from older brokers, whose locks cannot be reclaimed. */
+  leaderEpoch: number | undefined;
 }
 export const SharedPartition: MessageType<SharedPartition> = messageType<SharedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", leader: undefined, records: NO_BYTES, taken: [] }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", leader: undefined, records: NO_BYTES, taken: [], leaderEpoch: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("SharedPartition");
@@ -7130,12 +7146,16 @@ export const SharedPartition: MessageType<SharedPartition> = messageType<SharedP
         case 58:
           r.push(m.taken, r.message(TakenRecords, "SharedPartition.taken"), "SharedPartition.taken");
           break;
+        case 64:
+          m.leaderEpoch = r.uint32("SharedPartition.leaderEpoch");
+          break;
         default:
           r.skip(tag, "SharedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.leaderEpoch !== undefined) w.uint32(m.leaderEpoch, "SharedPartition.leaderEpoch").tag(64);
     w.messages(m.taken, TakenRecords, 58, "SharedPartition.taken");
     if (m.records.length !== 0) w.bytes(m.records).tag(50);
     if (m.leader !== undefined) w.message(m.leader, LeaderHint, "SharedPartition.leader").tag(42);
@@ -7420,6 +7440,203 @@ export const SharePartitionOutcome: MessageType<SharePartitionOutcome> = message
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
     if (m.errorCode !== 0) w.int32(m.errorCode, "SharePartitionOutcome.errorCode").tag(24);
     if (m.partition !== 0) w.uint32(m.partition, "SharePartitionOutcome.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+/** Moves a member's locks to the new leader of their partitions. A new leader delivers no record from before its election until every member has sent this,
+ * or five seconds have passed. Older brokers reject the call with INVALID_REQUEST. */
+export interface ShareReclaimCall {
+  group: string;
+  memberId: string;
+  /** Led by the broker that is asked. */
+  partitions: ReclaimingPartition[];
+  /** How long a call without locks waits for the leadership of one of its partitions to end. */
+  maxWaitMs: number;
+}
+export const ShareReclaimCall: MessageType<ShareReclaimCall> = messageType<ShareReclaimCall>({
+  empty: () => ({ group: "", memberId: "", partitions: [], maxWaitMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareReclaimCall");
+      switch (tag) {
+        case 10:
+          m.group = r.string("ShareReclaimCall.group");
+          break;
+        case 18:
+          m.memberId = r.string("ShareReclaimCall.memberId");
+          break;
+        case 26:
+          r.push(m.partitions, r.message(ReclaimingPartition, "ShareReclaimCall.partitions"), "ShareReclaimCall.partitions");
+          break;
+        case 32:
+          m.maxWaitMs = r.uint32("ShareReclaimCall.maxWaitMs");
+          break;
+        default:
+          r.skip(tag, "ShareReclaimCall");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.maxWaitMs !== 0) w.uint32(m.maxWaitMs, "ShareReclaimCall.maxWaitMs").tag(32);
+    w.messages(m.partitions, ReclaimingPartition, 26, "ShareReclaimCall.partitions");
+    if (m.memberId !== "") w.string(m.memberId).tag(18);
+    if (m.group !== "") w.string(m.group).tag(10);
+  },
+});
+
+export interface ReclaimingPartition {
+  topicId: Uint8Array;
+  partition: number;
+  /** The current leader epoch, as far as the member knows. The member starts no further record that it got in an earlier epoch. */
+  leaderEpoch: number;
+  /** All records from earlier epochs that the member has started, and whose acknowledgement was not confirmed. */
+  locks: ReclaimedLock[];
+}
+export const ReclaimingPartition: MessageType<ReclaimingPartition> = messageType<ReclaimingPartition>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, locks: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ReclaimingPartition");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("ReclaimingPartition.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("ReclaimingPartition.partition");
+          break;
+        case 24:
+          m.leaderEpoch = r.uint32("ReclaimingPartition.leaderEpoch");
+          break;
+        case 34:
+          r.push(m.locks, r.message(ReclaimedLock, "ReclaimingPartition.locks"), "ReclaimingPartition.locks");
+          break;
+        default:
+          r.skip(tag, "ReclaimingPartition");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.locks, ReclaimedLock, 34, "ReclaimingPartition.locks");
+    if (m.leaderEpoch !== 0) w.uint32(m.leaderEpoch, "ReclaimingPartition.leaderEpoch").tag(24);
+    if (m.partition !== 0) w.uint32(m.partition, "ReclaimingPartition.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+export interface ReclaimedLock {
+  offset: number;
+  /** The delivery count with which the member got the record. */
+  deliveries: number;
+  /** The epoch of the leader that last locked the record for the member. */
+  leaderEpoch: number;
+}
+export const ReclaimedLock: MessageType<ReclaimedLock> = messageType<ReclaimedLock>({
+  empty: () => ({ offset: 0, deliveries: 0, leaderEpoch: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ReclaimedLock");
+      switch (tag) {
+        case 8:
+          m.offset = r.uint64("ReclaimedLock.offset");
+          break;
+        case 16:
+          m.deliveries = r.uint32("ReclaimedLock.deliveries");
+          break;
+        case 24:
+          m.leaderEpoch = r.uint32("ReclaimedLock.leaderEpoch");
+          break;
+        default:
+          r.skip(tag, "ReclaimedLock");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.leaderEpoch !== 0) w.uint32(m.leaderEpoch, "ReclaimedLock.leaderEpoch").tag(24);
+    if (m.deliveries !== 0) w.uint32(m.deliveries, "ReclaimedLock.deliveries").tag(16);
+    if (m.offset !== 0) w.uint64(m.offset, "ReclaimedLock.offset").tag(8);
+  },
+});
+
+export interface ShareReclaimAnswer {
+  /** Those with locks or an error. */
+  partitions: ReclaimedPartition[];
+}
+export const ShareReclaimAnswer: MessageType<ShareReclaimAnswer> = messageType<ShareReclaimAnswer>({
+  empty: () => ({ partitions: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareReclaimAnswer");
+      switch (tag) {
+        case 10:
+          r.push(m.partitions, r.message(ReclaimedPartition, "ShareReclaimAnswer.partitions"), "ShareReclaimAnswer.partitions");
+          break;
+        default:
+          r.skip(tag, "ShareReclaimAnswer");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.partitions, ReclaimedPartition, 10, "ShareReclaimAnswer.partitions");
+  },
+});
+
+export interface ReclaimedPartition {
+  topicId: Uint8Array;
+  partition: number;
+  errorCode: number;
+  errorMessage: string;
+  leader: LeaderHint | undefined;
+  /** The offsets whose lock the member does not get back. Without an error, it holds those that are in neither list. */
+  lost: number[];
+  /** The offsets that the group has finished, as when the previous leader stored an acknowledgement and died before it could confirm it. */
+  finished: number[];
+}
+export const ReclaimedPartition: MessageType<ReclaimedPartition> = messageType<ReclaimedPartition>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", leader: undefined, lost: [], finished: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ReclaimedPartition");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("ReclaimedPartition.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("ReclaimedPartition.partition");
+          break;
+        case 24:
+          m.errorCode = r.int32("ReclaimedPartition.errorCode");
+          break;
+        case 34:
+          m.errorMessage = r.string("ReclaimedPartition.errorMessage");
+          break;
+        case 42:
+          m.leader = r.message(LeaderHint, "ReclaimedPartition.leader");
+          break;
+        case 48:
+          r.push(m.lost, r.uint64("ReclaimedPartition.lost"), "ReclaimedPartition.lost");
+          break;
+        case 50:
+          r.packed(m.lost, "ReclaimedPartition.lost", (packed, item) => packed.uint64(item));
+          break;
+        case 56:
+          r.push(m.finished, r.uint64("ReclaimedPartition.finished"), "ReclaimedPartition.finished");
+          break;
+        case 58:
+          r.packed(m.finished, "ReclaimedPartition.finished", (packed, item) => packed.uint64(item));
+          break;
+        default:
+          r.skip(tag, "ReclaimedPartition");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.packed(m.finished, (packed, value, item) => packed.uint64(value, item), 58, "ReclaimedPartition.finished");
+    w.packed(m.lost, (packed, value, item) => packed.uint64(value, item), 50, "ReclaimedPartition.lost");
+    if (m.leader !== undefined) w.message(m.leader, LeaderHint, "ReclaimedPartition.leader").tag(42);
+    if (m.errorMessage !== "") w.string(m.errorMessage).tag(34);
+    if (m.errorCode !== 0) w.int32(m.errorCode, "ReclaimedPartition.errorCode").tag(24);
+    if (m.partition !== 0) w.uint32(m.partition, "ReclaimedPartition.partition").tag(16);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
   },
 });

@@ -2929,9 +2929,11 @@ export interface ReadShareProgressReply {
   blocks: ShareBlockRecord[];
   /** The group's own settings. Those that the broker knows may be older. */
   configs: ConfigEntry[];
+  /** The members that may reclaim locks, if an earlier leader wrote the progress. The empty id stands for members that are not listed. */
+  reclaimingMembers: string[];
 }
 export const ReadShareProgressReply: MessageType<ReadShareProgressReply> = messageType<ReadShareProgressReply>({
-  empty: () => ({ progress: undefined, blocks: [], configs: [] }),
+  empty: () => ({ progress: undefined, blocks: [], configs: [], reclaimingMembers: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ReadShareProgressReply");
@@ -2945,12 +2947,16 @@ export const ReadShareProgressReply: MessageType<ReadShareProgressReply> = messa
         case 26:
           r.push(m.configs, r.message(ConfigEntry, "ReadShareProgressReply.configs"), "ReadShareProgressReply.configs");
           break;
+        case 34:
+          r.push(m.reclaimingMembers, r.string("ReadShareProgressReply.reclaimingMembers"), "ReadShareProgressReply.reclaimingMembers");
+          break;
         default:
           r.skip(tag, "ReadShareProgressReply");
       }
     }
   },
   write: (w, m) => {
+    w.strings(m.reclaimingMembers, 34);
     w.messages(m.configs, ConfigEntry, 26, "ReadShareProgressReply.configs");
     w.messages(m.blocks, ShareBlockRecord, 18, "ReadShareProgressReply.blocks");
     if (m.progress !== undefined) w.message(m.progress, ShareProgressRecord, "ReadShareProgressReply.progress").tag(10);

@@ -1,0 +1,97 @@
+import { requiredRights } from "@ottla/metadata";
+import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { requireRight, topicAuthorizer } from "../../access/checks.ts";
+import type { SharePartition } from "../../share-groups/share-partition.ts";
+import type { Components } from "../components.ts";
+import type { RequestContext } from "../context.ts";
+import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
+import { countNamedItems, limitRepeatedPartitions } from "../item-limits.ts";
+import { requireShareGroups } from "./require-share-groups.ts";
+
+const WAIT_MAX_MS = 300_000;
+
+type ReclaimComponents = Components<"access" | "image" | "nodeId" | "partitions" | "shareGroups" | "timeouts">;
+
+/** @throws ProtocolError INVALID_REQUEST, MESSAGE_TOO_LARGE */
+export function limitReclaimedLocks(call: pb.ShareReclaimCall): void {
+  limitRepeatedPartitions(call);
+  countNamedItems(call.partitions.flatMap(({ locks }) => locks));
+}
+
+/**
+ * ShareReclaim: locks the records for a member that it got from earlier leaders. A call without locks waits until the leadership of one of
+ * its partitions ends, so that a member that is too busy to fetch learns of that too.
+ * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST, UNSUPPORTED_VERSION; errors of single partitions are in the answer
+ */
+export async function shareReclaim(
+  components: ReclaimComponents,
+  context: RequestContext,
+  call: pb.ShareReclaimCall,
+): Promise<pb.ShareReclaimAnswer> {
+  requireShareGroups(components);
+  requireRight(components, context, requiredRights.shareReclaim, "group", call.group);
+  if (call.memberId === "") throw new ProtocolError("INVALID_REQUEST", "A request to reclaim locks needs a member id");
+  // A call that may not wait can come from the thread of a blocked worker, whose connection says nothing about the worker's life.
+  const memberLeft = call.maxWaitMs > 0 ? components.shareGroups.noteFetch(context.signal, call.group, call.memberId) : null;
+  const { answered, opened } = await reclaimAll(components, context, call);
+  if (answered.length > 0 || memberLeft === null) return { partitions: answered };
+  const signals = [context.signal, context.draining, memberLeft];
+  const hasChanged = await waitForChange(components, opened, signals, Math.min(call.maxWaitMs, WAIT_MAX_MS));
+  return { partitions: hasChanged ? (await reclaimAll(components, context, call)).answered : [] };
+}
+
+async function reclaimAll(
+  components: ReclaimComponents,
+  context: RequestContext,
+  { group, memberId, partitions }: pb.ShareReclaimCall,
+): Promise<{ readonly answered: pb.ReclaimedPartition[]; readonly opened: SharePartition[] }> {
+  const authorizationErrorFor = topicAuthorizer(components, context, requiredRights.shareReclaim);
+  const answered: pb.ReclaimedPartition[] = [];
+  const opened: SharePartition[] = [];
+  const reclaimOne = async ({ topicId, partition: index, leaderEpoch, locks }: pb.ReclaimingPartition): Promise<void> => {
+    const id = uuidFromBytes(topicId);
+    try {
+      const refusal = authorizationErrorFor?.(id) ?? null;
+      if (refusal !== null) throw refusal;
+      const partition = findPartition(components, id, index);
+      partition.requireLeader(leaderEpoch);
+      const sharePartition = await components.shareGroups.open(group, partition);
+      // The epoch may have changed meanwhile, and the member's list of locks is complete only for the epoch that it names.
+      partition.requireLeader(leaderEpoch);
+      opened.push(sharePartition);
+      const { lost, finished } = await sharePartition.reclaim(memberId, locks);
+      // The member takes this as the confirmation of its acknowledgement, so it must be committed.
+      if (finished.length > 0) await components.shareGroups.write(sharePartition, context.deadlineMs);
+      if (locks.length > 0) answered.push({ topicId, partition: index, errorCode: 0, errorMessage: "", leader: undefined, lost, finished });
+    } catch (cause) {
+      const error = asProtocolError(cause);
+      const leader = isNotLeaderError(error) ? leaderHint(components, id, index) : undefined;
+      answered.push({ topicId, partition: index, errorCode: error.code, errorMessage: error.message, leader, lost: [], finished: [] });
+    }
+  };
+  await Promise.all(partitions.map(reclaimOne));
+  return { answered, opened };
+}
+
+/** @returns whether one of the partitions has changed, as opposed to the time running out or a signal aborting */
+async function waitForChange(
+  { timeouts }: Components<"timeouts">,
+  partitions: readonly SharePartition[],
+  signals: readonly AbortSignal[],
+  waitMs: number,
+): Promise<boolean> {
+  if (signals.some(({ aborted }) => aborted)) return false;
+  if (partitions.some(({ isOpen }) => !isOpen)) return true;
+  let wake = (_hasChanged: boolean): void => {};
+  const woken = new Promise<boolean>((resolve) => (wake = resolve));
+  const onChange = (): void => wake(true);
+  const onEnd = (): void => wake(false);
+  const timer = timeouts.after(waitMs, onEnd);
+  for (const signal of signals) signal.addEventListener("abort", onEnd, { once: true });
+  for (const partition of partitions) partition.watchers.add(onChange);
+  const hasChanged = await woken;
+  for (const partition of partitions) partition.watchers.delete(onChange);
+  for (const signal of signals) signal.removeEventListener("abort", onEnd);
+  timer.cancel();
+  return hasChanged;
+}
