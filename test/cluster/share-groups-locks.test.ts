@@ -82,21 +82,6 @@ test("the signal of a job aborts when its worker reaches no broker until the loc
   expect([early, late]).toEqual([false, true]);
 });
 
-test.each(["dies", "stops"])(
-  "the signal of a job aborts when the leader of its partition %s, because the next one gives it out again",
-  async (how) => {
-    const worker = await begin([0]);
-    const [leader = -1] = leaders;
-    if (how === "dies") cluster.kill(leader);
-    else await run(cluster.stop(leader));
-    // That is before the first renewal of the lock.
-    await cluster.clock.advance(3_000);
-    const aborted = worker.jobs.map(({ signal }) => signal.aborted);
-    await worker.close();
-    expect(aborted).toEqual([true, false]);
-  },
-);
-
 test("a worker that cannot reach one broker keeps its jobs of the others", async () => {
   await run(cluster.ottla.admin().alterGroupConfigs("workers", { "share.record.lock.duration.ms": "3000" }));
   expect(new Set(leaders).size).toBe(2);

@@ -45,6 +45,7 @@ const CLUSTER_GUARDS = [
   "J6",
   "J7",
   "J8",
+  "J9",
   "wait-for-compacted-records",
   "S1",
   "acknowledge-before-the-journal-is-synced",

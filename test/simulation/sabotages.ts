@@ -249,7 +249,7 @@ export const sabotages = {
   "wait-for-compacted-records": [
     {
       file: "packages/client/src/share/read-records.ts",
-      intact: "void acknowledger.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });",
+      intact: "void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.ACCEPT });",
       broken: "void offset;",
     },
   ],
@@ -267,6 +267,14 @@ export const sabotages = {
       file: "packages/broker/src/share-groups/blocks.ts",
       intact: "pausedUntilMs: pausedUntilMs[at] ?? 0,",
       broken: "pausedUntilMs: 0,",
+    },
+  ],
+  /** A new leader delivers old records without waiting for the members to reclaim their locks. */
+  J9: [
+    {
+      file: "packages/broker/src/share-groups/share-partition.ts",
+      intact: "if (reclaimingMembers.length > 0)",
+      broken: "if (reclaimingMembers.length < 0)",
     },
   ],
   /** A partition does not get the end markers of some transactions. */
@@ -453,6 +461,7 @@ export const sabotageSharers: Partial<Record<keyof typeof sabotages, number>> = 
   J6: 3,
   J7: 3,
   J8: 3,
+  J9: 3,
   "wait-for-compacted-records": 3,
 };
 

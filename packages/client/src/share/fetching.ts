@@ -21,6 +21,8 @@ export interface FetchingOptions {
   readonly memberId: string;
   /** Sends acknowledgements (the outcomes of processing records) to the brokers, and tells them when this member leaves. */
   readonly acknowledger: Acknowledger;
+  /** The brokers that may hold record locks for this member. The fetcher adds each one that it fetches from. */
+  readonly nodes: Set<number>;
   /** How many more records the consumer can accept now. */
   readonly freeCapacity: () => number;
   /** Called before each fetch. Returns the epoch of the fetch, see `StartedRecords`. */
@@ -43,8 +45,6 @@ export class ShareFetcher {
    */
   readonly #inFlight = new Map<number, ReadonlyMap<Uuid, TopicInfo>>();
   readonly #fetches = new Set<Promise<void>>();
-  /** The brokers that may hold record locks for this member. */
-  readonly nodes = new Set<number>();
   /** By node id, the epoch of the newest fetch. */
   readonly #epochs = new Map<number, number>();
   /**
@@ -104,7 +104,7 @@ export class ShareFetcher {
   /** Stops fetching and tells the brokers that this member leaves. Resolves when the fetches in flight have returned. */
   async end(): Promise<void> {
     this.#ended = true;
-    await Promise.all([this.#options.acknowledger.leave(this.nodes), ...this.#fetches]);
+    await Promise.all([this.#options.acknowledger.leave(this.#options.nodes), ...this.#fetches]);
   }
 
   async #fetch(node: number, partitions: readonly NamedPartition[]): Promise<void> {
@@ -119,7 +119,7 @@ export class ShareFetcher {
       maxBytes: window.limitBytes,
       partitions: requested,
     };
-    this.nodes.add(node);
+    this.#options.nodes.add(node);
     const epoch = onFetch();
     // After a takeover, the member releases records that the broker may have released already. If this fetch acquired one of them again
     // first, the late release would take its lock away.

@@ -9,20 +9,27 @@ export interface NamedPartition {
   readonly partition: number;
 }
 
+export function partitionKey({ topicId, partition }: Pick<NamedPartition, "topicId" | "partition">): string {
+  return `${topicId}-${partition}`;
+}
+
 /** Identifies a record that this share consumer has acquired from a broker. */
 export interface HeldRecordId {
   /** The record's partition. */
   readonly at: NamedPartition;
   readonly offset: number;
-  /** The broker that delivered the record and keeps its lock. */
+  /** The broker that keeps the record's lock. */
   readonly node: number;
+  /** The leader epoch in which that broker locked the record; null for an older broker, whose locks cannot be reclaimed. */
+  readonly leaderEpoch: number | null;
 }
 
 /** A record whose lock this consumer holds, until it acknowledges the record or the lock expires. */
 export class HeldRecord implements Startable {
   readonly at: NamedPartition;
   readonly offset: number;
-  readonly node: number;
+  node: number;
+  leaderEpoch: number | null;
   readonly record: RawRecord;
   /** The delivery count, including this delivery. */
   readonly attempt: number;
@@ -31,6 +38,8 @@ export class HeldRecord implements Startable {
   /** When it was received, on the monotonic clock. */
   readonly sinceMs: number;
   slot = NOT_STARTED;
+  /** Whether a new leader has reported that the group has finished the record. */
+  isFinished = false;
   #isLost = false;
   /** Why the callback should stop; null until the lock is lost or the callback has timed out. */
   #abortReason: unknown = null;
@@ -40,6 +49,7 @@ export class HeldRecord implements Startable {
     this.at = id.at;
     this.offset = id.offset;
     this.node = id.node;
+    this.leaderEpoch = id.leaderEpoch;
     this.record = record;
     this.attempt = attempt;
     this.isLast = isLast;

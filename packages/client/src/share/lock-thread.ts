@@ -8,7 +8,8 @@ export interface MemberInfo {
   readonly options: OttlaOptions;
   readonly group: string;
   readonly memberId: string;
-  /** The brokers to which the member has sent fetches. */
+  readonly topics: readonly string[];
+  /** The brokers that may hold record locks for the member. */
   readonly nodes: readonly number[];
   /** How long the lock on a record lasts unless it is renewed. */
   readonly lockMs: number;
@@ -34,7 +35,7 @@ const workerFile = new ThreadFile(import.meta.url, "lock-worker", lockWorkerCode
 /**
  * A worker thread that acts for all share consumers of this process while the main event loop is blocked. It renews their record locks, or
  * a callback that computes for a minute would lose its lock and another member would repeat the work. It also releases the records that
- * they have not started, so that other members can. The thread connects to brokers only once the loop is blocked.
+ * they have not started, so that other members can, and reclaims the others from a new leader. The thread connects to brokers only once the loop is blocked.
  */
 class LockThread {
   readonly #beats = new Int32Array(new SharedArrayBuffer(4));

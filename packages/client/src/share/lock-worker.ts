@@ -57,6 +57,7 @@ async function takeOver(id: number, member: MemberInfo, beat: number): Promise<v
   const standIn = await standInFor(id, member);
   const isStillBlocked = (): boolean => Atomics.load(beats, 0) === beat;
   if (await standIn?.releaseUnstarted(member, isStillBlocked)) parentPort?.postMessage(id);
+  await standIn?.followLeaders(member, isStillBlocked);
 }
 
 /** Resolves with undefined if the member was removed meanwhile. */

@@ -3,17 +3,26 @@ import { pb, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { HeldRecord } from "./held-record.ts";
 import type { Outcome, Acknowledger } from "./outcomes.ts";
-import type { StartedRecords } from "./started-records.ts";
+import { NOT_STARTED, type StartedRecords } from "./started-records.ts";
 
 /** How many rounds of renewals take place within one lock duration. */
 const ROUNDS_PER_LOCK = 3;
+/** The pause before an outcome is sent again, or before the next check whether its lock has reached the new leader. */
+const RETRY_MS = 100;
 
 /** Renews the locks of a share consumer's records while they are processed, and aborts a record's signal when its lock is lost. */
 export class LockRenewer {
+  /** The brokers that may hold record locks for this member. */
+  readonly nodes = new Set<number>();
   readonly #cluster: Cluster;
   readonly #acknowledger: Acknowledger;
   readonly #started: StartedRecords;
+  /** The records that are queued or running. */
   readonly #held = new Set<HeldRecord>();
+  /** The records that have run, until a leader has confirmed their outcome. */
+  readonly #unconfirmed = new Set<HeldRecord>();
+  /** One timer for all outcomes that wait, which may be thousands. */
+  #pause: Promise<void> | null = null;
   /** Records whose renewal the broker has not granted yet, each with the round in which it was requested. */
   readonly #renewing = new WeakMap<HeldRecord, number>();
   /**
@@ -43,14 +52,30 @@ export class LockRenewer {
 
   add(held: HeldRecord): void {
     this.#held.add(held);
+    // The response may have been on its way while this member told a new leader which records it has.
+    this.#dropUnlessReclaimable(held);
+  }
+
+  /** The records whose locks this member wants to keep. */
+  all(): HeldRecord[] {
+    return [...this.#held, ...this.#unconfirmed];
   }
 
   /** Stops renewing the lock of a record and acknowledges it. Resolves as {@link Acknowledger.acknowledge} does. */
   async acknowledge(held: HeldRecord, outcome: Outcome): Promise<ProtocolError | null> {
-    this.#held.delete(held);
-    const error = await this.#acknowledger.acknowledge(held, outcome, this.#lockMs);
+    // A new leader needs no word of a release that leaves the record as it was before this delivery.
+    const changesNothing = outcome.untouched === true && outcome.pauseMs === undefined;
+    if (this.#held.delete(held) && !changesNothing) this.#unconfirmed.add(held);
+    const error = await this.#sendToLeader(held, outcome, this.#lockMs, this.#unconfirmed);
+    this.#unconfirmed.delete(held);
     this.#started.delete(held);
-    return error;
+    return held.isFinished ? null : error;
+  }
+
+  /** Like {@link Acknowledger.flush}, and also waits for the outcomes whose locks are on their way to a new leader. */
+  async flush(): Promise<void> {
+    await this.#acknowledger.flush();
+    while (this.#unconfirmed.size > 0) await Promise.all([this.#acknowledger.flush(), this.#pause]);
   }
 
   /** Renews locks until the signal aborts. */
@@ -74,43 +99,78 @@ export class LockRenewer {
           // The renewal has still not been granted. The lock was last renewed one round before that request, which is now ROUNDS_PER_LOCK
           // rounds ago. That is a whole lock duration, so the lock expires about now.
           const why = `Broker ${held.node} has not renewed the lock of this record within the lock duration of ${this.#lockMs} ms`;
-          this.#markLost(held, new ProtocolError("REQUEST_TIMED_OUT", why));
+          this.markLost(held, new ProtocolError("REQUEST_TIMED_OUT", why));
         }
       }
     }
   }
 
   /**
-   * Call this when the metadata has changed. A new leader of a partition does not know the former leader's locks and redelivers those
-   * records at once, so their locks count as lost.
+   * Call this when the metadata has changed. Of the records from a former leader, only those that were started are reclaimed. The new
+   * leader delivers the others again, which uses up no attempt.
    */
   dropLocksOfFormerLeaders(): void {
-    for (const held of this.#held) {
-      const { topicId, topic, partition } = held.at;
-      const leader = this.#cluster.metadata.partition(topicId, partition)?.leader;
-      if (leader !== held.node)
-        this.#markLost(
-          held,
-          new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Broker ${held.node} does not lead ${topic}-${partition} any more`),
-        );
+    for (const held of this.#held) this.#dropUnlessReclaimable(held);
+  }
+
+  #dropUnlessReclaimable(held: HeldRecord): void {
+    if (!this.#isFromFormerLeader(held)) return;
+    const { topicId, topic, partition } = held.at;
+    const exists = this.#cluster.metadata.partition(topicId, partition) !== undefined;
+    if (exists && held.leaderEpoch !== null && held.slot !== NOT_STARTED) return;
+    this.markLost(held, formerLeaderError(held.node, topic, partition));
+  }
+
+  #isFromFormerLeader({ at, node, leaderEpoch }: HeldRecord): boolean {
+    const known = this.#cluster.metadata.partition(at.topicId, at.partition);
+    return leaderEpoch === null || known === undefined ? known?.leader !== node : known.leaderEpoch > leaderEpoch;
+  }
+
+  onReclaimed(held: HeldRecord, node: number, leaderEpoch: number): void {
+    held.node = node;
+    held.leaderEpoch = leaderEpoch;
+    this.#started.updateLeaderEpoch(held);
+    this.nodes.add(node);
+  }
+
+  /** Sends an outcome to the broker that has the record's lock, and follows the lock to a new leader.
+   * @param kept the set in which the record stays as long as the outcome is worth sending */
+  async #sendToLeader(held: HeldRecord, outcome: Outcome, withinMs: number, kept: ReadonlySet<HeldRecord>): Promise<ProtocolError | null> {
+    const { clock } = this.#cluster.host;
+    const untilMs = clock.monotonicMs() + withinMs;
+    for (;;) {
+      const { leaderEpoch } = held;
+      const isReclaiming = kept.has(held) && leaderEpoch !== null && this.#isFromFormerLeader(held);
+      const error = isReclaiming ? null : await this.#acknowledger.acknowledge(held, outcome, untilMs - clock.monotonicMs());
+      if (!isReclaiming && (error === null || leaderEpoch === null)) return error;
+      const hasMoved = held.leaderEpoch !== leaderEpoch;
+      if (error !== null && !error.retriable && !hasMoved && !this.#isFromFormerLeader(held)) return error;
+      if (!hasMoved && kept.has(held)) await (this.#pause ??= delay(clock, RETRY_MS).finally(() => (this.#pause = null)));
+      if (!kept.has(held) || !this.#acknowledger.mayRetryUntil(untilMs))
+        return error ?? formerLeaderError(held.node, held.at.topic, held.at.partition);
     }
   }
 
   async #renew(held: HeldRecord): Promise<void> {
     this.#renewing.set(held, this.#round);
-    // The renewal is retried until the broker responds or is no longer the leader; `renewUntilAborted` notices when that takes too long.
-    const error = await this.#acknowledger.acknowledge(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity);
+    // The renewal is retried until a leader responds; `renewUntilAborted` notices when that takes too long.
+    const error = await this.#sendToLeader(held, { kind: pb.ShareOutcome_Kind.RENEW }, Infinity, this.#held);
     // INVALID_REQUEST means that the group allows no renewals. Leave the record in `#renewing`, so that `renewUntilAborted` marks it as
     // lost on expiry.
     if (error?.error === "INVALID_REQUEST") return;
     this.#renewing.delete(held);
-    if (error !== null) this.#markLost(held, error);
+    if (error !== null && this.#held.has(held)) this.markLost(held, error);
   }
 
-  /** Signals to the record's callback that the lock is lost, unless the record was acknowledged or lost meanwhile. */
-  #markLost(held: HeldRecord, why: ProtocolError): void {
+  /** Gives up a lock. If the record's callback has not ended yet, its signal aborts. */
+  markLost(held: HeldRecord, why: ProtocolError): void {
+    this.#unconfirmed.delete(held);
     if (!this.#held.delete(held)) return;
     this.#started.delete(held);
     held.markLost(why);
   }
+}
+
+function formerLeaderError(node: number, topic: string, partition: number): ProtocolError {
+  return new ProtocolError("NOT_LEADER_OR_FOLLOWER", `Broker ${node} does not lead ${topic}-${partition} any more`);
 }

@@ -1,5 +1,5 @@
 import { backoffMs, delay, messageOf } from "@ottla/runtime";
-import { type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { type pb, ProtocolError, RECLAIMING_MEMBER_PREFIX, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
 import { needsExtensionsError } from "../transport/unsupported.ts";
@@ -10,6 +10,8 @@ const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
 const HEARTBEAT_SILENCE_MS = 5_000;
 const LEAVE_SILENCE_MS = 2_000;
+/** Most workers have closed by this time, and need no further heartbeat. */
+const CLOSING_HEARTBEAT_AFTER_MS = 5_000;
 const RETRY = { firstMs: 100, maxMs: 5_000 };
 
 /** Keeps a consumer in its share group by sending heartbeats, and receives its assigned partitions. */
@@ -24,7 +26,7 @@ export class Membership {
   constructor(cluster: Cluster, settings: ShareSettings, { keepsOrder, retry }: ShareRunSettings) {
     this.#cluster = cluster;
     this.#settings = settings;
-    this.id = uuidToText(uuidFromBytes(cluster.host.random.uuid()));
+    this.id = RECLAIMING_MEMBER_PREFIX + uuidToText(uuidFromBytes(cluster.host.random.uuid()));
     this.#initialConfigs = [
       { name: "share.auto.offset.reset", value: settings.offsetReset },
       { name: "share.isolation.level", value: "read_committed" },
@@ -54,6 +56,16 @@ export class Membership {
         pauseMs = backoffMs(random, ++failures, RETRY);
       }
       await delay(clock, pauseMs, signal).catch(() => {});
+    }
+  }
+
+  /** Keeps a closing worker in the group while its last jobs run, because a new leader waits only for the locks of members. */
+  async stayUntilAborted(signal: AbortSignal): Promise<void> {
+    try {
+      await delay(this.#cluster.host.clock, CLOSING_HEARTBEAT_AFTER_MS, signal);
+      if (this.#epoch !== JOIN_EPOCH) await this.heartbeatUntilAborted(() => {}, signal);
+    } catch {
+      // The jobs have ended, or they go on without the membership.
     }
   }
 

@@ -1,8 +1,8 @@
 import { delay, messageOf } from "@ottla/runtime";
-import { pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { errorOfResponse } from "../response-error.ts";
-import type { HeldRecordId } from "./held-record.ts";
+import { type HeldRecordId, partitionKey } from "./held-record.ts";
 
 /** How long one ShareAcknowledge request may wait while no bytes move. */
 const TIMEOUT_MS = 10_000;
@@ -16,10 +16,12 @@ const ACK_BYTES = 128;
  */
 export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched">>;
 
+/** A record, with the broker that keeps its lock. */
+type AckTarget = Pick<HeldRecordId, "at" | "offset" | "node">;
+
 /** An acknowledgement that the broker has not confirmed yet. */
 interface PendingAck {
-  /** The acquired record: its partition (`at`), its offset, and the broker that keeps its lock (`node`). */
-  readonly held: HeldRecordId;
+  readonly held: AckTarget;
   readonly outcome: Outcome;
   /** The deadline for retries while the broker is unreachable, on the monotonic clock. */
   readonly untilMs: number;
@@ -52,7 +54,9 @@ export class Acknowledger {
    * Acknowledges a record. Resolves with null once the broker has applied that, otherwise with the error, as when the lock was lost before.
    * @param withinMs how long to retry while the broker is unreachable and still leads the partition
    */
-  acknowledge(held: HeldRecordId, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
+  acknowledge({ at, offset, node }: AckTarget, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
+    // A copy, because the record's lock may move to another broker while the acknowledgement waits for this one.
+    const held = { at, offset, node };
     const untilMs = this.#cluster.host.clock.monotonicMs() + withinMs;
     return new Promise((settle) => {
       const waiting = this.#waiting.get(held.node) ?? [];
@@ -73,6 +77,12 @@ export class Acknowledger {
   async flush(): Promise<void> {
     this.#endMs = Math.min(this.#endMs, this.#cluster.host.clock.monotonicMs() + TIMEOUT_MS);
     while (this.#sending.size > 0) await Promise.all(this.#sending.values());
+  }
+
+  /** Whether there is time for a pause and another attempt before a deadline, and before the consumer has closed. */
+  mayRetryUntil(untilMs: number): boolean {
+    const { host, closing } = this.#cluster;
+    return !closing.aborted && host.clock.monotonicMs() + RETRY_MS < Math.min(untilMs, this.#endMs);
   }
 
   /** Tells brokers that this member is leaving. They release the records that it holds, and complete its waiting fetch. */
@@ -121,7 +131,12 @@ export class Acknowledger {
   /** @throws Error when the request has failed as a whole; then no acknowledgement of the batch is settled */
   async #sendOnce(node: number, batch: readonly PendingAck[]): Promise<void> {
     const { partitions } = await this.#call(node, groupByPartition(batch), false);
-    const errors = new Map(partitions.map((one) => [keyOf(uuidFromBytes(one.topicId), one.partition), one]));
+    const errors = new Map<string, pb.SharePartitionOutcome>();
+    for (const failed of partitions) {
+      const topicId = uuidFromBytes(failed.topicId);
+      errors.set(partitionKey({ topicId, partition: failed.partition }), failed);
+      if (failed.leader !== undefined) this.#cluster.metadata.applyLeaderHint(topicId, failed.partition, failed.leader);
+    }
     // If the lock of one record is lost, all acknowledgements of its partition fail with INVALID_RECORD_STATE. Each is then resent alone.
     const failedByLostLock: PendingAck[] = [];
     const hasRenewal = batch.some(isRenewal);
@@ -129,7 +144,7 @@ export class Acknowledger {
     // resent without it.
     const failedByRenewal: PendingAck[] = [];
     for (const one of batch) {
-      const { errorCode = 0, errorMessage = "" } = errors.get(keyOf(one.held.at.topicId, one.held.at.partition)) ?? {};
+      const { errorCode = 0, errorMessage = "" } = errors.get(partitionKey(one.held.at)) ?? {};
       const error = errorCode === 0 ? null : errorOfResponse({ errorCode, errorMessage });
       if (error?.error === "INVALID_RECORD_STATE" && batch.length > 1) failedByLostLock.push(one);
       else if (error?.error === "INVALID_REQUEST" && hasRenewal && !isRenewal(one)) failedByRenewal.push(one);
@@ -141,9 +156,7 @@ export class Acknowledger {
 
   /** Whether the broker may still have the lock of this record, so that a retry is worthwhile. */
   #isWorthRetrying({ held, untilMs }: PendingAck): boolean {
-    const { host, metadata, closing } = this.#cluster;
-    if (closing.aborted || host.clock.monotonicMs() + RETRY_MS >= Math.min(untilMs, this.#endMs)) return false;
-    return metadata.partition(held.at.topicId, held.at.partition)?.leader === held.node;
+    return this.mayRetryUntil(untilMs) && this.#cluster.metadata.partition(held.at.topicId, held.at.partition)?.leader === held.node;
   }
 
   /** Sends one ShareAcknowledge request, without retries (`once`).
@@ -162,10 +175,6 @@ function isRenewal({ outcome }: PendingAck): boolean {
   return outcome.kind === pb.ShareOutcome_Kind.RENEW;
 }
 
-function keyOf(topicId: Uuid, partition: number): string {
-  return `${topicId}-${partition}`;
-}
-
 /** Groups acknowledgements by partition, with one range for consecutive records that are acknowledged in the same way. */
 function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcomes[] {
   const partitions = new Map<string, pb.SharePartitionOutcomes>();
@@ -174,10 +183,10 @@ function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcom
     const { topicId, partition } = held.at;
     const { offset } = held;
     const { kind, pauseMs = 0, untouched = false } = outcome;
-    let ofPartition = partitions.get(keyOf(topicId, partition));
+    let ofPartition = partitions.get(partitionKey(held.at));
     if (!ofPartition) {
       ofPartition = { topicId: uuidToBytes(topicId), partition, outcomes: [] };
-      partitions.set(keyOf(topicId, partition), ofPartition);
+      partitions.set(partitionKey(held.at), ofPartition);
     }
     const last = ofPartition.outcomes.at(-1);
     const hasSameOutcome = last?.kind === kind && last.pauseMs === pauseMs && last.untouched === untouched;

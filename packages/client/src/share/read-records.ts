@@ -22,7 +22,7 @@ interface ReadContext {
 export async function decodeAcquiredRecords(
   { cluster, settings, acknowledger }: ReadContext,
   { at, node }: Pick<HeldRecordId, "at" | "node">,
-  { records, taken }: pb.SharedPartition,
+  { records, taken, leaderEpoch: lockEpoch }: pb.SharedPartition,
   deliveryLimit: number,
 ): Promise<HeldRecord[]> {
   const { clock, codecs } = cluster.host;
@@ -34,6 +34,7 @@ export async function decodeAcquiredRecords(
   for (const { firstOffset, lastOffset, deliveries } of taken)
     for (let offset = firstOffset; offset <= lastOffset; offset++) attempts.set(offset, deliveries);
   const read: HeldRecord[] = [];
+  const idOf = (offset: number): HeldRecordId => ({ at, node, offset, leaderEpoch: lockEpoch ?? null });
   // From this time on the consumer holds the records.
   const sinceMs = clock.monotonicMs();
   const releaseUnreadable = (firstOffset: number, lastOffset: number, error: unknown): void => {
@@ -47,7 +48,7 @@ export async function decodeAcquiredRecords(
     for (const offset of attempts.keys()) {
       if (offset < firstOffset || offset > lastOffset) continue;
       attempts.delete(offset);
-      void acknowledger.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS, untouched });
+      void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS, untouched });
     }
   };
   let start = 0;
@@ -83,13 +84,13 @@ export async function decodeAcquiredRecords(
           leaderEpoch: header.leaderEpoch,
         });
         const isLast = attempt >= deliveryLimit;
-        read.push(new HeldRecord({ at, node, offset }, record, { attempt, isLast, sinceMs }));
+        read.push(new HeldRecord(idOf(offset), record, { attempt, isLast, sinceMs }));
       }
     } catch (error) {
       releaseUnreadable(header.baseOffset, header.lastOffset, error);
     }
   }
   // The remaining offsets have no record, because compaction has removed it. They are acknowledged as accepted.
-  for (const offset of attempts.keys()) void acknowledger.acknowledge({ at, node, offset }, { kind: pb.ShareOutcome_Kind.ACCEPT });
+  for (const offset of attempts.keys()) void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.ACCEPT });
   return read;
 }

@@ -13,6 +13,7 @@ import type { ShareSettings, ShareRunSettings } from "./options.ts";
 import { Acknowledger } from "./outcomes.ts";
 import { RecordProcessor } from "./processing.ts";
 import { RateWindow } from "./rate-limit.ts";
+import { Reclaimer } from "./reclaimer.ts";
 import { StartedRecords } from "./started-records.ts";
 import { ThreadMembership } from "./thread-membership.ts";
 
@@ -40,6 +41,7 @@ export class ShareRun {
   readonly #membership: Membership;
   readonly #acknowledger: Acknowledger;
   readonly #locks: LockRenewer;
+  readonly #reclaimer: Reclaimer;
   readonly #fetcher: ShareFetcher;
   readonly #processor: RecordProcessor;
   /** Records that the broker has locked for this member, and that wait for a callback. */
@@ -82,6 +84,7 @@ export class ShareRun {
     this.#acknowledger = new Acknowledger(cluster, subscription.group, this.#membership.id);
     this.#started = StartedRecords.withCapacity(work.concurrency + MAX_UNCONFIRMED);
     this.#locks = new LockRenewer(cluster, this.#acknowledger, this.#started);
+    this.#reclaimer = new Reclaimer(cluster, { group: subscription.group, memberId: this.#membership.id }, this.#locks);
     this.#processor = new RecordProcessor({
       client,
       subscription,
@@ -100,6 +103,7 @@ export class ShareRun {
       settings: subscription,
       memberId: this.#membership.id,
       acknowledger: this.#acknowledger,
+      nodes: this.#locks.nodes,
       freeCapacity: () => this.#room(),
       onFetch: () => this.#beforeFetch(),
       onRecords: (records, lockMs, epoch) => this.#received(records, lockMs, epoch),
@@ -113,6 +117,7 @@ export class ShareRun {
       client: this.#client,
       group: this.#subscription.group,
       memberId: this.#membership.id,
+      topics: this.#subscription.names,
       started: this.#started,
       onTakeoverEnded: () => this.#takeoverEnded(),
     });
@@ -120,6 +125,7 @@ export class ShareRun {
     const unwatch = this.#subscription.names.map((name) => metadata.watch(name));
     const stopListening = metadata.onChange(() => {
       this.#locks.dropLocksOfFormerLeaders();
+      this.#reclaimer.update();
       this.#fetcher.fetchIfNeeded();
     });
     // A callback may stop the consumer: no record is started after that.
@@ -132,7 +138,10 @@ export class ShareRun {
       if (stop.signal.aborted) return;
       // Logs subscribed topics that do not exist. A share group subscribes by names only, so there is no regular `expression`.
       new MissingTopicsWatch(this.#cluster, { ...this.#subscription, expression: null }, stop.signal).start();
-      await this.#membership.heartbeatUntilAborted((topics) => this.#fetcher.assign(topics), stop.signal);
+      await this.#membership.heartbeatUntilAborted((topics) => {
+        this.#fetcher.assign(topics);
+        this.#reclaimer.assign(topics);
+      }, stop.signal);
     } finally {
       stop.abort();
       stopListeningForAbort();
@@ -157,10 +166,14 @@ export class ShareRun {
         "the worker is still waiting for its running jobs before it closes. If a job itself waits for close(), call close() there without waiting for it; otherwise the option timeoutMs of run limits how long a job may take",
       ),
     );
+    const jobsEnded = new AbortController();
+    const staying = this.#membership.stayUntilAborted(jobsEnded.signal);
     await Promise.all(this.#running);
+    jobsEnded.abort();
     slowClose.cancel();
     this.#rate?.close();
-    await this.#acknowledger.flush();
+    await Promise.all([this.#locks.flush(), staying]);
+    this.#reclaimer.end();
     await this.#fetcher.end();
     // The last fetches may have returned records, which were released at once: those acknowledgements are flushed too.
     await this.#acknowledger.flush();
@@ -190,8 +203,9 @@ export class ShareRun {
     this.#started.allowTakeover();
     if (records.length === 0) return;
     this.#locks.lockMs = lockMs;
-    this.#thread?.update(lockMs, this.#fetcher.nodes);
+    this.#thread?.update(lockMs, this.#locks.nodes);
     for (const held of records) this.#locks.add(held);
+    this.#reclaimer.watch(records);
     this.#queue.push(...records);
     this.#startNext();
     // More records can arrive than `#room` allowed, because several brokers are fetched from in parallel and each may fill all the room.
@@ -218,7 +232,7 @@ export class ShareRun {
 
   /** Returns the epoch of the fetch. */
   #beforeFetch(): number {
-    this.#thread?.update(this.#locks.lockMs, this.#fetcher.nodes);
+    this.#thread?.update(this.#locks.lockMs, this.#locks.nodes);
     // A takeover discards the fetches in flight. If other code blocks the event loop again and again, that must not keep an idle worker
     // from ever getting a record, so its next takeover is allowed only after a response.
     if (this.#running.size > 0 || this.#epoch === 0) this.#started.allowTakeover();
@@ -272,6 +286,8 @@ export class ShareRun {
   }
 
   async #release(held: HeldRecord): Promise<void> {
+    // This member may have got the record again from a new leader, and the release would end that lock.
+    if (held.isLost) return;
     // No callback has seen the record, so this delivery does not count as an attempt.
     await this.#locks.acknowledge(held, { kind: pb.ShareOutcome_Kind.RELEASE, untouched: true });
   }

@@ -1,9 +1,13 @@
-import { pb } from "@ottla/protocol";
+import { getOrCreate } from "@ottla/runtime";
+import { pb, uuidFromBytes } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
+import { partitionKey } from "./held-record.ts";
 import type { MemberInfo } from "./lock-thread.ts";
 import { StartedRecords } from "./started-records.ts";
 
 const SILENCE_MS = 5_000;
+/** Any epoch that neither joins nor leaves. The member gets its assignment again with its own next heartbeat. */
+const MEMBER_EPOCH = 1;
 
 /**
  * Sends the requests of the lock thread for one member of a share group. No method rejects: a failed renewal is followed by the next one,
@@ -12,15 +16,56 @@ const SILENCE_MS = 5_000;
 export class StandIn {
   readonly #cluster: Cluster;
   readonly #started: StartedRecords;
+  /** By partition, the last leader epoch in which the thread has reclaimed locks. */
+  readonly #reclaimedEpochs = new Map<string, number>();
   #isReleasing = false;
+  #isFollowing = false;
+  #isWatching = false;
 
   constructor(cluster: Cluster, started: SharedArrayBuffer) {
     this.#cluster = cluster;
     this.#started = new StartedRecords(started);
   }
 
-  async renewLocks({ group, memberId, nodes }: MemberInfo): Promise<void> {
-    await this.#callAll(nodes, { group, memberId, keepsAll: true });
+  /** Also keeps the member in its group while it has jobs, because a new leader waits only for the locks of members. */
+  async renewLocks({ group, memberId, topics, nodes }: MemberInfo): Promise<void> {
+    const started = this.#started.list();
+    // Locks that were reclaimed may be at a broker that the member has never fetched from.
+    const leaders = started.map(({ topicId, partition }) => this.#cluster.metadata.partition(uuidFromBytes(topicId), partition)?.leader);
+    const all = new Set([...nodes, ...leaders.flatMap((leader = -1) => (leader < 0 ? [] : leader))]);
+    const value = pb.ShareHeartbeatCall.create({ group, memberId, memberEpoch: MEMBER_EPOCH, topics: [...topics] });
+    await Promise.allSettled([
+      this.#callAll([...all], { group, memberId, keepsAll: true }),
+      started.length > 0 && this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, { silenceMs: SILENCE_MS }),
+    ]);
+  }
+
+  /** Looks for new leaders of the partitions that have started records, and reclaims the locks there. */
+  async followLeaders({ group, memberId, topics }: MemberInfo, isStillBlocked: () => boolean): Promise<void> {
+    if (this.#isFollowing || this.#started.list().length === 0) return;
+    this.#isFollowing = true;
+    const { metadata } = this.#cluster;
+    // The watches end when the thread closes this client.
+    for (const topic of this.#isWatching ? [] : topics) metadata.watch(topic);
+    this.#isWatching = true;
+    await metadata.refresh().catch(() => {});
+    this.#isFollowing = false;
+    if (!isStillBlocked()) return;
+    const moved = new Map<string, { readonly node: number; readonly value: pb.ReclaimingPartition }>();
+    for (const { topicId, partition, ...lock } of this.#started.list()) {
+      const id = uuidFromBytes(topicId);
+      const { leader: node = -1, leaderEpoch = -1 } = metadata.partition(id, partition) ?? {};
+      const key = partitionKey({ topicId: id, partition });
+      if (node < 0 || lock.leaderEpoch < 0 || lock.leaderEpoch >= leaderEpoch || this.#reclaimedEpochs.get(key) === leaderEpoch) continue;
+      getOrCreate(moved, key, () => ({ node, value: { topicId, partition, leaderEpoch, locks: [] } })).value.locks.push(lock);
+    }
+    await Promise.allSettled(
+      Array.from(moved, async ([key, { node, value }]) => {
+        const call = { case: "shareReclaim", value: pb.ShareReclaimCall.create({ group, memberId, partitions: [value] }) } as const;
+        const { partitions } = await this.#cluster.call("shareReclaim", call, { node, silenceMs: SILENCE_MS, once: true });
+        if (partitions.every(({ errorCode }) => errorCode === 0)) this.#reclaimedEpochs.set(key, value.leaderEpoch);
+      }),
+    );
   }
 
   /** Takes over if the member allows that, and has the brokers release the records that it has not started.

@@ -7,6 +7,8 @@ const held = (offset: number): Startable => ({
   at: { topicId: uuidFromBytes(topicId), topic: "t", partition: 3 },
   offset,
   node: 1,
+  leaderEpoch: 4,
+  attempt: 2,
   slot: NOT_STARTED,
 });
 
@@ -15,7 +17,9 @@ test("the thread sees the records that are started and not confirmed", () => {
   const confirmed = held(1);
   for (const record of [confirmed, held(2 ** 40)]) worker.tryStart(record, 0);
   worker.delete(confirmed);
-  expect(new StartedRecords(worker.memory).beginTakeover()).toEqual([{ topicId, partition: 3, offset: 2 ** 40 }]);
+  expect(new StartedRecords(worker.memory).beginTakeover()).toEqual([
+    { topicId, partition: 3, offset: 2 ** 40, deliveries: 2, leaderEpoch: 4 },
+  ]);
 });
 
 test("a record that was fetched before a takeover is not started, neither during it nor afterwards", () => {

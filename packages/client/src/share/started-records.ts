@@ -7,14 +7,19 @@ const MAY_TAKE_OVER = 1;
 /** How many started records have found no free slot. */
 const UNLISTED = 2;
 const HEADER_BYTES = 32;
-/** A slot, in bytes: the topic id, then the offset, the partition, and whether the slot is in use. */
-const SLOT = { offset: 16, partition: 24, isUsed: 28, bytes: 32 } as const;
+/** A slot, in bytes: the topic id, then the offset, the partition, whether the slot is in use, the delivery count and the lock's epoch. */
+const SLOT = { offset: 16, partition: 24, isUsed: 28, deliveries: 32, leaderEpoch: 36, bytes: 40 } as const;
 
 /** Values of {@link Startable.slot} that are not the position of a slot. */
 export const NOT_STARTED = 0;
 const NO_FREE_SLOT = -1;
 
+/** A started record as the thread sees it. Its `leaderEpoch` is -1 if its lock cannot be reclaimed. */
+export type ListedRecord = pb.StartedRecord & pb.ReclaimedLock;
+
 export interface Startable extends HeldRecordId {
+  /** The delivery count. */
+  readonly attempt: number;
   /** Where {@link StartedRecords} lists the record. A field is much faster than a Map with the record as its key. */
   slot: number;
 }
@@ -67,11 +72,17 @@ export class StartedRecords {
       this.#bytes.set(this.#bytesOf(held.at.topicId), slot);
       this.#fields.setFloat64(slot + SLOT.offset, held.offset);
       this.#fields.setInt32(slot + SLOT.partition, held.at.partition);
+      this.#fields.setUint32(slot + SLOT.deliveries, held.attempt);
+      this.updateLeaderEpoch(held);
       Atomics.store(this.#numbers, (slot + SLOT.isUsed) / 4, 1);
     }
     if (this.epoch === fetchEpoch) return true;
     this.delete(held);
     return false;
+  }
+
+  updateLeaderEpoch({ slot, leaderEpoch }: Startable): void {
+    if (slot !== NOT_STARTED && slot !== NO_FREE_SLOT) Atomics.store(this.#numbers, (slot + SLOT.leaderEpoch) / 4, leaderEpoch ?? -1);
   }
 
   delete(held: Startable): void {
@@ -97,8 +108,12 @@ export class StartedRecords {
   beginTakeover(): pb.StartedRecord[] | null {
     Atomics.store(this.#numbers, MAY_TAKE_OVER, 0);
     Atomics.add(this.#numbers, EPOCH, 1);
-    if (Atomics.load(this.#numbers, UNLISTED) > 0) return null;
-    const started: pb.StartedRecord[] = [];
+    return Atomics.load(this.#numbers, UNLISTED) > 0 ? null : this.list();
+  }
+
+  /** The started records that have found a slot. */
+  list(): ListedRecord[] {
+    const started: ListedRecord[] = [];
     for (let slot = HEADER_BYTES; slot < this.memory.byteLength; slot += SLOT.bytes) {
       if (Atomics.load(this.#numbers, (slot + SLOT.isUsed) / 4) === 0) continue;
       const topicId = this.#bytes.slice(slot, slot + SLOT.offset);
@@ -106,6 +121,8 @@ export class StartedRecords {
         topicId,
         partition: this.#fields.getInt32(slot + SLOT.partition),
         offset: this.#fields.getFloat64(slot + SLOT.offset),
+        deliveries: this.#fields.getUint32(slot + SLOT.deliveries),
+        leaderEpoch: Atomics.load(this.#numbers, (slot + SLOT.leaderEpoch) / 4),
       });
     }
     return started;

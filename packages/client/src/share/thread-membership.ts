@@ -2,7 +2,7 @@ import type { ClientContext } from "../client-context.ts";
 import { lockThread, type MemberInfo } from "./lock-thread.ts";
 import type { StartedRecords } from "./started-records.ts";
 
-export interface ThreadMembershipOptions extends Pick<MemberInfo, "group" | "memberId"> {
+export interface ThreadMembershipOptions extends Pick<MemberInfo, "group" | "memberId" | "topics"> {
   readonly client: ClientContext;
   readonly started: StartedRecords;
   readonly onTakeoverEnded: () => void;
@@ -31,11 +31,19 @@ export class ThreadMembership implements Disposable {
   /** Tells the thread the lock duration and the brokers that may hold locks for this member, if either has changed.
    * @param nodes a set that only grows */
   update(lockMs: number, nodes: ReadonlySet<number>): void {
-    const { client, group, memberId, started } = this.#options;
+    const { client, group, memberId, topics, started } = this.#options;
     const summary = `${lockMs} ${nodes.size}`;
     if (this.#id === null || typeof client.threadOptions === "string" || summary === this.#lastSent) return;
     this.#lastSent = summary;
-    lockThread.update(this.#id, { options: client.threadOptions, group, memberId, nodes: [...nodes], lockMs, started: started.memory });
+    lockThread.update(this.#id, {
+      options: client.threadOptions,
+      group,
+      memberId,
+      topics,
+      nodes: [...nodes],
+      lockMs,
+      started: started.memory,
+    });
   }
 
   [Symbol.dispose](): void {

@@ -150,6 +150,7 @@ export function createShareConsumers({ cluster, random, trace, topic, scenario, 
         if (value === ABORTED_JOB_VALUE) invariants.abortedRecordAcquired(logOf(place), place.offset);
         if (scenario.sharersKeepOrder) invariants.orderedProcessingBegan(logOf(place), place.offset, key);
       },
+      onLongRun: (place, attempt, leaderEpoch) => invariants.runningJobs(logOf(place)).onBegun(place.offset, attempt, leaderEpoch),
       // The member has processed the record.
       onProcessed: (place) => invariants.metadata.shareGroup.onProcessed(logOf(place), place.offset),
       // The broker has confirmed the member's acknowledgement.

@@ -1,5 +1,6 @@
-import type { Ottla } from "@ottla/client";
-import { delay } from "@ottla/host";
+import type { Delivery, Ottla } from "@ottla/client";
+import { delay, onAbort } from "@ottla/host";
+import { ProtocolError } from "@ottla/protocol";
 import { SHARE_GROUP } from "../invariants/shared-records.ts";
 import { JOBS_TOPIC } from "./job-sender.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
@@ -17,6 +18,9 @@ export interface SimulatedShareConsumerOptions extends RestartingProgramOptions 
   readonly keepsOrder: boolean;
   /** Called when the program begins to process a record of the jobs topic. */
   onJob(place: RecordPosition, key: string, value: string): void;
+  /** Called when the program begins to spend seconds on a record that it got in that leader epoch.
+   * @returns the function to call at the end of that time */
+  onLongRun(place: RecordPosition, attempt: number, leaderEpoch: number): () => void;
   /** Called when the program has processed a record. */
   onProcessed(place: RecordPosition): void;
   /** Called when the broker has confirmed the acknowledgement of a record. */
@@ -46,16 +50,27 @@ export class SimulatedShareConsumer extends RestartingProgram<SimulatedShareCons
       ...(keepsOrder ? { order: "key" } : {}),
       // Long pauses outlast changes of the leader. With the order of keys they would stall the group for most of the run.
       retry: { attempts: 1_000_000, backoffMs: keepsOrder ? 100 : 5_000, maxBackoffMs: 5_000 },
-      eachRecord: async (record) => {
+      eachRecord: async (record, delivery) => {
         if (record.topic === JOBS_TOPIC) onJob(record, String(record.key), String(record.value));
         if (!this.faultsEnded) {
           if (random.below(30) === 0) throw new Error("the worker fails on purpose");
-          if (random.below(100) === 0) await delay(host.clock, random.below(10_000));
+          if (random.below(100) === 0) await this.#runLong(record, delivery);
           if (random.below(150) === 0) await this.loseConnection(15_000);
           if (host.clock.monotonicMs() > leavesAtMs) leaving.abort();
         }
         onProcessed(record);
       },
     });
+  }
+
+  async #runLong(place: RecordPosition, delivery: Delivery): Promise<void> {
+    const { host, random, onLongRun } = this.options;
+    const { attempt, signal } = delivery;
+    // The epoch is not part of the public type.
+    const end = onLongRun(place, attempt, "leaderEpoch" in delivery ? Number(delivery.leaderEpoch) : -1);
+    // A worker that gets no response to its renewals gives up its lock, although the broker may have renewed it.
+    onAbort(signal, () => signal.reason instanceof ProtocolError && signal.reason.error === "REQUEST_TIMED_OUT" && end());
+    await delay(host.clock, random.below(10_000));
+    end();
   }
 }
