@@ -27,6 +27,7 @@ export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array
 /** A record for a typed topic. If the topic is declared with `tombstones: false`, its value must not be null. */
 export type OutgoingRecordFor<V, K, Tombstones extends boolean> = OutgoingRecord<V, K> &
   // Only null is ruled out here: TypeScript cannot match an object literal against the intersection of a union type with itself.
+  // oxlint-disable-next-line typescript/no-generated-empty-object-type
   (Tombstones extends false ? { readonly value: NonNullable<unknown> } : unknown);
 
 export interface PartitionerInput {
