@@ -43,7 +43,7 @@ const processes = [
 
 /** The tests of the client's behavior on simulated nodes. The project "kafka" runs them again, over the Kafka protocol. */
 const eachProtocol = [
-  "test/cluster/{attempts,backlog-on-slow-links,closing,codec-steps,deleted-topic,group-members,no-fixed-waits,progress,request-size,restore,three-nodes,transactions}.test.ts",
+  "test/cluster/{attempts,backlog-on-slow-links,closing,codec-steps,deleted-topic,group-members,no-fixed-waits,progress,request-size,restore,schedules,three-nodes,transactions}.test.ts",
   "test/sql/*.test.ts",
 ];
 

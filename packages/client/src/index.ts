@@ -1,4 +1,4 @@
-// The public API of Ottla's client. `Ottla` is the entry point: it creates producers, consumers, share consumers and the admin client.
+// The public API of Ottla's client. `Ottla` is the entry point: it creates producers, consumers, schedules and the admin client.
 export { ProtocolError, type AccessOperation, type ErrorDetails, type ErrorName, type QuotaKind, type ResourceType } from "@ottla/protocol";
 export { Admin } from "./admin/admin.ts";
 export type {
@@ -123,6 +123,8 @@ export type {
   Transaction,
   TransactionOptions,
 } from "./producer/api.ts";
+export type { ScheduleOptions, ScheduleRunOptions, Tick } from "./schedule/options.ts";
+export { Schedule } from "./schedule/schedule.ts";
 export type { Delivery, ShareConsumerOptions, ShareRunOptions } from "./share/options.ts";
 export type { RateLimit } from "./share/rate-limit.ts";
 export { ShareConsumer } from "./share/share-consumer.ts";

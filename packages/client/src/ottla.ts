@@ -19,6 +19,8 @@ import { ClosedError, OptionError } from "./errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "./options.ts";
 import type { ProducerOptions } from "./producer/api.ts";
 import { Producer } from "./producer/producer.ts";
+import type { ScheduleOptions } from "./schedule/options.ts";
+import { Schedule } from "./schedule/schedule.ts";
 import type { ShareConsumerOptions } from "./share/options.ts";
 import { ShareConsumer } from "./share/share-consumer.ts";
 import { StandIn } from "./share/stand-in.ts";
@@ -29,7 +31,7 @@ import type { CodecContext, CodecStep, TopicCodec } from "./topic/topic-codec.ts
 import type { Topic } from "./topic/topic.ts";
 
 /**
- * A client of one cluster, from which producers, consumers and admins are created. It connects when it is first used.
+ * A client of one cluster, from which producers, consumers, schedules and admins are created. It connects when it is first used.
  *
  * Calls are retried while brokers fail, move or restart. They reject only when their timeout expires, or when a retry cannot help.
  * Addresses of another cluster, and of listeners that are not for clients, are refused with an error that names them.
@@ -44,6 +46,7 @@ export class Ottla implements AsyncDisposable {
   readonly #ownsHost: boolean;
   readonly #cluster: Cluster;
   readonly #client: ClientContext;
+  /** Consumers and schedules, which close first because their callbacks may use the producers. */
   readonly #consumers = new Set<AsyncDisposable>();
   readonly #transactionalProducers = new Set<AsyncDisposable>();
   readonly #producers = new Set<AsyncDisposable>();
@@ -197,6 +200,14 @@ export class Ottla implements AsyncDisposable {
     return addTo(open, new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer)));
   }
 
+  /** Creates a schedule, which any number of processes may run. Each of its ticks sends its records exactly once.
+   * @throws OptionError */
+  schedule(options: ScheduleOptions): Schedule {
+    if (!this.#acceptsConsumers) throw new ClosedError("create a schedule", "this client");
+    const open = this.#consumers;
+    return addTo(open, new Schedule(this.#client, options, (schedule) => open.delete(schedule)));
+  }
+
   admin(): Admin {
     this.#checkOpen("create an admin");
     return new Admin(this.#cluster);
@@ -209,9 +220,10 @@ export class Ottla implements AsyncDisposable {
   }
 
   /**
-   * Closes the consumers, which finish their running callbacks and commit; then the producers, which flush; then the connections. Callbacks
-   * can use the client and its producers until they have finished. Running jobs are waited for however long they take, other callbacks for
-   * 30 s. The flush ends early once no broker has responded for 20 s. A process does not exit while it has an open client.
+   * Closes the consumers and schedules, which finish their running callbacks and commit; then the producers, which flush; then the
+   * connections. Callbacks can use the client and its producers until they have finished. Running jobs are waited for however long they
+   * take, a tick for its `timeoutMs`, and other callbacks for 30 s. The flush ends early once no broker has responded for 20 s. A process
+   * does not exit while it has an open client.
    *
    * If one of those callbacks awaits `close`, it resolves immediately, and the client closes when the callback has finished.
    */

@@ -1,0 +1,153 @@
+import { deadline } from "@ottla/runtime";
+import { Admin } from "../admin/admin.ts";
+import type { ClientContext } from "../client-context.ts";
+import type { Cluster } from "../connection/cluster.ts";
+import { Consumer } from "../consumer/consumer.ts";
+import { AdminError, OptionError } from "../errors.ts";
+import type { Transaction } from "../producer/api.ts";
+import { Producer } from "../producer/producer.ts";
+import type { ReceivedRecord } from "../records.ts";
+import type { RunSettings } from "./options.ts";
+import type { Plan } from "./plan.ts";
+
+const PLAN_KEY = "plan";
+const TAKEOVER_KEY = "takeover";
+/** The broker replaces it by its own time. If it comes back unchanged, the topic does not use LogAppendTime. */
+const NO_TIMESTAMP = -1;
+const DELIVERY_TIMEOUT_MS = 30_000;
+const TAIL_GROWTH = 16;
+const MAX_TAKEOVER_RECORDS = 5;
+/**
+ * The largest distance between the offsets of two successive plans of one producer. Between them is a transaction marker, which Kafka may
+ * write twice. Another producer's takeover, with its two markers, would make the distance at least 6.
+ */
+const MAX_PLAN_DISTANCE = 5;
+
+/** Creates the schedule's topic only if it is missing, so that a user who may not create topics can use an existing one. */
+export async function ensureTopic(cluster: Cluster, name: string, signal: AbortSignal): Promise<void> {
+  cluster.metadata.neverCreated.add(name);
+  const admin = new Admin(cluster);
+  await admin.describeTopics([name], { signal }).catch(async (error: unknown) => {
+    if (!(error instanceof AdminError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+    const configs = { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" };
+    await admin.createTopic({ name, partitions: 1, configs }, { ifNotExists: true, signal });
+  });
+}
+
+/**
+ * The schedule's topic, as its only writer sees it. The topic stores the plan, and the append times of its records tell the cluster's time.
+ * After any failure the stored plan is unknown, so the caller must take over again with a new instance.
+ */
+export class PlanLog implements AsyncDisposable {
+  readonly #client: ClientContext;
+  readonly #settings: RunSettings;
+  readonly #producer: Producer;
+  /** The offset of this producer's last record. */
+  #offset = -1;
+  /** The cluster's time minus this process's monotonic time. */
+  #clockOffsetMs = 0;
+
+  constructor(client: ClientContext, settings: RunSettings) {
+    this.#client = client;
+    this.#settings = settings;
+    const timeouts = { transactionTimeoutMs: settings.timeoutMs + DELIVERY_TIMEOUT_MS, deliveryTimeoutMs: DELIVERY_TIMEOUT_MS };
+    this.#producer = new Producer(client, { transactionalId: settings.topic, ...timeouts }, () => {});
+  }
+
+  /** The cluster's time. It is behind by the time that the last response took, so that no tick is early. */
+  nowMs(): number {
+    return Math.floor(this.#client.cluster.host.clock.monotonicMs() + this.#clockOffsetMs);
+  }
+
+  /**
+   * Fences all earlier producers, and reads their last plan. The topic's readable end may not yet include a transaction that is already
+   * committed, so this writes a record and trusts only a read that reaches it.
+   * @returns null if the schedule has never run
+   */
+  async takeOver(signal: AbortSignal): Promise<Plan | null> {
+    const { topic } = this.#settings;
+    const record = { partition: 0, key: TAKEOVER_KEY, value: "", timestamp: NO_TIMESTAMP };
+    let firstOffset = -1;
+    // Kafka begins a transaction only after the markers of the previous one, so a further record makes the first one readable.
+    for (let written = 0; written < MAX_TAKEOVER_RECORDS; written++) {
+      this.#offset = (await this.#producer.transaction((tx) => tx.send(topic, record), { signal })).offset;
+      if (this.#offset < 0) continue;
+      if (firstOffset < 0) firstOffset = this.#offset;
+      const read = await this.#readBack(firstOffset, signal);
+      if (read === null) continue;
+      if (read.last.timestamp === NO_TIMESTAMP) throw this.#unusableTopic("it must have message.timestamp.type=LogAppendTime; set that");
+      this.#setTime(read.last.timestamp);
+      return read.plan === null ? null : this.#parse(read.plan);
+    }
+    throw new Error(`the records that were written to topic "${topic}" cannot be read back`);
+  }
+
+  /** Stores the plan, in one transaction with whatever `send` sends. */
+  async write(plan: Plan, send?: (tx: Transaction) => Promise<unknown>): Promise<void> {
+    const { topic } = this.#settings;
+    await this.#producer.transaction(async (tx) => {
+      // The plan goes first, so that a process that has been replaced finds out before it calls the application.
+      const record = { partition: 0, key: PLAN_KEY, value: JSON.stringify(plan), timestamp: NO_TIMESTAMP };
+      const { offset, timestamp } = await tx.send(topic, record);
+      // Fencing does not cover a process that was frozen until the transactional id expired, or a topic that was restored or created again.
+      if (offset <= this.#offset || offset > this.#offset + MAX_PLAN_DISTANCE || timestamp === NO_TIMESTAMP)
+        throw new Error(`topic "${topic}" has changed since this process last wrote to it`);
+      this.#offset = offset;
+      this.#setTime(timestamp);
+      await send?.(tx);
+    });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#producer.close();
+  }
+
+  #setTime(appendTimeMs: number): void {
+    this.#clockOffsetMs = appendTimeMs - this.#client.cluster.host.clock.monotonicMs();
+  }
+
+  /** Reads ever longer tails of the topic, until one has a plan.
+   * @returns null if the record at `offset` is not readable */
+  async #readBack(offset: number, parent: AbortSignal): Promise<{ plan: ReceivedRecord | null; last: ReceivedRecord } | null> {
+    const { cluster } = this.#client;
+    const { topic } = this.#settings;
+    const limit = deadline(cluster.host.clock, DELIVERY_TIMEOUT_MS, `Reading topic "${topic}"`, parent);
+    const { signal } = limit;
+    try {
+      const starts = await new Admin(cluster).listOffsets([{ topic, partition: 0, at: "earliest" }], { signal });
+      const startOffset = Math.max(...starts.map((start) => start.offset));
+      for (let tail = TAIL_GROWTH; ; tail *= TAIL_GROWTH) {
+        const from = Math.max(startOffset, offset - tail);
+        const options = { assign: [{ topic, partition: 0, offset: from }], offsetReset: "earliest", until: "end", signal } as const;
+        await using consumer = new Consumer<ReceivedRecord>({ ...this.#client, telemetry: null }, options, () => {});
+        let plan: ReceivedRecord | null = null;
+        let last: ReceivedRecord | null = null;
+        for await (const record of consumer) {
+          if (String(record.key) === PLAN_KEY) plan = record;
+          last = record;
+        }
+        signal.throwIfAborted();
+        if (last === null || last.offset < offset) return null;
+        if (plan !== null || from === startOffset) return { plan, last };
+      }
+    } finally {
+      limit.cancel();
+    }
+  }
+
+  #parse({ value, offset }: ReceivedRecord): Plan {
+    try {
+      const { sentMs, afterMs, dueMs } = JSON.parse(String(value));
+      if ([sentMs, dueMs].every((ms) => ms === null || Number.isSafeInteger(ms)) && Number.isSafeInteger(afterMs))
+        return { sentMs, afterMs, dueMs };
+    } catch {
+      // Reported below, like a plan with wrong fields.
+    }
+    throw this.#unusableTopic(`the record at offset ${offset} is not from a schedule; delete the topic, or choose another name`);
+  }
+
+  #unusableTopic(why: string): OptionError {
+    const { name, topic } = this.#settings;
+    return new OptionError("name", `Cannot run schedule "${name}" with topic "${topic}": ${why}`);
+  }
+}

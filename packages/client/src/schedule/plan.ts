@@ -1,0 +1,33 @@
+// Which tick comes next. All times are in milliseconds since the Unix epoch, by the cluster's clock.
+import type { NextTick } from "./options.ts";
+
+/** The whole state of a schedule. Always `sentMs <= afterMs < dueMs`, and `afterMs` never falls, so no tick is due twice. */
+export interface Plan {
+  /** The time of the last tick that was sent; null before the first. */
+  readonly sentMs: number | null;
+  /** The time from which `dueMs` was computed. No tick up to this time is sent any more. */
+  readonly afterMs: number;
+  /** The time of the next tick; null if there is none. */
+  readonly dueMs: number | null;
+}
+
+/**
+ * The plan of a process that takes over. The stored plan may come from another version of the schedule. A tick that is overdue stays due,
+ * and any other is replaced by the next tick of this version.
+ */
+export function planAtTakeover(stored: Plan | null, next: NextTick, nowMs: number): Plan {
+  if (stored === null) return { sentMs: null, afterMs: nowMs, dueMs: next(nowMs) };
+  if (stored.dueMs !== null && stored.dueMs <= nowMs) return stored;
+  return { sentMs: stored.sentMs, ...firstFutureTick(stored.afterMs, next, nowMs) };
+}
+
+/** The plan that is stored together with the records of the tick at `sentMs`. */
+export function planAfterTick(sentMs: number, next: NextTick, nowMs: number): Plan {
+  return { sentMs, ...firstFutureTick(sentMs, next, nowMs) };
+}
+
+/** Tries `afterMs` before `nowMs`, so that delays and restarts do not shift a schedule such as "90 minutes after the last tick". */
+function firstFutureTick(afterMs: number, next: NextTick, nowMs: number): Omit<Plan, "sentMs"> {
+  const dueMs = next(afterMs);
+  return dueMs === null || dueMs > nowMs ? { afterMs, dueMs } : { afterMs: nowMs, dueMs: next(nowMs) };
+}

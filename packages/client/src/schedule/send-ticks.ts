@@ -1,0 +1,72 @@
+import { abortable, deadline, delay, messageOf } from "@ottla/runtime";
+import type { ClientContext } from "../client-context.ts";
+import type { Transaction } from "../producer/api.ts";
+import { dateOf, type RunSettings, type Tick } from "./options.ts";
+import { PlanLog } from "./plan-log.ts";
+import { type Plan, planAfterTick, planAtTakeover } from "./plan.ts";
+
+/**
+ * Between two ticks the plan is written again at this interval. That corrects the drift of the process's clock, keeps the transactional id
+ * from expiring, and shows a fault long before a rare tick is due.
+ */
+const REFRESH_MS = 600_000;
+/** The clocks of two brokers may differ by this much without a report. */
+const MAX_CLOCK_STEP_MS = 60_000;
+
+/** A failure of `eachTick` or of its records. The tick is retried whatever the cause is. */
+export class TickFailure extends Error {}
+
+/**
+ * The work of the elected process: takes over, and then sends each tick when it is due. Resolves when no tick is left.
+ * @param signal ends the waits, but not a tick in progress
+ * @param onProgress called after each tick, and after each wait without one
+ * @throws the first failure; the reason of the signal
+ */
+export async function sendTicks(client: ClientContext, settings: RunSettings, signal: AbortSignal, onProgress: () => void): Promise<void> {
+  const { clock } = client.cluster.host;
+  await using log = new PlanLog(client, settings);
+  const stored = await log.takeOver(signal);
+  let plan = planAtTakeover(stored, settings.next, log.nowMs());
+  await log.write(plan);
+  while (plan.dueMs !== null) {
+    const { dueMs, sentMs } = plan;
+    reportClockStep(client, settings, plan, log.nowMs());
+    const waitMs = dueMs - log.nowMs();
+    await delay(clock, Math.min(waitMs, REFRESH_MS), signal);
+    if (waitMs > REFRESH_MS) await log.write(plan);
+    else {
+      plan = planAfterTick(dueMs, settings.next, log.nowMs());
+      await sendTick(client, settings, log, plan, { scheduledAt: dateOf(dueMs), previousAt: sentMs === null ? null : dateOf(sentMs) });
+    }
+    onProgress();
+  }
+}
+
+async function sendTick(client: ClientContext, settings: RunSettings, log: PlanLog, plan: Plan, tick: Omit<Tick, "signal">): Promise<void> {
+  let wasCalled = false;
+  const send = async (tx: Transaction): Promise<void> => {
+    wasCalled = true;
+    const limit = deadline(client.cluster.host.clock, settings.timeoutMs, "eachTick");
+    try {
+      await abortable(client.callbacks.track(settings.eachTick({ ...tick, signal: limit.signal }, tx)), limit.signal);
+    } finally {
+      limit.cancel();
+    }
+  };
+  try {
+    await log.write(plan, send);
+  } catch (cause) {
+    if (!wasCalled) throw cause;
+    throw new TickFailure(`the tick of ${tick.scheduledAt.toISOString()} has failed: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** A broker whose clock was ahead has let ticks be sent early. They are not sent again, so the schedule is silent until their time. */
+function reportClockStep({ cluster }: ClientContext, { name, topic }: RunSettings, { afterMs }: Plan, nowMs: number): void {
+  if (afterMs <= nowMs + MAX_CLOCK_STEP_MS) return;
+  const [after, now] = [afterMs, nowMs].map((ms) => dateOf(ms).toISOString());
+  cluster.logger.error(
+    { schedule: name },
+    `schedule "${name}" sends nothing until ${after}, because the cluster's clock has gone back from then to ${now}. Correct the brokers' clocks. If they are right now, delete topic "${topic}" to start the schedule again`,
+  );
+}
