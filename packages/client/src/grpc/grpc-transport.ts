@@ -16,6 +16,7 @@ import {
   type Transport,
 } from "../transport/transport.ts";
 import { errorOfResponse } from "../response-error.ts";
+import { MemberStreams } from "./member-streams.ts";
 import { produceFrame } from "./produce-frame.ts";
 
 interface GrpcTransportOptions {
@@ -24,17 +25,22 @@ interface GrpcTransportOptions {
   readonly security: Security;
 }
 
+/** A broker stops reading a stream while 100 of its fetches are in flight. Those include fetches that this client has aborted. */
+const FETCHES_PER_STREAM = 64;
+
 let transportCount = 0;
 
 /**
  * Three gRPC streams to one broker: produce, fetch, and one for all other calls. Each has a TCP connection of its own (a lane), so that
- * heartbeats, commits and metadata do not wait behind records.
+ * heartbeats, commits and metadata do not wait behind records. A client with many consumers opens further streams for their long polls.
  */
 export class GrpcTransport implements Transport {
   readonly produce: ProduceChannel;
   readonly calls: RequestStream<pb.CallResponse>;
-  readonly streams: Transport["streams"];
-  readonly #fetches: RequestStream<pb.FetchResponse>;
+  readonly streams: (RequestStream<pb.ProduceResponse> | RequestStream<pb.FetchResponse> | RequestStream<pb.CallResponse>)[] = [];
+  readonly #fetchStreams: RequestStream<pb.FetchResponse>[] = [];
+  readonly #callStreams: RequestStream<pb.CallResponse>[] = [];
+  readonly #members: MemberStreams;
   readonly #number = ++transportCount;
   readonly #link: BrokerLink;
   readonly #options: GrpcTransportOptions;
@@ -42,10 +48,10 @@ export class GrpcTransport implements Transport {
   constructor(link: BrokerLink, options: GrpcTransportOptions) {
     this.#link = link;
     this.#options = options;
-    const produce = this.#stream(services.produce, (frame) => pb.ProduceResponse.decode(frame));
-    this.#fetches = this.#stream(services.fetch, (frame) => pb.FetchResponse.decode(frame));
-    this.calls = this.#stream(services.call, (frame) => pb.CallResponse.decode(frame));
-    this.streams = [produce, this.#fetches, this.calls];
+    this.#members = new MemberStreams(options.host.clock);
+    const produce = this.#stream(services.produce, 0, (frame) => pb.ProduceResponse.decode(frame));
+    this.streams.push(produce);
+    this.calls = this.#callStream(0);
     this.produce = {
       get isOpen() {
         return produce.isOpen;
@@ -62,13 +68,14 @@ export class GrpcTransport implements Transport {
   }
 
   fetch(request: () => FetchRequest, options: RequestOptions): Promise<pb.FetchResponse> {
-    return this.#fetches.request((correlationId) => [pb.FetchRequest.encode({ ...request(), correlationId })], options);
+    return this.#fetchStreamWithRoom().request((correlationId) => [pb.FetchRequest.encode({ ...request(), correlationId })], options);
   }
 
   async call<K extends CallName>(name: K, call: CallOf<K>, limits: AttemptLimits): Promise<AnswerTo<K>> {
     const { label } = this.#link;
     const timeoutMs = timeoutForBroker(limits.timeoutMs);
-    const response = await this.calls.request((correlationId) => [pb.CallRequest.encode({ correlationId, timeoutMs, call })], {
+    const stream = this.#callStream(this.#members.streamFor(call));
+    const response = await stream.request((correlationId) => [pb.CallRequest.encode({ correlationId, timeoutMs, call })], {
       ...limits,
       what: name,
     });
@@ -82,13 +89,34 @@ export class GrpcTransport implements Transport {
     return [await this.call("describeLogDirs", { case: "describeLogDirs", value: { partitions: [] } }, limits)];
   }
 
-  #stream<A extends { correlationId: number }>(service: string, decode: (frame: Uint8Array) => A): RequestStream<A> {
+  #fetchStreamWithRoom(): RequestStream<pb.FetchResponse> {
+    const found = this.#fetchStreams.find(({ pendingCount }) => pendingCount < FETCHES_PER_STREAM);
+    if (found !== undefined) return found;
+    const stream = this.#stream(services.fetch, this.#fetchStreams.length, (frame) => pb.FetchResponse.decode(frame));
+    this.#fetchStreams.push(stream);
+    this.streams.push(stream);
+    return stream;
+  }
+
+  #callStream(index: number): RequestStream<pb.CallResponse> {
+    const found = this.#callStreams[index];
+    if (found !== undefined) return found;
+    const stream = this.#stream(services.call, index, (frame) => pb.CallResponse.decode(frame));
+    this.#callStreams[index] = stream;
+    this.streams.push(stream);
+    return stream;
+  }
+
+  /** @param index counts the streams of this service */
+  #stream<A extends { correlationId: number }>(service: string, index: number, decode: (frame: Uint8Array) => A): RequestStream<A> {
     const link = this.#link;
-    const dial = (onProgress: () => void): Promise<Session> => link.dial((limits) => this.#open(service, limits), onProgress);
+    // Clients that share a `host` must not wait behind each other's records, because they would not see those move.
+    const lane = service === services.call && index === 0 ? service : `${service} ${this.#number} ${index}`;
+    const dial = (onProgress: () => void): Promise<Session> => link.dial((limits) => this.#open(service, lane, limits), onProgress);
     return new RequestStream({ ...link.streamOptions, dial, decode });
   }
 
-  async #open(service: string, { signal, onProgress }: DialLimits): Promise<Session> {
+  async #open(service: string, lane: string, { signal, onProgress }: DialLimits): Promise<Session> {
     const { host, clientId, security } = this.#options;
     const { nodeId, address } = this.#link;
     const attributes = {
@@ -101,8 +129,7 @@ export class GrpcTransport implements Transport {
     const session = await host.network.dial(address, service, {
       attributes,
       maxFrameBytes: MAX_FRAME_BYTES,
-      // Clients that share a `host` must not wait behind each other's records, because they would not see those move.
-      lane: service === services.call ? service : `${service} ${this.#number}`,
+      lane,
       signal,
       onProgress,
       ...(security.tls === null ? {} : { tls: security.tls }),

@@ -145,6 +145,10 @@ export class PendingRequests<A> {
     return this.#requests.size === 0;
   }
 
+  get count(): number {
+    return this.#requests.size;
+  }
+
   get hasLargeRequest(): boolean {
     return [...this.#requests.values()].some(({ bytes }) => bytes >= BULK_BYTES);
   }

@@ -70,6 +70,10 @@ export class RequestStream<A extends { correlationId: number }> {
     return !this.#pending.isEmpty;
   }
 
+  get pendingCount(): number {
+    return this.#pending.count;
+  }
+
   /**
    * The broker's `grpc.max.message.bytes` when the stream was last opened; Infinity before that, and for an older broker that does not
    * report it.
