@@ -1,3 +1,4 @@
+import { pb } from "@ottla/protocol";
 import { delay, errorLogger } from "@ottla/runtime";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { GroupSettings } from "./settings.ts";
@@ -9,6 +10,8 @@ import type { GroupSettings } from "./settings.ts";
 const REPORT_AFTER_MS = 2_000;
 /** A distant consumer waits this many round trips longer, in which the previous owner commits and the group rebalances twice. */
 const REBALANCE_ROUND_TRIPS = 20;
+/** Without long polls, the previous owner and then this consumer each learn of the rebalance at their next heartbeat, by default in 5 s. */
+const TWO_HEARTBEATS_MS = 10_000;
 /** How many members the message names. */
 const MAX_NAMED_MEMBERS = 3;
 
@@ -42,7 +45,8 @@ export class NoPartitionsWatch {
     const { host, logger } = this.#cluster;
     const { group } = this.#group;
     if (!this.#isWaiting()) return;
-    await delay(host.clock, REPORT_AFTER_MS + REBALANCE_ROUND_TRIPS * this.#cluster.progress.roundTripMs, signal);
+    const heartbeatsMs = this.#cluster.traits.holdsHeartbeats ? 0 : TWO_HEARTBEATS_MS;
+    await delay(host.clock, REPORT_AFTER_MS + heartbeatsMs + REBALANCE_ROUND_TRIPS * this.#cluster.progress.roundTripMs, signal);
     if (!this.#isWaiting()) return;
     const { groups } = await this.#cluster.call("describeGroups", { case: "describeGroups", value: { groups: [group] } }, { signal });
     const owners = (groups[0]?.members ?? [])
@@ -58,8 +62,10 @@ export class NoPartitionsWatch {
       ? "if that process was killed, its partitions are reassigned within seconds; if its machine or network failed, or it has an instanceId, they are reassigned when its session expires"
       : "if that process was killed, its partitions are reassigned when its session expires";
     const text = `the consumer waits for partitions of group "${group}": ${names.join(", ")}; ${advice}`;
+    // In a stable group no partition is due to this consumer. It is a standby, as in every group with more members than partitions.
+    if (groups[0]?.state === pb.GroupState.STABLE_GROUP) logger.info({ group }, text);
     // The default logger shows only errors, as process warnings, so the text is logged as an error there.
-    if (logger === errorLogger) logger.error({}, text);
+    else if (logger === errorLogger) logger.error({}, text);
     else logger.warn({ group }, text);
   }
 }
