@@ -81,6 +81,8 @@ export class BrokerConnection {
   failure: ConnectionError | null = null;
   /** The monotonic time of the last failure. */
   failedMs = Number.NEGATIVE_INFINITY;
+  /** Whether an attempt to connect has ever failed, or a stream has broken under a request. */
+  hasEverFailed = false;
   readonly #options: BrokerConnectionOptions;
   readonly #closing = new AbortController();
   #transport: Transport | null = null;
@@ -159,6 +161,11 @@ export class BrokerConnection {
     return this.#diallingSinceMs !== null || [...(this.#transport?.streams ?? [])].some((stream) => stream.hasPendingRequests);
   }
 
+  /** Whether a stream is open or being opened. */
+  get isInUse(): boolean {
+    return this.hasPendingRequests || [...(this.#transport?.streams ?? [])].some((stream) => Number.isFinite(stream.silentMs));
+  }
+
   /**
    * Whether the broker seems to be down: the last connection failed, or a request has waited too long while no bytes moved. Other brokers
    * are preferred then.
@@ -214,6 +221,7 @@ export class BrokerConnection {
         },
         onBroken: (hadFrames, lostResponses) => {
           this.#lostResponses ||= lostResponses;
+          this.hasEverFailed ||= lostResponses;
           // A stream on which the broker has responded is reopened at once. One that broke without a response counts as a failed attempt
           // to connect.
           if (!hadFrames) this.#startBackoff();
@@ -313,6 +321,7 @@ export class BrokerConnection {
       this.#options.logger.warn({ broker: this.label, error, retriable }, what);
     }
     this.failure = failure;
+    this.hasEverFailed = true;
     this.failedMs = this.#options.host.clock.monotonicMs();
     this.#options.onFailure();
     return failure;

@@ -101,7 +101,8 @@ export class BrokerConnections {
   forNode(nodeId: number): BrokerConnection | undefined {
     const address = this.#options.brokers().get(nodeId) ?? this.#fallbackBrokers.get(nodeId);
     const known = this.#known.get(nodeId);
-    if (address === undefined || (known !== undefined && isSameAddress(known.address, address))) return known;
+    if (address === undefined || (known !== undefined && (isSameAddress(known.address, address) || this.#stillReachesItsBroker(known))))
+      return known;
     known?.close();
     const connection = this.#create(nodeId, address);
     this.#known.set(nodeId, connection);
@@ -239,6 +240,17 @@ export class BrokerConnections {
       known.every(({ isUnprovenAdvertisement, failure }) => isUnprovenAdvertisement && failure !== null) &&
       this.#bootstrap.some(({ heardMs, suspect }) => heardMs >= 0 && !suspect)
     );
+  }
+
+  /**
+   * Whether a connection can stay although the metadata has another address for its broker. An Ottla broker names itself by the address that
+   * the client dialled, and other brokers name it by its registered address, so the address may change with each metadata response.
+   */
+  #stillReachesItsBroker(connection: BrokerConnection): boolean {
+    if (!connection.isInUse || connection.suspect) return false;
+    // Over gRPC a broker rejects a stream that is meant for another one. With Kafka's protocol, another broker may have taken the address.
+    if (!this.#options.traits().hasAdvertisedListeners) return true;
+    return !connection.hasEverFailed && ![...this.#options.brokers().values()].some((other) => isSameAddress(other, connection.address));
   }
 
   /** Whether an unreachable broker has not been tried for a while. */
