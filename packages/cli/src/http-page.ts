@@ -32,7 +32,8 @@ export function fetchHttpPage(address: string, path: string, { tls, authorizatio
 
 /** The Authorization header for a node's HTTP listener; undefined without credentials. */
 export async function authorizationOf({ user, password, token }: SecurityOptions): Promise<string | undefined> {
-  if (user !== undefined) return `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
+  const secret = typeof password === "function" ? await password() : password;
+  if (user !== undefined) return `Basic ${Buffer.from(`${user}:${secret}`).toString("base64")}`;
   const current = typeof token === "function" ? await token() : token;
   return current === undefined ? undefined : `Bearer ${current}`;
 }

@@ -2,7 +2,7 @@ import type { Ottla } from "@ottla/client";
 import { type Logger, silentLogger } from "@ottla/host";
 import type { Command } from "commander";
 import { type ConnectionFlags, withConnectionOptions } from "./connection/connection-flags.ts";
-import { type Connection, resolveConnection } from "./connection/resolve-connection.ts";
+import { type Connection, renewingSecurity, resolveConnection } from "./connection/resolve-connection.ts";
 import { initialConnection } from "./initial-connection.ts";
 import { parseWholeNumber } from "./option-values.ts";
 import type { Terminal } from "./terminal.ts";
@@ -68,10 +68,10 @@ export async function withClientUnchecked<T>(
   work: (ottla: Ottla) => Promise<T>,
   logger: Logger = silentLogger,
 ): Promise<T> {
-  const { bootstrap, protocol, security, timeoutMs } = options;
+  const { bootstrap, protocol, timeoutMs } = options;
   const { Ottla } = await import("@ottla/client");
   await using ottla = new Ottla({
-    ...security,
+    ...renewingSecurity(options),
     bootstrap,
     ...(protocol !== undefined && { protocol }),
     clientId: "ottla-cli",

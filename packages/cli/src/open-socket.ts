@@ -9,7 +9,13 @@ import { deadline, nodeClock, stallDeadline } from "@ottla/host";
  */
 export function tlsOptions({ tls }: SecurityOptions, address: string): ConnectionOptions | null {
   if (tls === undefined || tls === false) return null;
-  const { ca, cert, key = cert, passphrase, serverName = hostAndPort(address).host } = tls === true ? {} : tls;
+  const {
+    ca,
+    cert,
+    key = cert,
+    passphrase,
+    serverName = hostAndPort(address).host,
+  } = tls === true ? {} : typeof tls === "function" ? tls() : tls;
   const text = (pem: string | Uint8Array | undefined): string | undefined => (pem === undefined ? undefined : Buffer.from(pem).toString());
   return {
     ca: text(ca),

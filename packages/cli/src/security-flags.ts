@@ -1,9 +1,10 @@
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { type Command, Option } from "commander";
+import { readCredentialFile } from "./credential-files.ts";
 import { UsageError } from "./exit-codes.ts";
 import type { CommandContext } from "./invocation.ts";
-import { readValueFile } from "./text-files.ts";
+import { decodeValue } from "./text-files.ts";
 
 export type Environment = CommandContext["env"];
 
@@ -156,7 +157,7 @@ export function fileReaderOf(flag: string, path: string | undefined, variable: s
   if (file === undefined) return undefined;
   return () => {
     try {
-      return readValueFile(file).replace(/[\r\n]+$/, "");
+      return decodeValue(readCredentialFile(file)).replace(/[\r\n]+$/, "");
     } catch (error) {
       throw new UsageError(`Cannot read the file of ${path === undefined ? variable : flag}: ${messageOf(error)}`);
     }

@@ -17,6 +17,7 @@ export { RecordConverter } from "./record-converter.ts";
 export { parseSchemaRegistry } from "./topic/registry-options.ts";
 export { isStandardSchema, schemaValidator } from "./topic/standard-schema.ts";
 export { tombstoneError } from "./topic/topic.ts";
+export { ClientTls } from "./transport/client-tls.ts";
 export { type Traits, traitsOf } from "./transport/traits.ts";
 
 // For @ottla/kafkajs.

@@ -1,4 +1,5 @@
 import type { SchemaRegistryOptions } from "@ottla/client";
+import { renewingSecurity } from "../connection/resolve-connection.ts";
 import { messageOf } from "@ottla/host";
 import { shellQuote } from "@ottla/protocol";
 import { Command } from "commander";
@@ -14,7 +15,7 @@ import {
 } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { checkRegistry } from "../schemas/check-registry.ts";
-import { type RegistryFlags, registryOptions, withRegistryOptions } from "../schemas/registry-options.ts";
+import { type RegistryFlags, renewingRegistryOptions, withRegistryOptions } from "../schemas/registry-options.ts";
 
 interface ConsoleFlags extends ClusterFlags, RegistryFlags {
   readonly port: string;
@@ -31,15 +32,21 @@ export function consoleCommand(context: CommandContext): Command {
     const { terminal, signal } = context;
     const port = parseWholeNumber("--port", flags.port, 0, 65_535);
     const options = clusterOptions(flags, context);
-    const { bootstrap, security, timeoutMs, contextName } = options;
-    const named = namesRegistry(flags, options) ? registryOptions(flags, options) : null;
+    const { bootstrap, timeoutMs, contextName } = options;
+    const named = namesRegistry(flags, options) ? renewingRegistryOptions(flags, options) : null;
     const protocol = await withClient(options, (ottla) => ottla.protocol());
     if (named !== null) await checkRegistry(named, signal).catch((error: unknown) => terminal.error(`Warning: ${messageOf(error)}\n`));
     const registry = named ?? (protocol === "grpc" ? await localRegistry(flags, options) : null);
     const name = contextName ?? bootstrap[0] ?? "";
     const { StandaloneConsole } = await import("@ottla/gateway");
     await using served = await StandaloneConsole.open({
-      cluster: { ...security, bootstrap, protocol: options.protocol, clientId: "ottla-console", requestTimeoutMs: timeoutMs },
+      cluster: {
+        ...renewingSecurity(options),
+        bootstrap,
+        protocol: options.protocol,
+        clientId: "ottla-console",
+        requestTimeoutMs: timeoutMs,
+      },
       kind: protocol === "grpc" ? "ottla" : "kafka",
       name,
       flags: flagsToRepeat(command, options),
@@ -66,7 +73,7 @@ function namesRegistry(flags: RegistryFlags, { registryVariables, context }: Clu
 /** The registry of a node on this machine; null if there is none that answers. */
 async function localRegistry(flags: RegistryFlags, options: ClusterOptions): Promise<SchemaRegistryOptions | null> {
   try {
-    const found = registryOptions(flags, options);
+    const found = renewingRegistryOptions(flags, options);
     await checkRegistry(found, options.context.signal);
     return found;
   } catch (error) {

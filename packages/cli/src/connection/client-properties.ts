@@ -1,9 +1,10 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { shellQuote } from "@ottla/protocol";
 import { parseProperties } from "@ottla/settings";
+import { readCredentialFile } from "../credential-files.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type Environment, parsePairs, saslMechanisms } from "../security-flags.ts";
 import { decodeSettings, decodeValue } from "../text-files.ts";
@@ -49,7 +50,7 @@ export class ClientProperties {
   }
 
   /** @param hasLogin whether flags give the credentials */
-  login(hasLogin: boolean): SecurityOptions {
+  login(hasLogin: boolean): Pick<SecurityOptions, "user" | "saslMechanism"> & { readonly password?: string } {
     const protocol = this.#securityProtocol();
     if (!protocol.startsWith("SASL")) return {};
     const named = (this.#get("sasl.mechanism") ?? this.#get("sasl.mechanisms"))?.toUpperCase();
@@ -165,7 +166,7 @@ export class ClientProperties {
 
 function readBytes(path: string, failure: string): Buffer {
   try {
-    return readFileSync(path);
+    return readCredentialFile(path);
   } catch (error) {
     throw new UsageError(`${failure}: ${messageOf(error)}`);
   }

@@ -5,13 +5,18 @@ import { type Environment, fileReaderOf, securityOf } from "../security-flags.ts
 import { ClientProperties } from "./client-properties.ts";
 import type { ConnectionFlags } from "./connection-flags.ts";
 import { readContext, type SavedContext } from "./contexts.ts";
+import { renewing } from "./renewal.ts";
 
 /** Where a cluster is, and how to log in. */
 export interface Connection {
   readonly bootstrap: readonly string[];
   /** The client detects it if it is left out. */
   readonly protocol?: Protocol | undefined;
+  /** What the files held when the command started. A client gets {@link renewingSecurity}. */
   readonly security: SecurityOptions;
+  /** Reads the files again.
+   * @throws UsageError */
+  readonly readSecurity?: (() => SecurityOptions) | undefined;
   /** The context that the connection comes from, if any. */
   readonly contextName?: string;
   /**
@@ -48,19 +53,26 @@ export function resolveContext(name: string, saved: SavedContext, flags: Connect
   return inContext(name, () => contextConnection(name, saved, flags, env, warn));
 }
 
+/** The security options for a client, which then uses renewed certificates and passwords for its new connections. */
+export function renewingSecurity({ security, readSecurity }: Connection): SecurityOptions {
+  return { ...security, ...(readSecurity && renewing(security, readSecurity)) };
+}
+
 function connectionOf(flags: ConnectionFlags, env: Environment, warn: Warn): Connection {
-  const file = flags.commandConfig === undefined ? null : new ClientProperties(flags.commandConfig);
+  const readFile = (): ClientProperties | null => (flags.commandConfig === undefined ? null : new ClientProperties(flags.commandConfig));
+  const file = readFile();
   if (file?.warning) warn(file.warning);
   const text = flags.bootstrap ?? file?.bootstrap() ?? env.OTTLA_BOOTSTRAP;
   if (text === undefined && file !== null)
     throw new UsageError(`${flags.commandConfig} has no bootstrap.servers: add it, or pass --bootstrap HOST:PORT`);
-  const security = file === null ? securityOf(flags, env) : securityWithFile(flags, env, file);
+  const security = securityWithFile(flags, env, file);
   return {
     bootstrap: text === undefined ? defaultBootstrap() : text.split(",").map((one) => one.trim()),
     // The default addresses are gRPC listeners.
     protocol: flags.protocol ?? (text === undefined && security.saslMechanism === undefined ? "grpc" : undefined),
     security,
-    registryVariables: () => file?.registryVariables(tokenVariables(flags, security)) ?? null,
+    readSecurity: () => securityWithFile(flags, env, readFile()),
+    registryVariables: () => readFile()?.registryVariables(tokenVariables(flags, security)) ?? null,
   };
 }
 
@@ -70,7 +82,8 @@ function tokenVariables({ tokenFile }: ConnectionFlags, { token }: SecurityOptio
   return typeof token === "string" ? { OTTLA_SCHEMA_REGISTRY_TOKEN: token } : {};
 }
 
-function securityWithFile(flags: ConnectionFlags, env: Environment, file: ClientProperties): SecurityOptions {
+function securityWithFile(flags: ConnectionFlags, env: Environment, file: ClientProperties | null): SecurityOptions {
+  if (file === null) return securityOf(flags, env);
   const { tls: givenTls, ...given } = securityOf(flags, secretsFor(flags, env));
   const tls = file.tls(typeof givenTls === "object" ? givenTls : {}) ?? givenTls;
   const login = given.token === undefined ? file.login(given.user !== undefined) : {};

@@ -2,6 +2,7 @@ import type { SchemaRegistryOptions, SecurityOptions } from "@ottla/client";
 import { isLoopback } from "@ottla/protocol";
 import type { SchemaRegistry } from "@ottla/schemas";
 import { type Command, Option } from "commander";
+import { renewing } from "../connection/renewal.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { ClusterOptions, CommandContext } from "../invocation.ts";
 import { defaultClusterDirectory, localClusterAddresses } from "../local-cluster/control-file.ts";
@@ -16,7 +17,9 @@ export interface RegistryFlags {
   readonly registryCa?: string | undefined;
 }
 
-type Cluster = Pick<ClusterOptions, "bootstrap" | "security" | "registryVariables"> & { readonly context: Pick<CommandContext, "env"> };
+type Cluster = Pick<ClusterOptions, "bootstrap" | "security" | "readSecurity" | "registryVariables"> & {
+  readonly context: Pick<CommandContext, "env">;
+};
 type ClusterWithTerminal = Cluster & { readonly context: Pick<CommandContext, "terminal"> };
 type Login = Pick<SchemaRegistryOptions, "username" | "password" | "token">;
 
@@ -46,7 +49,7 @@ export function withRegistryOptions(command: Command): Command {
 /** A client of the registry that the flags and variables name. The schema libraries are loaded only now.
  * @throws UsageError as {@link registryOptions} */
 export async function openRegistry(flags: RegistryFlags, cluster: ClusterWithTerminal): Promise<SchemaRegistry> {
-  const found = registryOptions(flags, cluster);
+  const found = renewingRegistryOptions(flags, cluster);
   const { SchemaRegistry } = await import("@ottla/schemas");
   let hasWaited = false;
   const onWait = (ms: number): void => {
@@ -54,6 +57,14 @@ export async function openRegistry(flags: RegistryFlags, cluster: ClusterWithTer
     hasWaited = true;
   };
   return new SchemaRegistry(found, { maxWaitMs: RATE_LIMIT_WAIT_MS, onWait });
+}
+
+/** Like {@link registryOptions}, but each request uses the certificates and the password that the files hold then. */
+export function renewingRegistryOptions(flags: RegistryFlags, cluster: Cluster): SchemaRegistryOptions {
+  const first = registryOptions(flags, cluster);
+  const read = (): SchemaRegistryOptions => registryOptions(flags, { ...cluster, security: cluster.readSecurity?.() ?? cluster.security });
+  const { tls: clusterTrust } = renewing({ tls: first.clusterTrust }, () => ({ tls: read().clusterTrust }));
+  return { ...first, ...renewing(first, read), ...(clusterTrust && { clusterTrust }) };
 }
 
 /** @throws UsageError if no registry is named and none follows from the bootstrap address, or for a wrong URL or an unreadable file */

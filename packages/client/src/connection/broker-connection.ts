@@ -20,7 +20,13 @@ import { type Progress, withRoundTrips } from "../transport/pending-requests.ts"
 import { MAX_FRAME_BYTES } from "../transport/request-stream.ts";
 import type { BrokerLink, DialLimits, ProduceChannel, Protocol, Transport } from "../transport/transport.ts";
 import type { Security } from "../transport/security.ts";
-import { closesAtOnce, unreachableReason, explainUnusableAddress, tlsRequiredError } from "../transport/connect-errors.ts";
+import {
+  closesAtOnce,
+  unreachableReason,
+  explainUnusableAddress,
+  mayRejectCertificate,
+  tlsRequiredError,
+} from "../transport/connect-errors.ts";
 
 /** The backoff from the second retry on. The first retry comes at once, because most often a process has just been restarted. */
 const RECONNECT_BACKOFF = { firstMs: 20, maxMs: 500 };
@@ -274,8 +280,11 @@ export class BrokerConnection {
   async #failureOf(cause: unknown, limits: DialLimits): Promise<ConnectionError> {
     if (cause instanceof ProtocolError) return connectionError(this.label, cause.message, { sent: false, error: cause.error, cause });
     const reason = cause instanceof NetworkError ? cause.reason.code : undefined;
+    const { security, host } = this.#options;
+    const expiry = cause instanceof NetworkError && mayRejectCertificate(cause) ? security.tls?.explainExpiry(host.clock.wallMs()) : null;
+    if (typeof expiry === "string") return this.#expiredCertificateError(expiry, cause);
     // Set if retrying at this address does not help, for example because the login was refused.
-    let unusable = cause instanceof NetworkError ? explainUnusableAddress(this.label, this.#options.security.identityLabel, cause) : null;
+    let unusable = cause instanceof NetworkError ? explainUnusableAddress(this.label, security.identityLabel, cause) : null;
     if (cause instanceof NetworkError && closesAtOnce(cause) && (await this.#requiresTls(limits))) unusable = tlsRequiredError(this.label);
     if (unusable !== null) return connectionError(this.label, unusable.message, { sent: false, error: unusable.error, reason, cause });
     const why = cause instanceof NetworkError ? unreachableReason(cause) : messageOf(cause);
@@ -284,6 +293,13 @@ export class BrokerConnection {
       reason,
       cause,
     });
+  }
+
+  /** Logged as an error, because open connections to other brokers keep working, so that no call may ever fail with it. */
+  #expiredCertificateError(expiry: string, cause: unknown): ConnectionError {
+    const message = `Cannot connect to ${this.label}: ${expiry}`;
+    if (this.failure?.message !== message) this.#options.logger.error({ broker: this.label, code: "SSL_HANDSHAKE_FAILED" }, message);
+    return connectionError(this.label, message, { sent: false, error: "SSL_HANDSHAKE_FAILED", cause });
   }
 
   /** Whether this is an address that a Kafka broker advertises, and that has never worked. */

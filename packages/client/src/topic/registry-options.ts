@@ -1,7 +1,9 @@
-import type { SecurityOptions } from "../transport/security.ts";
+import type { SecurityOptions, TlsOptions } from "../transport/security.ts";
 import { OptionError } from "../errors.ts";
 import { rejectUnknownOptions } from "../options.ts";
 import type { SchemaRegistryOptions } from "./topic-codec.ts";
+
+type Login = Required<Pick<SchemaRegistryOptions, "username" | "password">>;
 
 /**
  * Validates the client's option `schemaRegistry`. A user and password in a URL move to `username` and `password`, so the URLs of the result
@@ -24,19 +26,26 @@ export function parseSchemaRegistry(option: string | SchemaRegistryOptions, clus
   if (token !== undefined && credentials !== null) throw invalid(".token", "there is a username too; give one of them");
   if (headers !== undefined && !(isObject(headers) && Object.values(headers).every((value) => typeof value === "string")))
     throw invalid(".headers", "it must be an object whose values are text");
-  if (tls !== undefined) {
+  if (tls !== undefined && typeof tls !== "function") {
     if (!isObject(tls)) throw invalid(".tls", "it must be an object with ca, or cert and key; an https: URL turns TLS on");
     rejectUnknownOptions("schemaRegistry.tls", tls, ["ca", "cert", "key"]);
     if ((tls.cert === undefined) !== (tls.key === undefined)) throw invalid(".tls", "give both cert and key, or neither");
   }
   const shown = urls.map(({ origin, pathname }) => origin + pathname.replace(/\/$/, ""));
-  const { ca, crl } = typeof clusterTls === "object" ? clusterTls : {};
+  const clusterTrust = trustOf(clusterTls);
   return {
     ...options,
     ...credentials,
-    ...(ca !== undefined && { clusterTrust: { ca, crl } }),
+    ...(clusterTrust !== undefined && { clusterTrust }),
     url: typeof options.url === "string" ? shown.join() : shown,
   };
+}
+
+/** Undefined for a client without CAs of its own. */
+function trustOf(tls: SecurityOptions["tls"]): SchemaRegistryOptions["clusterTrust"] {
+  const trusted = ({ ca, crl }: TlsOptions): TlsOptions => ({ ca, crl });
+  if (typeof tls === "function") return tls().ca === undefined ? undefined : () => trusted(tls());
+  return typeof tls === "object" && tls.ca !== undefined ? trusted(tls) : undefined;
 }
 
 function parseUrl(text: unknown): URL {
@@ -49,12 +58,13 @@ function parseUrl(text: unknown): URL {
   return url;
 }
 
-function credentialsOf({ username, password }: SchemaRegistryOptions, urls: readonly URL[]): { username: string; password: string } | null {
-  const all = urls
+function credentialsOf({ username, password }: SchemaRegistryOptions, urls: readonly URL[]): Login | null {
+  const all: Login[] = urls
     .filter((url) => url.username !== "" || url.password !== "")
     .map((url) => ({ username: unescaped(url.username), password: unescaped(url.password) }));
   if (username !== undefined || password !== undefined) {
-    if (typeof username !== "string" || typeof password !== "string") throw invalid("", "give both username and password, as text");
+    if (typeof username !== "string" || (typeof password !== "string" && typeof password !== "function"))
+      throw invalid("", "give both username and password, as text");
     all.push({ username, password });
   }
   const [first = null] = all;

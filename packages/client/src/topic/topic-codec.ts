@@ -7,16 +7,20 @@ export interface SchemaRegistryOptions {
   readonly url: string | readonly string[];
   /** For HTTP basic authentication, with `password`. */
   readonly username?: string;
-  readonly password?: string;
+  /** A function is called before each request. */
+  readonly password?: string | (() => string | Promise<string>);
   /** A bearer token, or a function that is asked for one before each request. */
   readonly token?: string | (() => string | Promise<string>);
   /** Sent with each request. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Certificates and key for `https:`, as PEM. Without `ca`, Node.js's CAs and those of the client's `tls.ca` are trusted. */
-  readonly tls?: TlsOptions;
+  /**
+   * Certificates and key for `https:`, as PEM, or a function that returns the current ones before each request. Without `ca`, Node.js's CAs
+   * and those of the client's `tls.ca` are trusted.
+   */
+  readonly tls?: TlsOptions | (() => TlsOptions);
   /** The CAs that the client trusts for its brokers.
    * @internal */
-  readonly clusterTrust?: Pick<TlsOptions, "ca" | "crl">;
+  readonly clusterTrust?: Pick<TlsOptions, "ca" | "crl"> | (() => Pick<TlsOptions, "ca" | "crl">);
 }
 
 /** Where a codec is used. */

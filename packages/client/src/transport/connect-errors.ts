@@ -66,6 +66,14 @@ function tlsAdvice({ code, message, tls }: Reason): string {
   return tls.code === "ERR_TLS_CERT_ALTNAME_INVALID" ? `${why}; use one of those in bootstrap, or as tls.serverName` : why;
 }
 
+/**
+ * Whether a broker has ended a connection as it does for a certificate that it rejects. With TLS 1.3 the handshake is complete for the
+ * client by then, and a broker need not say why.
+ */
+export function mayRejectCertificate({ reason }: NetworkError): boolean {
+  return reason.tls?.code === "CLOSED_AFTER_HANDSHAKE" || reason.tls?.code === "ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED";
+}
+
 /** The error for an address that closes plain connections and speaks TLS. */
 export function tlsRequiredError(label: string): Unusable {
   const fix = "use the option tls (on the command line: --tls-ca or --tls)";
@@ -89,7 +97,7 @@ export function closesAtOnce({ reason }: NetworkError): boolean {
 export function unreachableReason(error: NetworkError): string {
   const { symptom, message } = error.reason;
   const why = symptom === undefined ? message : `it ${symptom}`;
-  if (error.reason.tls?.code === "CLOSED_AFTER_HANDSHAKE")
+  if (error.reason.code === "TLS_FAILED" && error.reason.tls?.code === "CLOSED_AFTER_HANDSHAKE")
     return `${why}. Perhaps it is the port for other nodes (9095 by default): ${PORT_HINT}`;
   return closesAtOnce(error)
     ? `it accepts connections and closes them at once; if that is a listener for Kafka's clients (9092 by default), ${PORT_HINT}`

@@ -25,7 +25,7 @@ export interface Sasl {
   mechanisms: readonly string[];
   readonly secret:
     | { readonly provider: SaslProvider }
-    | { readonly user: string; readonly password: string }
+    | { readonly user: string; readonly password: () => Promise<string> }
     | { readonly token: () => Promise<TokenWithExtensions> };
 }
 

@@ -24,7 +24,8 @@ export function credentialsOf({ sasl }: KafkaConfig, logger: Logger): Partial<Ot
   if ("authenticationProvider" in sasl && typeof sasl.authenticationProvider === "function")
     return { saslProvider: { mechanism, authenticate: customExchange(sasl, logger.namespace(`SaslAuthenticator-${mechanism}`)) } };
   if (hasPassword && "username" in sasl && sasl.username && sasl.password != null)
-    return { saslMechanism: mechanism, user: sasl.username, password: sasl.password };
+    // As in kafkajs, the password is read for each connection, so a program can change it.
+    return { saslMechanism: mechanism, user: sasl.username, password: () => sasl.password };
   if (mechanism === "OAUTHBEARER" && "oauthBearerProvider" in sasl) return { token: (): Unchecked => sasl.oauthBearerProvider() };
   if (mechanism === "AWS" && "accessKeyId" in sasl) {
     const message = [sasl.authorizationIdentity, sasl.accessKeyId, sasl.secretAccessKey, sasl.sessionToken].join("\0");

@@ -1,6 +1,7 @@
 import { type IncomingMessage, request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
-import { OptionError, type SchemaRegistryOptions } from "@ottla/client";
+import { OptionError, type SchemaRegistryOptions, type TlsOptions } from "@ottla/client";
+import { ClientTls } from "@ottla/client/internal";
 import { abortable, messageOf, nodeClock, stallDeadline, withPemLines } from "@ottla/runtime";
 import { SchemaRegistryError } from "./errors.ts";
 
@@ -24,6 +25,12 @@ export interface RegistryResponse {
 /** Carries a request to a registry, and returns its response whatever the status. */
 export type RegistryTransport = (request: RegistryRequest, signal: AbortSignal | undefined) => Promise<RegistryResponse>;
 
+/** The options for one request, with the certificates that are current then. */
+interface RequestOptions extends Omit<SchemaRegistryOptions, "tls" | "clusterTrust"> {
+  readonly tls: TlsOptions | undefined;
+  readonly clusterTrust: TlsOptions | undefined;
+}
+
 const CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";
 /** A request fails after this long without a part of its response. A large response may take longer as a whole. */
 const MAX_SILENCE_MS = 30_000;
@@ -37,14 +44,17 @@ const UNKNOWN_ISSUER = /SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)/;
 export function httpTransport(options: SchemaRegistryOptions): RegistryTransport {
   const urls = [options.url].flat().map(parseUrl);
   if (urls.length === 0) throw new OptionError("schemaRegistry", "schemaRegistry.url is an empty list: give at least one URL");
+  const tls = renewing(options.tls);
+  const clusterTrust = renewing(options.clusterTrust);
   let preferred = 0;
   return async (request, signal) => {
+    const current = { ...options, tls: tls(), clusterTrust: clusterTrust() };
     const first = preferred;
     for (let attempt = 0; ; attempt++) {
       const index = (first + attempt) % urls.length;
       const isLast = attempt === urls.length - 1;
       try {
-        const response = await exchangeWithEitherCa(urls[index] as URL, options, request, signal);
+        const response = await exchangeWithEitherCa(urls[index] as URL, current, request, signal);
         if (response.status < 500) preferred = index;
         if (response.status < 500 || isLast) return response;
       } catch (error) {
@@ -53,6 +63,13 @@ export function httpTransport(options: SchemaRegistryOptions): RegistryTransport
       }
     }
   };
+}
+
+/** As for brokers, the previous certificates stay in use while a function returns unusable ones. */
+function renewing(option: SchemaRegistryOptions["tls"]): () => TlsOptions | undefined {
+  if (typeof option !== "function") return () => option;
+  const tls = new ClientTls(option);
+  return () => tls.options();
 }
 
 /** The URLs as messages show them: without a user and password. */
@@ -74,7 +91,7 @@ function parseUrl(text: string): URL {
 /** Giving Node.js a CA replaces its own, and a registry may have a public certificate although the brokers have private ones. */
 async function exchangeWithEitherCa(
   url: URL,
-  options: SchemaRegistryOptions,
+  options: RequestOptions,
   request: RegistryRequest,
   signal: AbortSignal | undefined,
 ): Promise<RegistryResponse> {
@@ -90,13 +107,15 @@ async function exchangeWithEitherCa(
 
 async function exchange(
   url: URL,
-  options: SchemaRegistryOptions,
+  options: RequestOptions,
   { method, path, body }: RegistryRequest,
   signal: AbortSignal | undefined,
 ): Promise<RegistryResponse> {
   const limit = stallDeadline(nodeClock, MAX_SILENCE_MS, "The request", signal);
   try {
     const token = typeof options.token === "function" ? await abortable(Promise.resolve(options.token()), limit.signal) : options.token;
+    const password =
+      typeof options.password === "function" ? await abortable(Promise.resolve(options.password()), limit.signal) : options.password;
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const send = url.protocol === "https:" ? httpsRequest : httpRequest;
       const { ca, crl, cert, key, passphrase } = options.tls ?? {};
@@ -110,7 +129,7 @@ async function exchange(
           ...(token !== undefined && { authorization: `Bearer ${token}` }),
           ...options.headers,
         },
-        ...(options.username !== undefined && { auth: `${options.username}:${options.password ?? ""}` }),
+        ...(options.username !== undefined && { auth: `${options.username}:${password ?? ""}` }),
         ...(ca !== undefined && { ca: withPemLines(Buffer.from(ca).toString()) }),
         ...(crl !== undefined && { crl: withPemLines(Buffer.from(crl).toString()) }),
         ...(passphrase !== undefined && { passphrase }),

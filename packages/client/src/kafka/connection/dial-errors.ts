@@ -46,7 +46,8 @@ export async function explainNoAnswer(target: Target, error: unknown): Promise<u
     tls === null
       ? "accepts connections and closes them at once"
       : "closed the connection after the TLS handshake; perhaps it refuses the certificate of this client, or requires one (option tls.cert)";
-  return new NetworkError({ kind: "unreachable", symptom, message: `${label} ${symptom}` });
+  const failure = tls === null ? {} : { tls: { code: "CLOSED_AFTER_HANDSHAKE", message } };
+  return new NetworkError({ kind: "unreachable", symptom, message: `${label} ${symptom}`, ...failure });
 }
 
 function unusable({ error, message }: ReturnType<typeof tlsRequiredError>): ProtocolError {

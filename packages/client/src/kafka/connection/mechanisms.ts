@@ -28,11 +28,13 @@ export async function prepareExchange(
 ): Promise<Exchange> {
   if ("provider" in secret) return { run: (send) => providerExchange(secret.provider, address, send), quote: shortened };
   if ("token" in secret) return oauthBearer(await secret.token());
+  const { user } = secret;
+  const password = await secret.password();
   const scram = scramMechanisms.find(({ name }) => name === mechanism);
   // SCRAM does not send the password.
-  if (scram !== undefined) return { run: (send) => scramExchange(host, scram, secret, asText(send)), quote: shortened };
+  if (scram !== undefined) return { run: (send) => scramExchange(host, scram, { user, password }, asText(send)), quote: shortened };
   // RFC 4616
-  return { run: async (send) => void (await asText(send)(`\0${secret.user}\0${secret.password}`)), quote: hiding(secret.password) };
+  return { run: async (send) => void (await asText(send)(`\0${user}\0${password}`)), quote: hiding(password) };
 }
 
 async function providerExchange(provider: SaslProvider, address: Address, send: Send<Uint8Array>): Promise<void> {
