@@ -50,11 +50,11 @@ describe.each<Protocol>(["grpc", "kafka"])("over %s", (protocol) => {
   const send = (ottla: Ottla): Promise<unknown> => ottla.producer().send("orders", { value: "tea" });
   const expired = { days: -1 };
 
-  test("an expired certificate fails a consumer, and is logged as an error with the time of expiry", async () => {
+  test("an expired certificate fails a consumer, and is logged as an error with the date of expiry", async () => {
     const errors: string[] = [];
     const logger: Logger = { ...silentLogger, error: (_, text) => void errors.push(text) };
     await using ottla = client(mutual, { tls: { ca: files.authority.cert, ...(await files.authority.issue(expired)) }, logger });
-    const expiry = /the certificate of this client expired at \d{4}-.*Z; renew it, and restart this program/;
+    const expiry = /the certificate of this client expired on \d{4}-\d\d-\d\d; renew it, and restart this program/;
     await expect(ottla.consumer({ assign: ["orders"] }).run({ eachRecord() {} })).rejects.toThrow(expiry);
     expect(errors).toContainEqual(expect.stringMatching(expiry));
   });

@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import {
   type DialTls,
   inspectKeys,
@@ -36,8 +35,8 @@ export interface TlsOptions {
 interface CheckedTls {
   readonly options: TlsOptions;
   readonly keys: TlsKeys;
-  /** When the client's certificate expires, in milliseconds since the Unix epoch; null without a certificate. */
-  readonly endsMs: number | null;
+  /** The client's own certificate; null if it has none. */
+  readonly certificate: ReturnType<typeof inspectKeys>;
 }
 
 /** The option `tls` of a client. If that is a function, each new connection gets the last usable certificates that it has returned. */
@@ -58,7 +57,7 @@ export class ClientTls implements DialTls {
   }
 
   get hasCertificate(): boolean {
-    return this.#current.endsMs !== null;
+    return this.#current.certificate !== null;
   }
 
   /** Returns the same object until the certificates change, because the network opens another connection for other keys. */
@@ -70,9 +69,9 @@ export class ClientTls implements DialTls {
 
   /** Says that the client's certificate has expired, and what to do; null if it has not. */
   explainExpiry(wallMs: number): string | null {
-    const { endsMs } = this.#current;
-    if (endsMs === null || wallMs <= endsMs) return null;
-    const expired = `the certificate of this client expired at ${new Date(endsMs).toISOString()}`;
+    const { certificate } = this.#current;
+    if (certificate === null || wallMs <= certificate.endsMs) return null;
+    const expired = `the certificate of this client expired on ${certificate.endsOn}`;
     if (this.#renewalProblem !== null) return `${expired}, and the renewed one is unusable: ${this.#renewalProblem}`;
     return `${expired}; renew it${this.#read === null ? ", and restart this program or give the option tls as a function" : ""}`;
   }
@@ -81,7 +80,7 @@ export class ClientTls implements DialTls {
     if (this.#read === null) return this.#current;
     try {
       const options = this.#read();
-      if (!isDeepStrictEqual(options, this.#current.options)) this.#current = checkTls(checkComplete(options));
+      if (JSON.stringify(options) !== JSON.stringify(this.#current.options)) this.#current = checkTls(checkComplete(options));
       this.#renewalProblem = null;
     } catch (error) {
       this.#renewalProblem = messageOf(error);
@@ -128,9 +127,9 @@ function checkTls(tls: unknown): CheckedTls {
     ...(passphrase === undefined ? {} : { passphrase }),
   };
   const crl = pem("tls.crl", options.crl, "X509 CRL");
-  let endsMs: number | null;
+  let certificate: CheckedTls["certificate"];
   try {
-    endsMs = inspectKeys(keys)?.endsMs ?? null;
+    certificate = inspectKeys(keys);
   } catch (error) {
     const which = cert === undefined ? "tls.ca" : "tls.cert and tls.key";
     const why = messageOf(error);
@@ -138,7 +137,7 @@ function checkTls(tls: unknown): CheckedTls {
     throw new OptionError("tls", `Cannot use ${which}: ${why}${hint}`);
   }
   // The options are copied, so that a function that changes and returns the same object is noticed.
-  return { options: { ...options }, keys: crl === undefined ? keys : withRevocationLists(keys, crl), endsMs };
+  return { options: { ...options }, keys: crl === undefined ? keys : withRevocationLists(keys, crl), certificate };
 }
 
 function withRevocationLists(keys: TlsKeys, crl: string): TlsKeys {
