@@ -332,7 +332,7 @@ test.each(["signal", "schedule", "client"] as const)("a tick whose callback stop
   await using w = await world();
   const stop = new AbortController();
   const stops = { signal: () => stop.abort(), schedule: () => process.schedule.close(), client: () => process.ottla.close() };
-  const process: ReturnType<typeof w.start> = w.start("a", { signal: stop.signal, eachTick: async () => void (await stops[what]()) });
+  const process: ReturnType<typeof w.start> = w.start("a", { signal: stop.signal, eachTick: async () => await stops[what]() });
   await w.clock.run(process.running);
   await w.until(25);
   expect(await w.ticks()).toEqual(["a 10"]);
