@@ -22,6 +22,7 @@ import type { Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
 import type { Partitions } from "./partitions.ts";
 import { Reader } from "./reader.ts";
+import { RestartableSource } from "./restartable-source.ts";
 import { checkTarget, consumerSettings, type ConsumerSettings } from "./settings.ts";
 import { StallWatch } from "./stall-watch.ts";
 import type { UnreadBatch } from "./unread-batch.ts";
@@ -37,6 +38,9 @@ const CENTURY_MS = 100 * 365 * 86_400_000;
  * Read with `for await (const record of consumer)`, `for await (const batch of consumer.batches())` or `run`, one at a time. Reading waits
  * for new records until `close`, unless `until` or `count` end it earlier, and continues after brokers were down. Leaving a loop does not
  * close the consumer: the next one continues after the last record that was delivered.
+ *
+ * A consumer that has reached `until: "end"` or `count` commits, leaves its group and needs no `close`. With `autoCommit: false`, a member
+ * leaves once the delivered records are committed.
  */
 export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #client: ClientContext;
@@ -44,16 +48,23 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #settings: ConsumerSettings;
   readonly #commits: Commits | null;
   /** Provides the partitions to read: those that the group assigns, or those in the option `assign`. */
-  readonly #source: PartitionSource;
-  /** The same object as `#source` if the consumer is a group member, else null. */
-  readonly #groupPartitions: GroupPartitions | null;
+  readonly #source: RestartableSource;
   /** Delivers the records to the application's loop or `run` callback. */
   readonly #reader: Reader<R>;
   readonly #stallWatch: StallWatch;
   /** `onAssigned`, `onRevoked` and `onLost`. */
   readonly #rebalanceScope: CallbackScope;
   readonly #closing = new AbortController();
+  /** The option `signal`. */
+  readonly #signal: AbortSignal | undefined;
+  /** Makes the client forget this consumer. */
   readonly #onClosed: () => void;
+  /** Undoes `#onClosed`, and returns false if the client is closed. null if the consumer's owner must not forget it before `close`. */
+  readonly #onRestart: (() => boolean) | null;
+  /** Whether the last loop or run has reached `until: "end"` or `count`, and no seek has followed. */
+  #hasFinishedReading = false;
+  /** The source does not stop during a commit. */
+  #commitsInProgress = 0;
   #closed: Promise<void> | null = null;
   /** Settles once the last record is committed and the consumer has left its group. */
   #finished: Promise<void> = Promise.resolve();
@@ -64,6 +75,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     client: ClientContext,
     options: ConsumerOptions | GroupConsumerOptions<string | Topic<unknown, unknown>>,
     onClosed: (consumer: Consumer<R>) => void,
+    onRestart?: (consumer: Consumer<R>) => boolean,
   ) {
     const { cluster } = client;
     this.#client = client;
@@ -74,19 +86,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     for (const codecs of this.#settings.membership?.codecs.values() ?? []) client.topicCodecs.bindTopic(codecs);
     this.#commits = this.#settings.group === null ? null : new Commits(cluster, this.#settings.group);
     this.#rebalanceScope = client.callbacks.child();
-    const source = { cluster, topicCodecs: client.topicCodecs, settings: this.#settings, signal: this.#closing.signal };
-    const { membership, group } = this.#settings;
-    this.#groupPartitions =
-      membership === null || this.#commits === null
-        ? null
-        : new GroupPartitions({
-            ...source,
-            commits: this.#commits,
-            group: membership,
-            consumer: this,
-            rebalanceScope: this.#rebalanceScope,
-          });
-    this.#source = this.#groupPartitions ?? new AssignedPartitions({ ...source, commits: this.#commits });
+    const { group } = this.#settings;
+    this.#source = new RestartableSource((signal) => this.#createSource(signal), this.#closing.signal);
     this.#stallWatch = new StallWatch(cluster, this.#settings, this.#source);
     this.#reader = new Reader({
       client,
@@ -100,8 +101,9 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       onActiveChange: (isActive) => {
         // That of an earlier run with a database lasts until now, because the last commit comes after the run.
         if (isActive && this.#commits !== null) this.#commits.metadataOf = null;
+        if (isActive) this.#hasFinishedReading = false;
         this.#groupPartitions?.setReaderActive(isActive);
-        if (isActive && !this.#closing.signal.aborted) this.#stallWatch.start();
+        if (isActive && !this.#source.signal.aborted) this.#stallWatch.start();
         else this.#stallWatch.stop();
       },
       // `runExactlyOnce` calls this once every former process with the same transactional id is fenced.
@@ -109,16 +111,39 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       // The reader calls this after `close`, once the last record is processed, to get that record committed. A group member commits it
       // when it leaves the group, so the reader only waits for that.
       finishClose: () => (this.#groupPartitions === null ? this.#commitLast() : this.#finished),
+      afterEnd: () => this.#afterReading(),
     });
-    const { signal } = options;
-    const stopListening = signal === undefined ? null : onAbort(signal, () => void this.close());
-    this.#onClosed = () => {
-      stopListening?.();
-      onClosed(this);
-    };
+    this.#signal = options.signal;
+    this.#onClosed = () => onClosed(this);
+    this.#onRestart = onRestart === undefined ? null : () => onRestart(this);
+    this.#attach();
+  }
+
+  /** @param signal aborts when the source stops, or the consumer closes */
+  #createSource(signal: AbortSignal): PartitionSource {
+    const source = { cluster: this.#cluster, topicCodecs: this.#client.topicCodecs, settings: this.#settings, signal };
+    const { membership: group } = this.#settings;
+    const commits = this.#commits;
+    if (group === null || commits === null) return new AssignedPartitions({ ...source, commits });
+    return new GroupPartitions({ ...source, commits, group, consumer: this, rebalanceScope: this.#rebalanceScope });
+  }
+
+  /** Starts the timer and the listeners that last until the source stops. */
+  #attach(): void {
+    const signal = this.#signal;
+    if (signal !== undefined)
+      onAbort(
+        this.#source.signal,
+        onAbort(signal, () => void this.close()),
+      );
     if (this.#settings.autoCommit) this.#commits?.startTimer(this.#settings.autoCommitIntervalMs, () => this.#commitProcessed());
-    if (client.telemetry !== null) this.reportLag(client.telemetry);
+    if (this.#client.telemetry !== null) this.reportLag(this.#client.telemetry);
     if (signal?.aborted) void this.close();
+  }
+
+  /** null unless the consumer is a group member. */
+  get #groupPartitions(): GroupPartitions | null {
+    return this.#source.group;
   }
 
   /** Reads one record at a time. Requesting the next one marks the last one as processed.
@@ -172,7 +197,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "isolation",
         'Cannot run exactly once with isolation: "read_uncommitted": it would also process records of aborted transactions',
       );
-    if ("database" in options) return await this.#reader.runIntoDatabase(options, commits, this.#settings);
+    if ("database" in options) {
+      // The database may have other offsets by now.
+      if (this.#source.stopped !== null) await this.#restart();
+      return await this.#reader.runIntoDatabase(options, commits, this.#settings);
+    }
     const { random } = this.#cluster.host;
     // The transactional id is the group id, followed by this suffix.
     const idSuffix =
@@ -256,18 +285,20 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** The partitions that the consumer reads. For a group member they may change with each rebalance. */
   async assignment(): Promise<TopicPartition[]> {
-    return (await this.#startedPartitions()).all.map(({ topic, partition }) => ({ topic: topic.name, partition }));
+    return (await this.#assigned()).map(({ topic, partition }) => ({ topic: topic.name, partition }));
   }
 
   /** The offset of the next record to be delivered; -1 while no broker can say where the partition begins. */
   async position(partition: TopicPartition): Promise<number> {
-    return (await this.#startedPartitions()).find(partition).position;
+    const all = await this.#assigned();
+    return this.#source.partitions.find(partition, all).position;
   }
 
   /** How many records are not processed yet, in each partition that the consumer reads.
    * @throws ConsumeError when the leader of a partition does not answer in time */
   async lag(): Promise<ConsumerLag> {
-    const { all } = await this.#startedPartitions();
+    const all = await this.#assigned();
+    using _ = await this.#watchTopicsIfStopped();
     const requests = all.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
     const ends = await offsetsAt(this.#cluster, requests, this.#settings.isolation, this.#closing.signal);
     const partitions = [...ends].map(([{ topic, partition, processed }, end]) => ({
@@ -282,7 +313,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * @internal */
   reportLag(telemetry: Telemetry): void {
     const { group, isolation } = this.#settings;
-    const { signal } = this.#closing;
+    const { signal } = this.#source;
     const partitions = (): readonly Partition[] => (this.#source.hasStarted ? this.#source.partitions.all : []);
     onAbort(signal, telemetry.lag.add({ group, measure: () => measureLag(this.#cluster, partitions(), isolation, signal) }));
     const stalled = async (): Promise<PartitionValue[]> => this.stalls().map((stall) => ({ ...stall, value: stall.stalledMs / 1000 }));
@@ -292,7 +323,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** The committed offsets of the group for the assigned partitions; partitions without one are left out. */
   async committed(): Promise<TopicPartitionOffset[]> {
     const commits = this.#requireCommits("read committed offsets");
-    const offsets = await commits.fetchCommitted((await this.#startedPartitions()).all);
+    using _ = await this.#watchTopicsIfStopped();
+    const offsets = await commits.fetchCommitted(await this.#assigned());
     return [...offsets].map(([{ topic, partition }, offset]) => ({ topic: topic.name, partition, offset }));
   }
 
@@ -309,7 +341,19 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "offsets",
         "Cannot commit while runExactlyOnce processes records: it commits their offsets with its transaction",
       );
+    this.#commitsInProgress++;
+    try {
+      await this.#commit(commits, offsets);
+    } finally {
+      this.#commitsInProgress--;
+    }
+    const left = this.#stopIfFinished();
+    if (left !== null) await this.#rebalanceScope.waitUnlessAwaitedByCallback(left);
+  }
+
+  async #commit(commits: Commits, offsets: readonly TopicPartitionOffset[] | undefined): Promise<void> {
     const offsetsToStore = await this.#offsetsToStore(offsets);
+    using _ = offsetsToStore.length > 0 && this.#source.stopped !== null ? await this.#watchTopicsIfStopped() : null;
     this.#source.partitions.droppedRecords.onCommit();
     for (const each of offsetsToStore) this.#warnOfSkippedRecords(each);
     // Set before the commit is sent, so that an automatic commit that begins meanwhile does not overwrite it with an older offset.
@@ -351,10 +395,22 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     // A program that chooses its offsets and listens to rebalances keeps track of moved partitions itself.
     const named = this.#settings.membership?.callbacks.onRevoked ? [] : offsetsToStore.map(({ partition }) => partition);
     this.#source.partitions.droppedRecords.check(transaction, offsets === undefined ? undefined : named);
-    return offsetsToStore.length === 0 ? null : await commits.storeInTransaction(transaction, offsetsToStore);
+    if (offsetsToStore.length === 0) return null;
+    using _ = this.#source.stopped === null ? null : await this.#watchTopicsIfStopped();
+    const onCommitted = await commits.storeInTransaction(transaction, offsetsToStore);
+    return () => {
+      onCommitted();
+      void this.#stopIfFinished();
+    };
   }
 
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {
+    const { stopped } = this.#source;
+    if (stopped !== null && this.#groupPartitions !== null && this.#closed === null) {
+      if (areCommitted(stopped.partitions, offsets)) return [];
+      // Only a member may commit.
+      await this.#restart();
+    }
     // Joining again waits for `onRevoked`, which may be waiting for this commit.
     const partitions = this.#groupPartitions?.isReleasing === true ? this.#source.partitions : await this.#startedPartitions();
     const chosen = offsets?.map(({ topic, partition, offset, metadata }): OffsetToStore => {
@@ -410,17 +466,82 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** Continues the partition at the target. If this rejects because no broker finds the target, the partition waits for another seek. */
   async seek(partition: TopicPartition, target: SeekTarget): Promise<void> {
     checkTarget(target);
-    this.#groupPartitions?.allowRejoin();
-    const partitions = await this.#startedPartitions();
+    const partitions = await this.#partitionsToSeek();
     await partitions.seek([{ partition: partitions.find(partition), target }]);
   }
 
   /** {@link seek} for every assigned partition. */
   async seekAll(target: SeekTarget): Promise<void> {
     checkTarget(target);
-    this.#groupPartitions?.allowRejoin();
-    const partitions = await this.#startedPartitions();
+    const partitions = await this.#partitionsToSeek();
     await partitions.seek(partitions.all.map((partition) => ({ partition, target })));
+  }
+
+  async #partitionsToSeek(): Promise<Partitions> {
+    this.#hasFinishedReading = false;
+    this.#source.isAtEnd = false;
+    if (this.#source.stopped !== null) await this.#restart();
+    this.#groupPartitions?.allowRejoin();
+    return await this.#startedPartitions();
+  }
+
+  async #afterReading(): Promise<void> {
+    const source = this.#source;
+    if (this.#closed !== null || this.#reader.isActive || !source.hasStarted) return;
+    this.#hasFinishedReading = this.#reader.hasReachedCount || (source.isAtEnd && source.partitions.finished);
+    if (!this.#hasFinishedReading || source.stopped !== null) return;
+    if (this.#settings.autoCommit) {
+      const limit = deadline(this.#cluster.host.clock, this.#cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit");
+      // After a failure the consumer goes on with its periodic commits, which report it.
+      const isCommitted = await this.#storeProcessed(limit.signal).then(
+        () => true,
+        () => false,
+      );
+      limit.cancel();
+      if (!isCommitted) return;
+    }
+    await this.#stopIfFinished();
+  }
+
+  /** Gives up everything that the consumer holds, if it has finished reading and no commit is due.
+   * @returns null if it goes on; else a promise that resolves once it has left its group, and never rejects */
+  #stopIfFinished(): Promise<void> | null {
+    const source = this.#source;
+    if (!this.#hasFinishedReading || this.#commitsInProgress > 0 || this.#closed !== null || source.stopped !== null) return null;
+    // A member that left now would hand over records that the program is about to commit. With `assign`, it can commit at any time.
+    const waitsForCommit = this.#settings.autoCommit || source.group !== null;
+    if (waitsForCommit && source.partitions.all.some(({ lastDelivered, committed }) => lastDelivered >= Math.max(0, committed)))
+      return null;
+    this.#commits?.stopTimer();
+    return source.stop().then(() => {
+      if (this.#onRestart !== null && source.stopped !== null && this.#closed === null) this.#onClosed();
+    });
+  }
+
+  /** Lets a consumer that has stopped go on. In `onRevoked` it does nothing, because the consumer still has its partitions there. */
+  async #restart(): Promise<void> {
+    const source = this.#source;
+    if (source.stopped?.hasLeft === false) await this.#rebalanceScope.waitUnlessAwaitedByCallback(source.stopped.left);
+    if (source.stopped?.hasLeft !== true || this.#closed !== null) return;
+    if (this.#signal?.aborted === true || this.#onRestart?.() === false) return await this.close();
+    source.restart();
+    source.group?.setReaderActive(this.#reader.isActive);
+    this.#attach();
+  }
+
+  /** The partitions that the consumer reads, or that it had when it stopped. */
+  async #assigned(): Promise<readonly Partition[]> {
+    return this.#source.stopped?.partitions ?? (await this.#startedPartitions()).all;
+  }
+
+  /** The client keeps the metadata of a topic only while somebody watches it, which a source that has stopped does not. */
+  async #watchTopicsIfStopped(): Promise<Disposable> {
+    const { metadata } = this.#cluster;
+    const names = [...new Set(this.#source.stopped?.partitions.map(({ topic }) => topic.name))];
+    const unwatchers = names.map((name) => metadata.watch(name));
+    // The request that follows reports a topic that is gone.
+    await Promise.allSettled(names.map((name) => metadata.resolve(name, this.#closing.signal)));
+    return { [Symbol.dispose]: () => unwatchers.forEach((unwatch) => unwatch()) };
   }
 
   /**
@@ -482,7 +603,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   #endReading(): Promise<void> {
     this.#closing.abort(new ClosedError("go on consuming", "this consumer"));
     const committed = this.#commitLast();
-    this.#finished = committed.then(() => this.#groupPartitions?.leave());
+    this.#finished = committed.then(() => this.#source.leave());
     return committed;
   }
 
@@ -536,6 +657,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   async #commitProcessed(): Promise<void> {
     try {
       await this.#storeProcessed();
+      void this.#stopIfFinished();
     } catch (error) {
       this.#cluster.logger.warn(
         { group: this.#settings.group, error: messageOf(error) },
@@ -543,6 +665,16 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     }
   }
+}
+
+/** Whether a commit of the offsets, or else of the positions, would change nothing. */
+function areCommitted(partitions: readonly Partition[], offsets: readonly TopicPartitionOffset[] | undefined): boolean {
+  if (offsets === undefined) return partitions.every(({ position, committed }) => position < 0 || position === committed);
+  return offsets.every(
+    ({ topic, partition, offset, metadata }) =>
+      metadata === undefined &&
+      partitions.some((each) => each.topic.name === topic && each.partition === partition && each.committed === offset),
+  );
 }
 
 function partitionLostError(group: string, partition: string): GroupError {

@@ -13,6 +13,8 @@ export interface LoopIteratorOptions {
   readonly wake: () => void;
   /** Called once, when the loop has ended. */
   readonly onEnd: () => void;
+  /** Called after `onEnd`, unless reading has failed. The loop waits for it. */
+  readonly afterEnd: () => Promise<void>;
 }
 
 /**
@@ -40,7 +42,7 @@ export class LoopIterator<T> implements AsyncIterator<T> {
     this.#options.wake();
     return this.#calls.run(async () => {
       const result = this.#end();
-      if (this.#options.closing.aborted) await this.#options.finishClose();
+      await (this.#options.closing.aborted ? this.#options.finishClose() : this.#options.afterEnd());
       return result;
     });
   }
@@ -67,7 +69,9 @@ export class LoopIterator<T> implements AsyncIterator<T> {
         const next = take();
         if (next !== undefined) return toResult(next);
       }
-      return this.#end();
+      const result = this.#end();
+      await this.#options.afterEnd();
+      return result;
     } catch (error) {
       this.#end();
       throw error;

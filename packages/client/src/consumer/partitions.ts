@@ -48,6 +48,8 @@ export class Partitions {
   readonly #removedLabels = new Set<string>();
   readonly droppedRecords: DroppedRecords;
   #failure: Error | null = null;
+  /** By label, the partitions that the consumer had when it finished reading, until the partitions that replace them have started. */
+  #predecessors: Map<string, Partition> | null = null;
   /** Ends the wait of `next` or `waitForWake`. */
   #wake: () => void = () => {};
   /** Called when partitions are resumed, and when partitions were removed. */
@@ -94,6 +96,29 @@ export class Partitions {
     this.#ready.decodesLazily = true;
   }
 
+  /** Makes partitions start with the pauses, positions and end offsets that they had when the consumer finished reading. */
+  continueFrom(previous: Partitions, partitions: readonly Partition[]): void {
+    this.#predecessors = new Map(partitions.map((partition) => [partition.label, partition]));
+    this.#allPaused = previous.#allPaused;
+    for (const [label, paused] of previous.#pausedByLabel) this.#pausedByLabel.set(label, paused);
+    for (const { label } of partitions) this.#removedLabels.add(label);
+    this.#ready.decodesLazily = previous.#ready.decodesLazily;
+  }
+
+  /** Whether the consumer has finished reading before, see {@link continueFrom}. */
+  get isContinuation(): boolean {
+    return this.#predecessors !== null;
+  }
+
+  /** Gives the partition the end offset of its predecessor, which it returns only once. */
+  #inherit(partition: Partition): Partition | undefined {
+    const predecessor = this.#predecessors?.get(partition.label);
+    this.#predecessors?.delete(partition.label);
+    if (predecessor?.topic.id !== partition.topic.id) return undefined;
+    partition.endOffset = predecessor.endOffset;
+    return predecessor;
+  }
+
   /** Makes {@link next} wait for batches as the option `batch` says, until {@link stopFilling}. */
   startFilling(batch: BatchOptions, budget: RecordBudget): void {
     const { cluster, settings } = this.#options;
@@ -125,10 +150,10 @@ export class Partitions {
   }
 
   /** @throws ConsumeError when the partition is not assigned */
-  find({ topic, partition }: TopicPartition): Partition {
-    const found = this.#all.find((each) => each.topic.name === topic && each.partition === partition);
+  find({ topic, partition }: TopicPartition, among: readonly Partition[] = this.#all): Partition {
+    const found = among.find((each) => each.topic.name === topic && each.partition === partition);
     if (found !== undefined) return found;
-    const labels = this.#all.map(({ label }) => label).join(", ");
+    const labels = among.map(({ label }) => label).join(", ");
     throw new ConsumeError(
       "UNKNOWN_TOPIC_OR_PARTITION",
       topic,
@@ -168,6 +193,11 @@ export class Partitions {
   /** Called when partitions have a position, or may be fetched again. */
   start(partitions: readonly Partition[]): void {
     for (const partition of partitions) {
+      const predecessor = this.#inherit(partition);
+      // If another member has committed meanwhile, the group's offset counts.
+      const isUnmoved = this.#options.settings.membership === null || predecessor?.committed === partition.committed;
+      if (predecessor !== undefined && predecessor.position >= 0 && isUnmoved)
+        this.#fetcher.onBufferFreed(partition.seek(predecessor.position));
       // With `until: "end"`, a partition that starts beyond its end offset is still fetched once, to find out whether the log was
       // truncated.
       partition.startsBeyondEnd = partition.endOffset !== null && partition.fetchOffset > partition.endOffset;
@@ -271,7 +301,10 @@ export class Partitions {
   /** Discards the fetched records of the partitions, and continues at the targets.
    * @throws ConsumeError */
   async seek(targets: readonly PartitionTarget[]): Promise<void> {
-    for (const { partition } of targets) this.#fetcher.onBufferFreed(partition.clearPosition());
+    for (const { partition } of targets) {
+      this.#inherit(partition);
+      this.#fetcher.onBufferFreed(partition.clearPosition());
+    }
     await this.moveToTargets(targets);
   }
 

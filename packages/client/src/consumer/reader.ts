@@ -38,6 +38,8 @@ export interface ReaderOptions {
   readonly onFenced: (transactionalId: string) => void;
   /** Does the final commit of a closed consumer. Called once the last record is processed. */
   readonly finishClose: () => Promise<void>;
+  /** Called when a loop or run has ended without an error, which waits for it. Never rejects. */
+  readonly afterEnd: () => Promise<void>;
 }
 
 /** Reads until the end, or until the signal aborts. */
@@ -65,6 +67,11 @@ export class Reader<R> {
   /** Whether a loop or {@link run} is active. */
   get isActive(): boolean {
     return this.#reading;
+  }
+
+  /** Whether `count` records have been delivered. */
+  get hasReachedCount(): boolean {
+    return this.#budget.left <= 0;
   }
 
   /** Settles when the last {@link run} and its callback have ended. */
@@ -133,6 +140,7 @@ export class Reader<R> {
     this.#begin();
     this.#running = this.#runAndCleanUp(() => (batch === null ? run(signal) : this.#runWithFullBatches(batch, signal, run)));
     await this.#running;
+    await this.#options.afterEnd();
   }
 
   /** When the caller's signal aborts, the run first gets the records that wait for their batch to fill. */
@@ -219,7 +227,7 @@ export class Reader<R> {
   }
 
   #iterator<T>(next: () => Delivered | undefined): AsyncIterator<T> {
-    const { client, group, closing, finishClose, source } = this.#options;
+    const { client, group, closing, finishClose, afterEnd, source } = this.#options;
     const { telemetry } = client;
     this.#begin();
     const take =
@@ -231,7 +239,7 @@ export class Reader<R> {
             return delivered;
           };
     const wake = (): void => source.partitions.wake();
-    return new LoopIterator({ delivery: this.#delivery, take, closing, finishClose, wake, onEnd: () => this.#end() });
+    return new LoopIterator({ delivery: this.#delivery, take, closing, finishClose, afterEnd, wake, onEnd: () => this.#end() });
   }
 
   #begin(): void {

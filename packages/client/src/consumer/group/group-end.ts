@@ -42,7 +42,8 @@ export class GroupEndDetector {
   /** Records the current end offsets of all subscribed topics, on the first successful call.
    * @throws ConsumeError when a topic does not exist, or the leader of a partition does not answer in time */
   async captureEndOffsets(signal: AbortSignal): Promise<void> {
-    if (this.#pendingEnds !== null) return;
+    // A consumer that continues after it has finished has seen the group reach the end already.
+    if (this.#pendingEnds !== null || this.#options.partitions.isContinuation) return;
     const { cluster, settings } = this.#options;
     try {
       const names = await this.#topicNames(signal);
