@@ -10,7 +10,7 @@ test.each(["plain", "scram-sha-256", "scram-sha-512"] as const)("%s takes a user
   expect(login("ann", "")).toEqual({
     saslMechanism: mechanism.toUpperCase(),
     user: "ann",
-    password: "",
+    password: expect.any(Function),
   });
   expect(() => login("", "secret")).toThrow("needs sasl.username and password");
 });
@@ -20,4 +20,11 @@ test("a program's own provider replaces a built-in mechanism", () => {
   expect(credentials({ mechanism: "plain", username: "ann", password: "secret", authenticationProvider })).toEqual({
     saslProvider: { mechanism: "PLAIN", authenticate: expect.any(Function) },
   });
+});
+
+test("a password that the program changes in its configuration is used for the next connection", () => {
+  const sasl = { mechanism: "plain" as const, username: "ann", password: "old" };
+  const { password } = credentials(sasl);
+  sasl.password = "new";
+  expect(typeof password === "function" && password()).toBe("new");
 });
