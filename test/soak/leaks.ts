@@ -11,8 +11,8 @@ export const LEAKS = {
   /** A client keeps its closed consumers. */
   client: {
     file: "packages/client/src/ottla.ts",
-    intact: "new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer))",
-    broken: "new Consumer<unknown>(this.#client, options, () => {})",
+    intact: "new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer), onRestart)",
+    broken: "new Consumer<unknown>(this.#client, options, () => {}, onRestart)",
   },
   /** The offsets of empty groups never expire. */
   offsets: {

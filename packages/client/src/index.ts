@@ -70,6 +70,7 @@ export type { TransactionDescription, TransactionListing, TransactionResolution,
 export type {
   Assignable,
   Attempt,
+  BatchOptions,
   ConsumerLag,
   ConsumerStall,
   ExactlyOnceOptions,

@@ -197,7 +197,12 @@ export class Ottla implements AsyncDisposable {
     if (!this.#acceptsConsumers) throw new ClosedError("create a consumer", "this client");
     const open = this.#consumers;
     if ("shareGroup" in options) return addTo(open, new ShareConsumer(this.#client, options, (consumer) => open.delete(consumer)));
-    return addTo(open, new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer)));
+    // A consumer that has finished reading is forgotten like a closed one, until the program uses it again.
+    const onRestart = (consumer: Consumer<unknown>): boolean => {
+      if (this.#acceptsConsumers) open.add(consumer);
+      return this.#acceptsConsumers;
+    };
+    return addTo(open, new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer), onRestart));
   }
 
   /** Creates a schedule, which any number of processes may run. Each of its ticks sends its records exactly once.
