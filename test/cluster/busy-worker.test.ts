@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
 import { type Logger, silentLogger, ThreadFile } from "@ottla/host";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { ClusterProcesses } from "../rigs/cluster-processes.ts";
 import { NodeProcess } from "../rigs/node-process.ts";
 
 async function startNode(lockMs = 60_000): Promise<NodeProcess> {
@@ -46,7 +47,7 @@ test("a worker that computes for longer than its lock lasts keeps its job", asyn
 
 /** Blocks the event loop until a worker in another process has sent the jobs `toSend`, and has finished `count` jobs.
  * @returns each of those jobs with its attempt */
-function blockUntilOtherWorkerHasDone(node: NodeProcess, count: number, toSend: readonly string[]): string[] {
+function blockUntilOtherWorkerHasDone(node: Pick<NodeProcess, "bootstrap">, count: number, toSend: readonly string[]): string[] {
   const program = fileURLToPath(new URL("other-worker.test.kit.ts", import.meta.url));
   const flags = ["--import", "tsx", "--conditions=ottla-source"];
   const output = execFileSync(process.execPath, [...flags, program, node.bootstrap.join(), String(count), ...toSend], { timeout: 120_000 });
@@ -117,4 +118,26 @@ test("a worker that has no such thread because its token is a function says so",
   await using ottla = new Ottla({ bootstrap: node.bootstrap, logger, token: () => "token" });
   await ottla.consumer({ shareGroup: "painters", topics: ["pictures"] }).run({ signal: AbortSignal.abort(), eachRecord() {} });
   expect(errors).toHaveLength(1);
+});
+
+test("a job that blocks the event loop keeps its lock when the leader of its partition is killed", { tags: "slow" }, async () => {
+  const directory = await mkdtemp(join(tmpdir(), "ottla-busy-"));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  await using cluster = await ClusterProcesses.start({ directory });
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
+  const admin = ottla.admin();
+  await admin.createTopic({ name: "pictures", partitions: 1 });
+  await ottla.producer().send("pictures", { value: "large" });
+  const leader = cluster.node((await admin.describeTopics(["pictures"]))[0]?.partitions[0]?.leader ?? -1);
+  const doneElsewhere: string[] = [];
+  const worker = ottla.consumer({ shareGroup: "painters", topics: ["pictures"] });
+  await worker.run({
+    eachRecord() {
+      void leader.kill();
+      // The leader's wait for locks ends before the delayed job is due, so a job that was delivered again would come before it.
+      doneElsewhere.push(...blockUntilOtherWorkerHasDone(cluster, 2, ["a", "b@8000"]));
+      void worker.close();
+    },
+  });
+  expect(doneElsewhere).toEqual(["a 1", "b 1"]);
 });

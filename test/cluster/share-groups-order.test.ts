@@ -64,5 +64,5 @@ test("the jobs of a key stay in order when their leader is cut off from the cont
   }
   for (const nodeId of IDS) cluster.heal(nodeId);
   await worker.close();
-  expect(worker.begun).toEqual([0, 0, 1, 2]);
+  expect(worker.begun).toEqual([0, 1, 2]);
 });

@@ -178,9 +178,8 @@ test("the order of keys survives the leader of the partition, also when a group 
   await cluster.clock.advance(1_000);
   const [topic] = await run(ottla.admin().describeTopics(["emails"]));
   cluster.kill(topic?.partitions[0]?.leader ?? -1);
-  await until(() => begun.length > 2);
-  await cluster.clock.advance(5_000);
-  expect(begun).toEqual(["ann 1", "bob 1", "ann 1"]);
+  await cluster.clock.advance(15_000);
+  expect(begun).toEqual(["ann 1", "bob 1"]);
   finish();
   await until(() => worker.done.includes("ann 2"));
   await run(worker.close());

@@ -4,6 +4,7 @@ import type { SentJob } from "./sender.ts";
 
 /** How long a worker has a job for itself without saying anything. */
 const LOCK_MS = 30_000;
+const IN_TRANSIT_MS = 1_000;
 
 /** What a process wrote, and when it was killed. */
 export interface Witness {
@@ -16,15 +17,23 @@ export interface History {
   readonly witnesses: readonly Witness[];
   /** The places of the jobs in the dead-letter topic, as {@link placeOf} names them. */
   readonly deadLetters: ReadonlySet<string>;
+  readonly nodeKills: readonly { readonly nodeId: number; readonly atMs: number }[];
+  /**
+   * Whether a job of a living worker may run again after a leader change or an expired lock. That happens on a machine that is far too
+   * busy, where a worker cannot report in time.
+   */
+  readonly allowsRepeats: boolean;
   /** Whether a partition may have got another leader between two times. */
   hasNewLeader(partition: number, fromMs: number, untilMs: number): boolean;
 }
+
+type Cause = "workerKilled" | "leaderKilled" | "leaderMoved" | "lockEnded" | "unexplained";
 
 export interface Verdict {
   readonly done: number;
   readonly deadLetters: number;
   /** Jobs that were begun again although they had not failed, by the reason. */
-  readonly again: { readonly workerKilled: number; readonly newLeader: number; readonly lockEnded: number };
+  readonly again: Readonly<Record<Cause, number>>;
   readonly faults: readonly { readonly kind: "lost" | "repeated" | "overtaken"; readonly text: string }[];
 }
 
@@ -46,10 +55,11 @@ export function placeOf({ group, partition, offset }: Pick<JobEvent, "group" | "
 
 /** Judges what became of every acknowledged job in both groups. */
 export function judge(history: History): Verdict {
-  const { sent, witnesses, deadLetters, hasNewLeader } = history;
+  const { sent, witnesses, deadLetters, allowsRepeats } = history;
   const runs = runsOf(witnesses);
   const faults: Verdict["faults"][number][] = [];
-  const counts = { done: 0, deadLetters: 0, workerKilled: 0, newLeader: 0, lockEnded: 0 };
+  const counts = { done: 0, deadLetters: 0 };
+  const repeats = { workerKilled: 0, leaderKilled: 0, leaderMoved: 0, lockEnded: 0, unexplained: 0 };
   for (const group of Object.values(groups))
     for (const job of sent) {
       const place = placeOf({ group, ...job });
@@ -62,17 +72,27 @@ export function judge(history: History): Verdict {
         if (before === undefined) continue;
         const text = `job ${job.job} (${place}): ${JSON.stringify([before, again])}`;
         if (before.knownMs < Infinity) faults.push({ kind: "repeated", text: `after its worker was told that it is done, ${text}` });
-        else if (before.failedMs < Infinity) continue;
-        else if (before.killedMs <= again.receivedMs) counts.workerKilled++;
-        else if (before.node !== again.node || hasNewLeader(job.partition, before.receivedMs, again.receivedMs)) counts.newLeader++;
-        // On a machine that is far too busy, a worker may fail to say in time that it is done.
-        else if (again.attempt > before.attempt && again.receivedMs - before.receivedMs >= LOCK_MS) counts.lockEnded++;
-        else faults.push({ kind: "repeated", text: `for no reason, ${text}` });
+        if (before.knownMs < Infinity || before.failedMs < Infinity) continue;
+        const cause = causeOf(history, job.partition, before, again);
+        repeats[cause]++;
+        if (cause === "unexplained" || (cause !== "workerKilled" && !allowsRepeats))
+          faults.push({ kind: "repeated", text: `${cause}, ${text}` });
       }
     }
   faults.push(...overtaken(sent, runs));
-  const { done, deadLetters: dead, workerKilled, newLeader, lockEnded } = counts;
-  return { done, deadLetters: dead, again: { workerKilled, newLeader, lockEnded }, faults };
+  return { ...counts, again: repeats, faults };
+}
+
+/** Why a job that had not failed was begun again. */
+function causeOf({ nodeKills, hasNewLeader }: History, partition: number, before: Run, again: Run): Cause {
+  if (before.killedMs <= again.receivedMs) return "workerKilled";
+  if (before.node !== again.node || hasNewLeader(partition, before.receivedMs, again.receivedMs)) {
+    // A response may still be on its way to the worker when its sender is killed.
+    const fromMs = before.receivedMs - IN_TRANSIT_MS;
+    const wasKilled = nodeKills.some(({ nodeId, atMs }) => nodeId === before.node && atMs >= fromMs && atMs <= again.receivedMs);
+    return wasKilled ? "leaderKilled" : "leaderMoved";
+  }
+  return again.attempt > before.attempt && again.receivedMs - before.receivedMs >= LOCK_MS ? "lockEnded" : "unexplained";
 }
 
 /** The runs of each job, in the order in which workers got it. */

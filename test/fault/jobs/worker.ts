@@ -1,4 +1,4 @@
-// Many workers in one process, each with a client of its own: worker.ts BOOTSTRAP COUNT-IN-ANY-ORDER COUNT-IN-KEY-ORDER
+// Many workers in one process, each with a client of its own: worker.ts BOOTSTRAP COUNT-IN-ANY-ORDER COUNT-IN-KEY-ORDER LONG-EVERY
 // Writes a line for whatever happens to a job. Lines are in the file before a job goes on, so that they survive a kill.
 import { writeSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -7,7 +7,7 @@ import type { Logger } from "@ottla/host";
 import { ATTEMPTS, groups, kindOf, nowMs, topics } from "./job.ts";
 import { type JobEvent, lineOf } from "./journal.ts";
 
-const [bootstrap = "", anyOrder = "", keyOrder = ""] = process.argv.slice(2);
+const [bootstrap = "", anyOrder = "", keyOrder = "", longEvery = ""] = process.argv.slice(2);
 
 /** Writes into the file that is kept when the run fails. */
 const write = (_: object, text?: string): void => void process.stderr.write(`${new Date().toISOString()} ${text ?? ""}\n`);
@@ -34,7 +34,8 @@ async function work(group: JobEvent["group"], order: { order?: "key" }): Promise
       note("received", record, { attempt, atMs, node: "node" in delivery ? Number(delivery.node) : 0 });
       note("begun", record, { attempt });
       const job = Number(record.value);
-      await delay(job % 100 === 0 ? 1_000 : job % 30);
+      // Some jobs last long enough for two leader changes.
+      await delay(job % Number(longEvery) === 10 ? 8_000 : job % 100 === 0 ? 1_000 : job % 30);
       const kind = kindOf(job);
       if (kind === "hopeless" || (kind === "fails twice" && attempt <= 2)) {
         note("failed", record);

@@ -1,3 +1,4 @@
+import { onAbort } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { requireRight, topicAuthorizer } from "../../access/checks.ts";
@@ -87,11 +88,11 @@ async function waitForChange(
   const onChange = (): void => wake(true);
   const onEnd = (): void => wake(false);
   const timer = timeouts.after(waitMs, onEnd);
-  for (const signal of signals) signal.addEventListener("abort", onEnd, { once: true });
+  const stopListening = signals.map((signal) => onAbort(signal, onEnd));
   for (const partition of partitions) partition.watchers.add(onChange);
   const hasChanged = await woken;
   for (const partition of partitions) partition.watchers.delete(onChange);
-  for (const signal of signals) signal.removeEventListener("abort", onEnd);
+  for (const stop of stopListening) stop();
   timer.cancel();
   return hasChanged;
 }
