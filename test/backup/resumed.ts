@@ -95,5 +95,5 @@ async function judgeJobs(ottla: Ottla, witnesses: Parameters<typeof judge>[0]["w
     deadLetters.add(placeOf({ group, partition: Number(partition), offset: Number(offset) }));
   }
   // The jobs suite judges the reasons for redeliveries.
-  return judge({ sent, deadLetters, witnesses, hasNewLeader: () => true });
+  return judge({ sent, deadLetters, witnesses, nodeKills: [], allowsRepeats: true, hasNewLeader: () => true });
 }

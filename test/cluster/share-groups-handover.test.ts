@@ -98,6 +98,21 @@ test("a job that ends while its partition has no leader is not run again", async
   expect(cluster.runs()).toEqual(["a 1"]);
 });
 
+test("a job is not run again if its leader applied the acknowledgement, could not store it for long, and then dies", async () => {
+  await using cluster = await withJobs();
+  await cluster.send({ value: "a" });
+  await cluster.startWorker("only", { concurrency: 2 });
+  const leader = await cluster.leader();
+  const others = IDS.filter((id) => id !== leader);
+  for (const id of others) cluster.kill(id);
+  await cluster.finishAll();
+  await cluster.clock.advance(14_000);
+  cluster.kill(leader);
+  await cluster.clock.run(Promise.all(IDS.map(cluster.start)));
+  await cluster.clock.advance(40_000);
+  expect(cluster.runs()).toEqual(["a 1"]);
+});
+
 test("when a worker dies with the leader, new jobs start immediately and its own follow, without using an attempt", async () => {
   await using cluster = await withJobs();
   await cluster.send({ value: "old" }, { value: "done" });

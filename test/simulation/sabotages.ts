@@ -198,8 +198,8 @@ export const sabotages = {
   J2: [
     {
       file: "packages/broker/src/operations/share/acknowledge.ts",
-      intact: "await components.shareGroups.write(",
-      broken: "void components.shareGroups.write(",
+      intact: "applied !== outcomes) await components.shareGroups.write(",
+      broken: "applied !== outcomes) void components.shareGroups.write(",
     },
   ],
   /** The controllers take a record that a member has for a finished one. */

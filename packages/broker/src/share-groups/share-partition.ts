@@ -381,11 +381,14 @@ export class SharePartition implements WaitingFetch {
     return dropped;
   }
 
+  holdsAll(member: string, outcomes: readonly pb.ShareOutcome[]): boolean {
+    return outcomes.every(({ firstOffset, lastOffset }) => this.#deliveries.firstNotHeld(member, firstOffset, lastOffset) === null);
+  }
+
   /** The parts of acknowledgements that are at or above the group's start offset, below which all records are finished. */
   withoutFinishedStart(member: string, outcomes: readonly pb.ShareOutcome[]): readonly pb.ShareOutcome[] {
     // Finding the start offset visits all unfinished records, which the usual acknowledgement should not pay for.
-    if (outcomes.every(({ firstOffset, lastOffset }) => this.#deliveries.firstNotHeld(member, firstOffset, lastOffset) === null))
-      return outcomes;
+    if (this.holdsAll(member, outcomes)) return outcomes;
     const { start } = this.#deliveries;
     return outcomes.flatMap((outcome) =>
       outcome.lastOffset < start ? [] : { ...outcome, firstOffset: Math.max(outcome.firstOffset, start) },

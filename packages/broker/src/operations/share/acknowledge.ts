@@ -31,6 +31,9 @@ export async function shareAcknowledge(
         if (refusal !== null) throw refusal;
         const sharePartition = await components.shareGroups.open(group, findPartition(components, uuidFromBytes(topicId), index));
         const applied = ignoresFinishedStart ? sharePartition.withoutFinishedStart(memberId, outcomes) : outcomes;
+        // A retry fails if the first attempt was applied. The member then stops reclaiming the record, so that attempt must be committed.
+        if (!ignoresFinishedStart && sharePartition.hasUnreportedChanges && !sharePartition.holdsAll(memberId, outcomes))
+          await components.shareGroups.write(sharePartition, context.deadlineMs);
         const hasChangedProgress = sharePartition.acknowledge(memberId, applied);
         // Records whose acknowledgement is ignored may have been finished by a change that is not committed yet.
         if (hasChangedProgress || applied !== outcomes) await components.shareGroups.write(sharePartition, context.deadlineMs);

@@ -5,7 +5,7 @@ import { kafkaRig } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
 /** Sends ShareReclaim for a partition with three records, in which the group has no progress. */
 async function reclaim(offsets: readonly number[], { memberId = "one", epochsAhead = 0 } = {}): Promise<unknown> {
   const rig = await kafkaRig({ batches: 3 });
-  const leaderEpoch = rig.broker.inspect().partitions.get(rig.topicId, 0)?.leaderEpoch ?? -1;
+  const leaderEpoch = rig.controller.brokerEpoch;
   const locks = offsets.map((offset) => ({ offset, deliveries: 1, leaderEpoch: 0 }));
   const partitions = [{ topicId: uuidToBytes(rig.topicId), partition: 0, leaderEpoch: leaderEpoch + epochsAhead, locks }];
   const { answer, errorCode } = await rig
