@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
 import { expect } from "vitest";
 import { bundleProgram } from "../../support/bundle-program.ts";
+import { untilTrue } from "../../support/wait.ts";
 import { readAll } from "./read.ts";
 
 interface SentTick {
@@ -51,7 +52,9 @@ export async function expectEachTickOnceDespiteKills(bootstrap: string, topic: s
       await Promise.all([active, ...(round % 3 === 2 ? others.slice(0, 1) : [])].map(kill));
     }
     const lastRoundMs = Date.now();
-    await expect.poll(async () => (await ticksByPartition()).every((ticks) => ticks.some(({ at }) => at > lastRoundMs))).toBe(true);
+    const hasLaterTick = async (): Promise<boolean> =>
+      (await ticksByPartition()).every((ticks) => ticks.some(({ at }) => at > lastRoundMs));
+    await untilTrue(hasLaterTick, 120_000, "a tick after the last round");
     const [ticks = [], ...others] = (await ticksByPartition()).map((all) => all.filter(({ at }) => at <= lastRoundMs));
     expect(others).toEqual([ticks, ticks]);
     // Each tick names the one before it, so a repeated or lost tick breaks the chain.
