@@ -8,6 +8,7 @@ interface Job extends Delivery {
   readonly value: string;
   readonly worker: string;
   finish(): void;
+  fail(error: Error): void;
 }
 
 /** Three nodes with a topic of one partition. Each worker has a machine of its own. */
@@ -35,7 +36,7 @@ async function withJobs() {
       void consumer.run({
         ...options,
         eachRecord: ({ value }, { attempt, signal }) =>
-          new Promise<void>((finish) => void jobs.push({ value: String(value), worker, attempt, signal, finish })),
+          new Promise<void>((finish, fail) => void jobs.push({ fail, value: String(value), worker, attempt, signal, finish })),
       });
       await clock.advance(1_000);
       const cutOff = (stalled: boolean): void => {
@@ -111,6 +112,21 @@ test("a job is not run again if its leader applied the acknowledgement, could no
   await cluster.clock.run(Promise.all(IDS.map(cluster.start)));
   await cluster.clock.advance(40_000);
   expect(cluster.runs()).toEqual(["a 1"]);
+});
+
+test("an unconfirmed release of a failed attempt does not end the same worker's next attempt at the new leader", async () => {
+  await using cluster = await withJobs();
+  await cluster.send({ value: "a" });
+  await cluster.startWorker("only", { concurrency: 2 });
+  const leader = await cluster.leader();
+  cluster.slow(3_000);
+  cluster.jobs[0]?.fail(new Error("the first attempt fails"));
+  await cluster.clock.advance(1_500);
+  expect(cluster.runs()).toEqual(["a 1", "a 2"]);
+  cluster.slow(0);
+  cluster.kill(leader);
+  await cluster.clock.advance(40_000);
+  expect(cluster.runs()).toEqual(["a 1", "a 2"]);
 });
 
 test("when a worker dies with the leader, new jobs start immediately and its own follow, without using an attempt", async () => {

@@ -40,6 +40,8 @@ export class HeldRecord implements Startable {
   slot = NOT_STARTED;
   /** Whether a new leader has reported that the group has finished the record. */
   isFinished = false;
+  /** Whether this member has got the record again. An outcome of this delivery would then end the lock of the later one. */
+  isSuperseded = false;
   #isLost = false;
   /** Why the callback should stop; null until the lock is lost or the callback has timed out. */
   #abortReason: unknown = null;

@@ -1,7 +1,7 @@
 import { createChildSignal, delay } from "@ottla/runtime";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import type { HeldRecord } from "./held-record.ts";
+import { type HeldRecord, partitionKey } from "./held-record.ts";
 import type { Outcome, Acknowledger } from "./outcomes.ts";
 import { NOT_STARTED, type StartedRecords } from "./started-records.ts";
 
@@ -21,6 +21,8 @@ export class LockRenewer {
   readonly #held = new Set<HeldRecord>();
   /** The records that have run, until a leader has confirmed their outcome. */
   readonly #unconfirmed = new Set<HeldRecord>();
+  /** By {@link recordKey}, the records whose release is not confirmed. The broker may deliver them again before it confirms that. */
+  readonly #releasing = new Map<string, HeldRecord>();
   /** One timer for all outcomes that wait, which may be thousands. */
   #pause: Promise<void> | null = null;
   /** Records whose renewal the broker has not granted yet, each with the round in which it was requested. */
@@ -51,6 +53,12 @@ export class LockRenewer {
   }
 
   add(held: HeldRecord): void {
+    const earlier = this.#releasing.size > 0 ? this.#releasing.get(recordKey(held)) : undefined;
+    if (earlier !== undefined) {
+      earlier.isSuperseded = true;
+      this.#unconfirmed.delete(earlier);
+      this.#started.delete(earlier);
+    }
     this.#held.add(held);
     // The response may have been on its way while this member told a new leader which records it has.
     this.#dropUnlessReclaimable(held);
@@ -66,7 +74,10 @@ export class LockRenewer {
     // A new leader needs no word of a release that leaves the record as it was before this delivery.
     const changesNothing = outcome.untouched === true && outcome.pauseMs === undefined;
     if (this.#held.delete(held) && !changesNothing) this.#unconfirmed.add(held);
+    const key = outcome.kind === pb.ShareOutcome_Kind.RELEASE ? recordKey(held) : null;
+    if (key !== null) this.#releasing.set(key, held);
     const error = await this.#sendToLeader(held, outcome, this.#lockMs, this.#unconfirmed);
+    if (key !== null && this.#releasing.get(key) === held) this.#releasing.delete(key);
     this.#unconfirmed.delete(held);
     this.#started.delete(held);
     return held.isFinished ? null : error;
@@ -169,6 +180,10 @@ export class LockRenewer {
     this.#started.delete(held);
     held.markLost(why);
   }
+}
+
+function recordKey({ at, offset }: HeldRecord): string {
+  return `${partitionKey(at)}@${offset}`;
 }
 
 function formerLeaderError(node: number, topic: string, partition: number): ProtocolError {

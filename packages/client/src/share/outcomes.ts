@@ -17,11 +17,13 @@ const ACK_BYTES = 128;
 export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched">>;
 
 /** A record, with the broker that keeps its lock. */
-type AckTarget = Pick<HeldRecordId, "at" | "offset" | "node">;
+type AckTarget = Pick<HeldRecordId, "at" | "offset" | "node"> & { readonly isSuperseded?: boolean };
 
 /** An acknowledgement that the broker has not confirmed yet. */
 interface PendingAck {
   readonly held: AckTarget;
+  /** The broker that the acknowledgement is for. The record's lock may move to another one meanwhile. */
+  readonly node: number;
   readonly outcome: Outcome;
   /** The deadline for retries while the broker is unreachable, on the monotonic clock. */
   readonly untilMs: number;
@@ -54,13 +56,11 @@ export class Acknowledger {
    * Acknowledges a record. Resolves with null once the broker has applied that, otherwise with the error, as when the lock was lost before.
    * @param withinMs how long to retry while the broker is unreachable and still leads the partition
    */
-  acknowledge({ at, offset, node }: AckTarget, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
-    // A copy, because the record's lock may move to another broker while the acknowledgement waits for this one.
-    const held = { at, offset, node };
+  acknowledge(held: AckTarget, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
     const untilMs = this.#cluster.host.clock.monotonicMs() + withinMs;
     return new Promise((settle) => {
       const waiting = this.#waiting.get(held.node) ?? [];
-      waiting.push({ held, outcome, untilMs, settle });
+      waiting.push({ held, node: held.node, outcome, untilMs, settle });
       this.#waiting.set(held.node, waiting);
       if (!this.#sending.has(held.node)) this.#sending.set(held.node, this.#send(held.node));
     });
@@ -113,6 +113,9 @@ export class Acknowledger {
 
   async #sendBatch(node: number, batch: readonly PendingAck[]): Promise<void> {
     for (let remaining = batch; remaining.length > 0;) {
+      for (const one of remaining) if (one.held.isSuperseded) one.settle(null);
+      remaining = remaining.filter(({ held }) => !held.isSuperseded);
+      if (remaining.length === 0) return;
       try {
         return await this.#sendOnce(node, remaining);
       } catch (error) {
@@ -155,8 +158,8 @@ export class Acknowledger {
   }
 
   /** Whether the broker may still have the lock of this record, so that a retry is worthwhile. */
-  #isWorthRetrying({ held, untilMs }: PendingAck): boolean {
-    return this.mayRetryUntil(untilMs) && this.#cluster.metadata.partition(held.at.topicId, held.at.partition)?.leader === held.node;
+  #isWorthRetrying({ held, node, untilMs }: PendingAck): boolean {
+    return this.mayRetryUntil(untilMs) && this.#cluster.metadata.partition(held.at.topicId, held.at.partition)?.leader === node;
   }
 
   /** Sends one ShareAcknowledge request, without retries (`once`).
