@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Ottla, type OttlaOptions, type Protocol } from "@ottla/client";
+import { StandaloneConsole } from "@ottla/gateway";
 import { type Logger, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -66,6 +67,23 @@ describe.each<Protocol>(["grpc", "kafka"])("over %s", (protocol) => {
     await writeFile(tlsCa, files.authority.cert);
     await files.write("client", {});
     await expect(send(ottla)).resolves.toBeDefined();
+  });
+
+  test("the console reads a page of records, which another thread does, with certificates that can be renewed", async () => {
+    const flags = { bootstrap: addressOf(mutual), tlsCa: files.trusted, tlsCert: await files.write("client", {}) };
+    await using ottla = command(mutual, flags);
+    await send(ottla);
+    await using served = await StandaloneConsole.open({
+      cluster: { ...renewingSecurity(resolveConnection(flags, {}, () => {})), bootstrap: flags.bootstrap, protocol },
+      kind: protocol === "grpc" ? "ottla" : "kafka",
+      name: "mutual",
+      flags: { cluster: "", registry: "" },
+      registry: null,
+      port: 0,
+      isReadOnly: true,
+      failed() {},
+    });
+    expect(await (await fetch(`${served.url}api/topics/orders/records?page=older`)).text()).toContain("tea");
   });
 
   test("a command uses the renewed keystore that its properties file names", async () => {

@@ -1,4 +1,5 @@
 import type { MessagePort } from "node:worker_threads";
+import type { TlsOptions } from "@ottla/client";
 import type { Encoding } from "@ottla/records";
 import type { RemoteCluster } from "../callers.ts";
 import type { PagePlan } from "../paging/page-plan.ts";
@@ -32,7 +33,14 @@ export interface TaskMessage {
   readonly task: ReadingTask | EncodingTask;
   readonly port: MessagePort;
   /** The cluster to which the worker connects by itself; undefined if it reaches the brokers through the port. */
-  readonly remote: (RemoteCluster & { readonly token: string | undefined }) | undefined;
+  readonly remote: PostedCluster | undefined;
+}
+
+/** A function cannot be posted to a thread, so each task carries the credentials that are current when it starts. */
+export interface PostedCluster extends RemoteCluster {
+  readonly tls: boolean | TlsOptions | undefined;
+  readonly password: string | undefined;
+  readonly token: string | undefined;
 }
 
 // For each task the worker opens sessions to the main thread over a message port, and names the service that it wants.

@@ -1,7 +1,7 @@
 import type { Worker } from "node:worker_threads";
 import { acceptAtPort, type Clock, delay, type Network, NetworkError, onAbort, type Session, ThreadFile, type Timer } from "@ottla/host";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
-import type { ConnectedClient } from "../callers.ts";
+import type { ConnectedClient, RemoteCluster } from "../callers.ts";
 import { encodeThrough, type ThreadEncoder } from "../writing/encoding-session.ts";
 import {
   OUTPUT_SERVICE,
@@ -9,6 +9,7 @@ import {
   UNEXPECTED_ERROR_CODE,
   CPU_TIME_SERVICE,
   type EncodingTask,
+  type PostedCluster,
   REGISTRY_SERVICE,
   type TaskMessage,
   type ThreadMemory,
@@ -74,9 +75,7 @@ export class ReadingThread {
     signal.throwIfAborted();
     if (!ReadingThread.isAvailable)
       throw new ProtocolError("UNSUPPORTED_VERSION", "This program lacks the file reading-worker.cjs, which decoding and encoding need");
-    // A function cannot be posted to a thread.
-    const token = typeof user.remote?.token === "function" ? await user.remote.token() : user.remote?.token;
-    const remote = user.remote && { ...user.remote, token };
+    const remote = user.remote && (await withCurrentCredentials(user.remote));
     const { port1, port2 } = new MessageChannel();
     this.#idle?.cancel();
     this.#tasks++;
@@ -129,6 +128,15 @@ export class ReadingThread {
     });
     return worker;
   }
+}
+
+async function withCurrentCredentials({ tls, password, token, ...cluster }: RemoteCluster): Promise<PostedCluster> {
+  return {
+    ...cluster,
+    tls: typeof tls === "function" ? tls() : tls,
+    password: typeof password === "function" ? await password() : password,
+    token: typeof token === "function" ? await token() : token,
+  };
 }
 
 /** Waits for the end of a session. If the worker has closed it with an error, rejects with that error. */

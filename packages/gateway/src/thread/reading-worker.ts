@@ -12,6 +12,7 @@ import {
   OUTPUT_SERVICE,
   UNEXPECTED_ERROR_CODE,
   CPU_TIME_SERVICE,
+  type PostedCluster,
   type TaskMessage,
   type ThreadMemory,
   REGISTRY_SERVICE,
@@ -27,13 +28,21 @@ const ADDRESS = { host: "localhost", port: 9093 };
 
 /** All tasks for a remote cluster share a client, so that each page of records needs no new logins. It ends with the thread. */
 let remoteClient: Ottla | undefined;
-let latestToken = "";
+/** The cluster of the latest task, whose credentials that client uses for its new connections. */
+let latest: PostedCluster;
 
 parentPort?.on("message", (message: TaskMessage) => void run(message));
 
-function clientOf({ token, ...remote }: NonNullable<TaskMessage["remote"]>): Ottla {
-  latestToken = token ?? "";
-  return (remoteClient ??= new Ottla({ ...remote, token: token === undefined ? undefined : () => latestToken, logger: silentLogger }));
+function clientOf(remote: PostedCluster): Ottla {
+  latest = remote;
+  const { tls, password, token } = remote;
+  return (remoteClient ??= new Ottla({
+    ...remote,
+    tls: typeof tls === "object" ? () => (typeof latest.tls === "object" ? latest.tls : tls) : tls,
+    password: password === undefined ? undefined : () => latest.password ?? password,
+    token: token === undefined ? undefined : () => latest.token ?? token,
+    logger: silentLogger,
+  }));
 }
 
 /** Serves one HTTP request: sends the main thread the text of the response, or the records that it has passed for encoding. */
