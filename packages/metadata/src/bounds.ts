@@ -207,7 +207,7 @@ export const bounds = {
     limit: "`max.connections`, by default 10,000, or [less](#connections)",
     cost: "33 kB while idle (measured), and an open file",
     atLimit: "new connections are refused",
-    remedy: `Look for a program that does not close its clients; each client has up to three connections. ${ALLOW_CONNECTIONS}`,
+    remedy: `Look for a program that does not close its clients; a client usually has up to three connections. ${ALLOW_CONNECTIONS}`,
   },
   waiting_jobs: {
     items: "waiting jobs",
