@@ -210,6 +210,11 @@ export class Cluster {
     return traitsOf(this.#protocol);
   }
 
+  /** Whether the client has a login or a certificate. */
+  get hasIdentity(): boolean {
+    return this.#options.security.identityLabel !== null;
+  }
+
   /** Whether the brokers are known to be Ottla's. Over Kafka's protocol, older ones do not tell. */
   get isOttla(): boolean {
     return this.traits.isAlwaysOttla || this.kafka.featureLevel(kafka.OTTLA_FEATURE) > 0;

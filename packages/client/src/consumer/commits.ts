@@ -99,7 +99,7 @@ export class Commits {
     if (this.#committer === null) return this.#partitions();
     const isClassic = this.#committer.lateCommits !== undefined;
     if (isClassic || this.#cluster.isOttla) return [];
-    // The drop-in adds offsets to a transaction without this object, while it processes their records.
+    // While a partition's records are processed, `@ottla/kafkajs` may add its offset to a transaction without going through this class.
     return this.#partitions().filter(({ processing }) => !processing.isActive);
   }
 
@@ -164,8 +164,8 @@ export class Commits {
   }
 
   /**
-   * An expired transactional id no longer shows whether another instance had fenced this one. The group rejects such an instance if it is a
-   * member. Otherwise the group's offsets show it.
+   * Once a transactional id has expired, the cluster no longer knows whether another instance had fenced this one. A group rejects the commit
+   * of a replaced member anyway. For a consumer with `assign`, only the group's offsets show that another instance has taken over.
    * @throws GroupError if somebody else has committed beyond this consumer
    */
   async #requireNoSuccessor(): Promise<void> {

@@ -1,3 +1,4 @@
+import { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
@@ -5,8 +6,12 @@ import { fill, numbers, read } from "./consumer.test.kit.ts";
 const MINUTE_MS = 60_000;
 const partition = { topic: "t", partition: 0 };
 
-/** Starts a consumer that has read five records, and has committed only the first three. */
+/** Starts a consumer that has read five records, and has committed only the first three. The cluster keeps offsets for one minute. */
 async function startConsumer(cluster: FakeCluster) {
+  const configs = [pb.DescribedConfig.create({ name: "offsets.retention.minutes", value: "1" })];
+  const resources = [pb.DescribedResource.create({ type: pb.ResourceType.RESOURCE_BROKER, name: "1", configs })];
+  const { onAdminCall } = cluster;
+  cluster.onAdminCall = (call) => (call.case === "describeConfigs" ? { case: call.case, value: { resources } } : onAdminCall(call));
   cluster.addTopic("t");
   await fill(cluster, "t", numbers(5));
   const consumer = cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "earliest", autoCommit: false });

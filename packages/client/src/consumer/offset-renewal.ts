@@ -1,13 +1,20 @@
 import { messageOf, type Timer } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
+import { OffsetRetention } from "./offset-retention.ts";
 import type { Partition } from "./partition.ts";
 
 /**
- * A consumer may not be allowed to read `offsets.retention.minutes`, so this suits its lowest value of one minute: an offset is renewed
- * at most two intervals after its commit.
+ * The time until the first round, whose offsets may be about to expire, and until the next one after a round that failed or found no quiet
+ * partition. It suits the lowest `offsets.retention.minutes`.
  */
-const INTERVAL_MS = 20_000;
+const MIN_INTERVAL_MS = 20_000;
+/** So when a consumer stops, its offsets have nearly all of a long retention time left. */
+const MAX_INTERVAL_MS = 3_600_000;
+/** An offset is renewed at most two intervals after its commit. */
+const INTERVALS_PER_RETENTION = 3;
+/** Assumed if the consumer cannot learn the cluster's retention time. It is far below the default of 7 days. */
+const ASSUMED_RETENTION_MS = 30 * 60_000;
 /** Fewer failures in a row are usual during a failover, and are not logged. */
 const FAILURES_BEFORE_WARNING = 3;
 
@@ -35,20 +42,22 @@ export class OffsetRenewal {
   readonly #committing = new Map<Partition, number>();
   /** The group's offsets in the last round that fetched them. */
   readonly #lastSeen = new WeakMap<Partition, number>();
+  readonly #retention: OffsetRetention;
   #failures = 0;
   #timer: Timer | null = null;
 
   constructor(options: OffsetRenewalOptions) {
     this.#options = options;
+    this.#retention = new OffsetRetention(options.cluster);
   }
 
   /** Renews offsets until the signal aborts. */
   start(signal: AbortSignal): void {
     signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
-    this.#schedule(signal);
+    this.#schedule(MIN_INTERVAL_MS, signal);
   }
 
-  /** Runs a commit of the consumer. Its partitions are not renewed meanwhile, which could overwrite it with the older offsets. */
+  /** Runs a commit of the consumer. Its partitions are not renewed meanwhile, because a renewal could overwrite it with older offsets. */
   async whileCommitting(partitions: readonly Partition[], commit: () => Promise<void>): Promise<void> {
     this.#count(partitions, 1);
     try {
@@ -67,30 +76,38 @@ export class OffsetRenewal {
     }
   }
 
-  #schedule(signal: AbortSignal): void {
+  #schedule(delayMs: number, signal: AbortSignal): void {
     if (signal.aborted) return;
-    this.#timer = this.#options.cluster.host.clock.after(INTERVAL_MS, () => void this.#runRound(signal).then(() => this.#schedule(signal)));
+    const { clock } = this.#options.cluster.host;
+    this.#timer = clock.after(delayMs, () => void this.#runRound(signal).then((nextMs) => this.#schedule(nextMs, signal)));
     this.#timer.unref?.();
   }
 
-  async #runRound(signal: AbortSignal): Promise<void> {
+  /** @returns the time until the next round */
+  async #runRound(signal: AbortSignal): Promise<number> {
     const { cluster, group } = this.#options;
+    const quiet = this.#quietPartitions();
+    this.#recent = new WeakSet();
+    if (quiet.length === 0) return MIN_INTERVAL_MS;
     try {
-      await this.#renew(signal);
-      this.#failures = 0;
+      await this.#renew(quiet, signal);
     } catch (error) {
-      if (signal.aborted || ++this.#failures !== FAILURES_BEFORE_WARNING) return;
       const text = `cannot renew the committed offsets of group "${group}"; if this lasts for offsets.retention.minutes, they expire`;
-      cluster.logger.warn({ group, error: messageOf(error) }, text);
+      if (!signal.aborted && ++this.#failures === FAILURES_BEFORE_WARNING) cluster.logger.warn({ group, error: messageOf(error) }, text);
+      return MIN_INTERVAL_MS;
     }
+    this.#failures = 0;
+    const retentionMs = (await this.#retention.readMs(signal)) ?? ASSUMED_RETENTION_MS;
+    return Math.min(retentionMs / INTERVALS_PER_RETENTION, MAX_INTERVAL_MS);
   }
 
-  async #renew(signal: AbortSignal): Promise<void> {
-    const { partitions, fetch, commit } = this.#options;
+  #quietPartitions(): Partition[] {
     const isQuiet = (partition: Partition): boolean => !this.#recent.has(partition) && !this.#committing.has(partition);
-    const quiet = partitions().filter(isQuiet);
-    this.#recent = new WeakSet();
-    if (quiet.length === 0) return;
+    return this.#options.partitions().filter((partition) => isQuiet(partition) && !partition.revokedSignal.aborted);
+  }
+
+  async #renew(quiet: readonly Partition[], signal: AbortSignal): Promise<void> {
+    const { fetch, commit } = this.#options;
     const due: StoredOffset[] = [];
     for (const [partition, stored] of await fetch(quiet, { signal })) {
       const lastSeen = this.#lastSeen.get(partition) ?? partition.committed;
@@ -101,7 +118,10 @@ export class OffsetRenewal {
       // An offset that somebody else has just committed needs no renewal, and may be about to change again.
       if (stored.offset >= 0 && (stored.offset === lastSeen || stored.offset === partition.committed)) due.push([partition, stored]);
     }
-    await commit(() => (signal.aborted ? [] : due.filter(([partition]) => isQuiet(partition) && !partition.revokedSignal.aborted)));
+    await commit(() => {
+      const stillQuiet = new Set(signal.aborted ? [] : this.#quietPartitions());
+      return due.filter(([partition]) => stillQuiet.has(partition));
+    });
   }
 
   /** The offset is not stored again, because an administrator may have deleted it on purpose. */

@@ -53,6 +53,7 @@ export class FakeState {
   onAdminCall: (call: pb.CallRequest["call"]) => pb.CallResponse["answer"] = (call) => {
     if (call.case === "describeGroups")
       return { case: call.case, value: { groups: call.value.groups.map((id) => this.membership.describe(id)) } };
+    if (call.case === "describeConfigs") return { case: call.case, value: { resources: [] } };
     if (call.case === "describeTransactions") {
       const transactions = call.value.transactionalIds.flatMap((transactionalId) => {
         const { producerId, producerEpoch, offsets = [] } = this.transactions.byId.get(transactionalId) ?? {};

@@ -40,7 +40,7 @@ export type { ListGroupsRequest, ListGroupsResponse } from "./messages/list-grou
 export type { ListOffsetsRequest, ListOffsetsResponse } from "./messages/list-offsets.ts";
 export type { ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse } from "./messages/list-partition-reassignments.ts";
 export type { MetadataRequest, MetadataResponse } from "./messages/metadata.ts";
-export type { OffsetCommitRequest, OffsetCommitResponse } from "./messages/offset-commit.ts";
+export { type OffsetCommitRequest, type OffsetCommitResponse, RENEWAL_MEMBER_ID } from "./messages/offset-commit.ts";
 export type { OffsetDeleteRequest, OffsetDeleteResponse } from "./messages/offset-delete.ts";
 export type { OffsetFetchRequest, OffsetFetchResponse } from "./messages/offset-fetch.ts";
 export type { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from "./messages/offset-for-leader-epoch.ts";

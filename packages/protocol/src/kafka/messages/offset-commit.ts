@@ -39,3 +39,9 @@ const response = struct({
 export const offsetCommit = defineApi({ key: 8, name: "OffsetCommit", versions: [0, 10], flexibleFrom: 8, request, response });
 export type OffsetCommitRequest = Infer<typeof request>;
 export type OffsetCommitResponse = Input<typeof response>;
+
+/**
+ * With this member id and no generation, Ottla's client asks Ottla's brokers only to restart the retention time of the stored offsets (see
+ * `OffsetRenewal` in client.proto). Older brokers ignore the member id of a non-member, and commit the offsets.
+ */
+export const RENEWAL_MEMBER_ID = "ottla.renewal";

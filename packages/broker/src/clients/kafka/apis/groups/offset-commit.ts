@@ -45,6 +45,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Offse
     findTopic: (named) => findTopic(broker.components, version, named),
     // A consumer that assigns its partitions itself is not a member and has no generation, although newer clients still send a member id.
     member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
+    renewal: generationId < 0 && memberId === kafka.RENEWAL_MEMBER_ID ? {} : undefined,
     // The client sends -1 to ask for the cluster's retention time. The controllers expect 0 for that.
     retentionMs: Math.max(0, body.retentionTimeMs),
   });
@@ -57,7 +58,7 @@ type TopicToCommit = Pick<kafka.OffsetCommitRequest["topics"][number], "name"> &
 };
 
 /** The group, member and transaction for which offsets are committed, and the API whose error codes the response needs. */
-interface Commit extends Pick<CommitOffsetsRequest, "group" | "retentionMs" | "member" | "transaction" | "lease"> {
+interface Commit extends Pick<CommitOffsetsRequest, "group" | "retentionMs" | "member" | "transaction" | "lease" | "renewal"> {
   readonly api: string;
   readonly version: number;
   /** Called before each command is sent to the controllers; rejects if nothing may be committed. */
