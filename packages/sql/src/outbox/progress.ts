@@ -68,6 +68,8 @@ export async function fence(
   signal: AbortSignal,
 ): Promise<{ receipt: Receipt; offset: number }> {
   const { offset } = await producer.transaction((tx) => tx.send(topic, { partition: 0, key: "started", value: "" }), { signal });
+  // A broker that recognizes a retry as a duplicate may not report its offset. The relay then takes over again.
+  if (offset < 0) throw new Error(`the broker has not reported the offset of a record in topic "${topic}"`);
   for (let tail = TAIL_GROWTH; ; tail *= TAIL_GROWTH) {
     const text = await lastReceiptWithin(ottla, { topic, from: Math.max(0, offset - tail), until: offset }, signal);
     if (text !== null) return { receipt: parseReceipt(topic, text), offset };
