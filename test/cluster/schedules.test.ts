@@ -232,17 +232,50 @@ test("when the broker rejects the timestamps of a process that is a year ahead, 
   expect(w.logged).toContainEqual(expect.stringMatching(/^error: schedule "report" will try again.*timestamp/));
 });
 
-test("when the cluster's clock goes back, the schedule repeats no tick and logs an error, and deleting its topic starts it again", async () => {
+test("when the cluster's clock goes back, the schedule sends no tick and logs an error, and deleting its topic starts it again", async () => {
   await using w = await world();
   w.start("a");
   await w.until(15);
   w.clock.shiftWall(-DAY_MS);
   await w.clock.advance(30_000);
-  expect(await w.ticks()).toEqual(["a 10", "a 20"]);
-  expect(w.logged).toContainEqual(expect.stringMatching(/^error: .*sends nothing until 2026-01-01T00:00:20.*delete topic/));
+  expect(await w.ticks()).toEqual(["a 10"]);
+  expect(w.logged).toContainEqual(expect.stringMatching(/^error: .*already sent the tick of 2026-01-01T00:00:10.*delete topic/));
   await w.clock.run(w.admin.deleteTopics([TOPIC]));
   await w.clock.advance(100_000);
   expect((await w.ticks()).length).toBeGreaterThan(3);
+});
+
+test.each([
+  { everyMs: 10_000, wrongFrom: 15, wrongUntil: 22, end: 55, expected: [10, 20, 30, 40, 50] },
+  { everyMs: 900_000, wrongFrom: 500, wrongUntil: 700, end: 1_850, expected: [900, 1_800] },
+])(
+  "after the cluster's clock was days ahead for a moment, a schedule of $everyMs ms continues at its usual times",
+  async ({ everyMs, wrongFrom, wrongUntil, end, expected }) => {
+    await using w = await world();
+    w.start("a", { schedule: { name: "report", everyMs } });
+    await w.until(wrongFrom);
+    w.clock.shiftWall(3 * DAY_MS);
+    await w.clock.advance(1_000 * (wrongUntil - wrongFrom));
+    w.clock.shiftWall(-3 * DAY_MS);
+    await w.until(end);
+    expect(times(await w.ticks())).toEqual(expected);
+  },
+);
+
+test("after a restore from a backup, a running schedule continues from the last tick in the backup", async () => {
+  await using w = await world();
+  w.start("a");
+  await w.until(15);
+  await w.nodes.stop(1);
+  const backup = await w.nodes.copy(1);
+  await w.nodes.start([1]);
+  await w.until(52);
+  await w.nodes.stop(1);
+  await w.nodes.replace(1, backup);
+  await w.nodes.start([1]);
+  await w.until(125);
+  const sent = times(await w.ticks());
+  expect([sent.filter((seconds) => seconds <= 50), sent.at(-1)]).toEqual([[10, 20], 120]);
 });
 
 test("during a deploy the old version's times hold until it stops, and the new version makes up for none of its own", async () => {
@@ -363,7 +396,7 @@ test.each([
 test("run rejects if the schedule's topic lacks LogAppendTime, or has a plan that no schedule wrote", async () => {
   await using w = await world();
   await w.clock.run(w.admin.createTopic({ name: TOPIC, partitions: 1 }));
-  await expect(w.clock.run(w.start("a").running)).rejects.toThrow("it must have message.timestamp.type=LogAppendTime");
+  await expect(w.clock.run(w.start("a").running)).rejects.toThrow("the topic must have message.timestamp.type=LogAppendTime");
   await w.clock.run(w.admin.alterConfigs([{ resource: { topic: TOPIC }, set: { "message.timestamp.type": "LogAppendTime" } }]));
   await w.clock.run(w.producer.send(TOPIC, { key: "plan", value: "{}" }));
   await expect(w.clock.run(w.start("b").running)).rejects.toThrow("is not from a schedule");

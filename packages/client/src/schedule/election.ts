@@ -42,7 +42,7 @@ export async function runSchedule(client: ClientContext, settings: RunSettings, 
       if (error instanceof OptionError) throw error;
       if (error instanceof ProtocolError && (PERMANENT.includes(error.error) || (!hasStarted && !error.retriable))) throw error;
       failures++;
-      // A single failure of another kind is the normal end of a process that was replaced while it was frozen.
+      // Any other failure is only a warning the first time, because a process that was frozen and replaced always fails once.
       const level = error instanceof TickFailure || failures > 1 ? "error" : "warn";
       cluster.logger[level]({ schedule: name, attempts: failures }, `schedule "${name}" will try again: ${messageOf(error)}`);
       await delay(cluster.host.clock, withJitter(cluster.host.random, doublingMs(failures, RETRY)), signal).catch(() => {});
@@ -98,7 +98,7 @@ async function standForElection(client: ClientContext, settings: RunSettings, st
   if (failures.length > 0) throw failures[0];
 }
 
-/** Without its topic, nobody would be elected again. */
+/** Creates the topic again if it is deleted. Otherwise the group would have no partition to assign, and no process would be elected. */
 async function recreateDeletedTopic({ cluster }: ClientContext, topic: string, signal: AbortSignal): Promise<never> {
   for (;;) {
     await delay(cluster.host.clock, TOPIC_CHECK_MS, signal);

@@ -12,7 +12,7 @@ import type { Plan } from "./plan.ts";
 
 const PLAN_KEY = "plan";
 const TAKEOVER_KEY = "takeover";
-/** The broker replaces it by its own time. If it comes back unchanged, the topic does not use LogAppendTime. */
+/** The broker replaces this timestamp with its own time. If it comes back unchanged, the topic does not use LogAppendTime. */
 const NO_TIMESTAMP = -1;
 const DELIVERY_TIMEOUT_MS = 30_000;
 const TAIL_GROWTH = 16;
@@ -54,7 +54,7 @@ export class PlanLog implements AsyncDisposable {
     this.#producer = new Producer(client, { transactionalId: settings.topic, ...timeouts }, () => {});
   }
 
-  /** The cluster's time. It is behind by the time that the last response took, so that no tick is early. */
+  /** The cluster's time, estimated from the last response. The estimate lags by that response's latency, so no tick is early. */
   nowMs(): number {
     return Math.floor(this.#client.cluster.host.clock.monotonicMs() + this.#clockOffsetMs);
   }
@@ -71,11 +71,12 @@ export class PlanLog implements AsyncDisposable {
     // Kafka begins a transaction only after the markers of the previous one, so a further record makes the first one readable.
     for (let written = 0; written < MAX_TAKEOVER_RECORDS; written++) {
       this.#offset = (await this.#producer.transaction((tx) => tx.send(topic, record), { signal })).offset;
+      // A broker that recognizes a retry as a duplicate may not report its offset.
       if (this.#offset < 0) continue;
       if (firstOffset < 0) firstOffset = this.#offset;
       const read = await this.#readBack(firstOffset, signal);
       if (read === null) continue;
-      if (read.last.timestamp === NO_TIMESTAMP) throw this.#unusableTopic("it must have message.timestamp.type=LogAppendTime; set that");
+      if (read.last.timestamp === NO_TIMESTAMP) throw this.#unusableTopic("the topic must have message.timestamp.type=LogAppendTime");
       this.#setTime(read.last.timestamp);
       return read.plan === null ? null : this.#parse(read.plan);
     }

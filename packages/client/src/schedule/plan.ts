@@ -1,11 +1,11 @@
 // Which tick comes next. All times are in milliseconds since the Unix epoch, by the cluster's clock.
 import type { NextTick } from "./options.ts";
 
-/** The whole state of a schedule. Always `sentMs <= afterMs < dueMs`, and `afterMs` never falls, so no tick is due twice. */
+/** The whole state of a schedule. Always `sentMs <= afterMs < dueMs`, and `sentMs` never falls, so no tick is sent twice. */
 export interface Plan {
   /** The time of the last tick that was sent; null before the first. */
   readonly sentMs: number | null;
-  /** The time from which `dueMs` was computed. No tick up to this time is sent any more. */
+  /** The time from which `dueMs` was computed. The ticks between `sentMs` and this time were missed, and are skipped. */
   readonly afterMs: number;
   /** The time of the next tick; null if there is none. */
   readonly dueMs: number | null;
@@ -24,6 +24,14 @@ export function planAtTakeover(stored: Plan | null, next: NextTick, nowMs: numbe
 /** The plan that is stored together with the records of the tick at `sentMs`. */
 export function planAfterTick(sentMs: number, next: NextTick, nowMs: number): Plan {
   return { sentMs, ...firstFutureTick(sentMs, next, nowMs) };
+}
+
+/**
+ * The plan after the cluster's clock has gone back. Ticks that were skipped because a wrong clock had passed them are due again.
+ */
+export function planFromLastTick({ sentMs }: Plan, next: NextTick, nowMs: number): Plan {
+  const afterMs = sentMs ?? nowMs;
+  return { sentMs, afterMs, dueMs: next(afterMs) };
 }
 
 /** Tries `afterMs` before `nowMs`, so that delays and restarts do not shift a schedule such as "90 minutes after the last tick". */

@@ -3,14 +3,14 @@ import type { ClientContext } from "../client-context.ts";
 import type { Transaction } from "../producer/api.ts";
 import { dateOf, type RunSettings, type Tick } from "./options.ts";
 import { PlanLog } from "./plan-log.ts";
-import { type Plan, planAfterTick, planAtTakeover } from "./plan.ts";
+import { type Plan, planAfterTick, planAtTakeover, planFromLastTick } from "./plan.ts";
 
 /**
  * Between two ticks the plan is written again at this interval. That corrects the drift of the process's clock, keeps the transactional id
  * from expiring, and shows a fault long before a rare tick is due.
  */
 const REFRESH_MS = 600_000;
-/** The clocks of two brokers may differ by this much without a report. */
+/** The clocks of two brokers may differ by this much before the schedule treats one of them as wrong. */
 const MAX_CLOCK_STEP_MS = 60_000;
 
 /** A failure of `eachTick` or of its records. The tick is retried whatever the cause is. */
@@ -28,9 +28,15 @@ export async function sendTicks(client: ClientContext, settings: RunSettings, si
   const stored = await log.takeOver(signal);
   let plan = planAtTakeover(stored, settings.next, log.nowMs());
   await log.write(plan);
-  while (plan.dueMs !== null) {
-    const { dueMs, sentMs } = plan;
-    reportClockStep(client, settings, plan, log.nowMs());
+  for (;;) {
+    const { sentMs, afterMs, dueMs } = plan;
+    if (isInFuture(afterMs, log) && afterMs !== sentMs) {
+      plan = planFromLastTick(plan, settings.next, log.nowMs());
+      await log.write(plan);
+      continue;
+    }
+    if (dueMs === null) return;
+    if (isInFuture(afterMs, log)) reportEarlyTick(client, settings, afterMs, log.nowMs());
     const waitMs = dueMs - log.nowMs();
     await delay(clock, Math.min(waitMs, REFRESH_MS), signal);
     if (waitMs > REFRESH_MS) await log.write(plan);
@@ -45,6 +51,9 @@ export async function sendTicks(client: ClientContext, settings: RunSettings, si
 async function sendTick(client: ClientContext, settings: RunSettings, log: PlanLog, plan: Plan, tick: Omit<Tick, "signal">): Promise<void> {
   let wasCalled = false;
   const send = async (tx: Transaction): Promise<void> => {
+    // The broker has just told its time, in the response for the plan.
+    if (isInFuture(tick.scheduledAt.getTime(), log))
+      throw new Error(`the cluster's clock has gone back, so the tick of ${tick.scheduledAt.toISOString()} is not due yet`);
     wasCalled = true;
     const limit = deadline(client.cluster.host.clock, settings.timeoutMs, "eachTick");
     try {
@@ -61,12 +70,16 @@ async function sendTick(client: ClientContext, settings: RunSettings, log: PlanL
   }
 }
 
-/** A broker whose clock was ahead has let ticks be sent early. They are not sent again, so the schedule is silent until their time. */
-function reportClockStep({ cluster }: ClientContext, { name, topic }: RunSettings, { afterMs }: Plan, nowMs: number): void {
-  if (afterMs <= nowMs + MAX_CLOCK_STEP_MS) return;
-  const [after, now] = [afterMs, nowMs].map((ms) => dateOf(ms).toISOString());
+/** Whether the cluster's clock has gone back, given a time that it had already reached. */
+function isInFuture(reachedMs: number, log: PlanLog): boolean {
+  return reachedMs > log.nowMs() + MAX_CLOCK_STEP_MS;
+}
+
+/** A tick that was sent early is not sent again, so the schedule is silent until the clock has passed it. */
+function reportEarlyTick({ cluster }: ClientContext, { name, topic }: RunSettings, sentMs: number, nowMs: number): void {
+  const [sent, now] = [sentMs, nowMs].map((ms) => dateOf(ms).toISOString());
   cluster.logger.error(
     { schedule: name },
-    `schedule "${name}" sends nothing until ${after}, because the cluster's clock has gone back from then to ${now}. Correct the brokers' clocks. If they are right now, delete topic "${topic}" to start the schedule again`,
+    `schedule "${name}" has already sent the tick of ${sent}, but the cluster's clock has gone back to ${now}, so it sends nothing until the tick after that one. Check the brokers' clocks. If they are right and you cannot wait, delete topic "${topic}": the schedule then starts again from now, and repeats the ticks that it has sent early`,
   );
 }
