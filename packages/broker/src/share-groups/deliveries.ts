@@ -349,9 +349,13 @@ export class Deliveries {
     return record !== undefined && record.member !== null && record.lastDelivery === taken;
   }
 
-  /** The first offset in the range whose lock the member does not hold; null if it holds all of them. */
-  firstNotHeld(member: string, first: number, last: number): number | null {
-    for (let offset = first; offset <= last; offset++) if (this.#unfinished.get(offset)?.member !== member) return offset;
+  /** The first offset in the range whose lock the member does not hold; null if it holds all of them.
+   * @param deliveries if given, only a lock of the delivery with this count is meant */
+  firstNotHeld(member: string, first: number, last: number, deliveries?: number): number | null {
+    for (let offset = first; offset <= last; offset++) {
+      const record = this.#unfinished.get(offset);
+      if (record?.member !== member || (deliveries !== undefined && record.deliveries !== deliveries)) return offset;
+    }
     return null;
   }
 

@@ -130,7 +130,9 @@ test.each([
   const { controller, kafkaClient, topicId } = rig;
   controller.commit({ case: "feature", value: { name: "metadata.version", level } });
   await kafkaClient.ask(kafka.apis.shareFetch, 1, fetchOf(topicId, "one", 1));
-  const outcomes = [{ firstOffset: 0, lastOffset: 0, kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 2 ** 32 - 1, untouched: true }];
+  const outcomes = [
+    { firstOffset: 0, lastOffset: 0, kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 2 ** 32 - 1, untouched: true, deliveries: undefined },
+  ];
   const partitions = [{ topicId: uuidToBytes(topicId), partition: 0, outcomes }];
   await rig.client().call("shareAcknowledge", {
     group: "workers",

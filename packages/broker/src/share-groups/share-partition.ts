@@ -382,7 +382,9 @@ export class SharePartition implements WaitingFetch {
   }
 
   holdsAll(member: string, outcomes: readonly pb.ShareOutcome[]): boolean {
-    return outcomes.every(({ firstOffset, lastOffset }) => this.#deliveries.firstNotHeld(member, firstOffset, lastOffset) === null);
+    return outcomes.every(
+      ({ firstOffset, lastOffset, deliveries }) => this.#deliveries.firstNotHeld(member, firstOffset, lastOffset, deliveries) === null,
+    );
   }
 
   /** The parts of acknowledgements that are at or above the group's start offset, below which all records are finished. */
@@ -449,8 +451,8 @@ export class SharePartition implements WaitingFetch {
         "INVALID_REQUEST",
         `Share group "${this.group}" does not allow locks to be renewed (share.renew.acknowledge.enable)`,
       );
-    for (const { firstOffset, lastOffset } of outcomes) {
-      const notHeld = this.#deliveries.firstNotHeld(member, firstOffset, lastOffset);
+    for (const { firstOffset, lastOffset, deliveries } of outcomes) {
+      const notHeld = this.#deliveries.firstNotHeld(member, firstOffset, lastOffset, deliveries);
       if (notHeld !== null)
         throw new ProtocolError(
           "INVALID_RECORD_STATE",

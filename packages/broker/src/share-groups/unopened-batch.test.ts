@@ -154,7 +154,7 @@ test("a group whose unreadable records keep out later ones says so in its descri
   assert(share !== undefined);
   expect(share.activity.blockedReason).toBeFalsy();
   // What a worker does with records that it cannot read.
-  const release = { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 60_000, untouched: true };
+  const release = { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 60_000, untouched: true, deliveries: undefined };
   for (;;) {
     const acquired = await rig.host.clock.run(
       share.acquire("two", { maxRecords: 2000, maxBytes: 1e9, maxSentBytes: 1e9, fetchedBefore: 0 }, () => false),

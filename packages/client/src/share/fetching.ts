@@ -147,6 +147,8 @@ export class ShareFetcher {
       );
       cluster.metadata.requestRefresh();
       await delay(cluster.host.clock, RETRY_MS);
+      // The failure may also have cost the response to a release, whose retry must not meet a new lock of the same record.
+      await acknowledger.idle(node);
     }
   }
 

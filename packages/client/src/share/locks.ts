@@ -76,7 +76,9 @@ export class LockRenewer {
     if (this.#held.delete(held) && !changesNothing) this.#unconfirmed.add(held);
     const key = outcome.kind === pb.ShareOutcome_Kind.RELEASE ? recordKey(held) : null;
     if (key !== null) this.#releasing.set(key, held);
-    const error = await this.#sendToLeader(held, outcome, this.#lockMs, this.#unconfirmed);
+    // A release names its delivery, because a retry may reach the broker while the next delivery is on its way to this member.
+    const sent = key === null ? outcome : { ...outcome, deliveries: held.attempt };
+    const error = await this.#sendToLeader(held, sent, this.#lockMs, this.#unconfirmed);
     if (key !== null && this.#releasing.get(key) === held) this.#releasing.delete(key);
     this.#unconfirmed.delete(held);
     this.#started.delete(held);

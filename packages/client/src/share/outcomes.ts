@@ -14,7 +14,7 @@ const ACK_BYTES = 128;
  * An acknowledgement: accept, release, reject or renew. A release delays the redelivery by `pauseMs`; with `untouched`, the delivery is not
  * counted.
  */
-export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched">>;
+export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched" | "deliveries">>;
 
 /** A record, with the broker that keeps its lock. */
 type AckTarget = Pick<HeldRecordId, "at" | "offset" | "node"> & { readonly isSuperseded?: boolean };
@@ -185,16 +185,17 @@ function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcom
   for (const { held, outcome } of ascending) {
     const { topicId, partition } = held.at;
     const { offset } = held;
-    const { kind, pauseMs = 0, untouched = false } = outcome;
+    const { kind, pauseMs = 0, untouched = false, deliveries } = outcome;
     let ofPartition = partitions.get(partitionKey(held.at));
     if (!ofPartition) {
       ofPartition = { topicId: uuidToBytes(topicId), partition, outcomes: [] };
       partitions.set(partitionKey(held.at), ofPartition);
     }
     const last = ofPartition.outcomes.at(-1);
-    const hasSameOutcome = last?.kind === kind && last.pauseMs === pauseMs && last.untouched === untouched;
+    const hasSameOutcome =
+      last?.kind === kind && last.pauseMs === pauseMs && last.untouched === untouched && last.deliveries === deliveries;
     if (last && hasSameOutcome && last.lastOffset + 1 === offset) last.lastOffset = offset;
-    else ofPartition.outcomes.push({ firstOffset: offset, lastOffset: offset, kind, pauseMs, untouched });
+    else ofPartition.outcomes.push({ firstOffset: offset, lastOffset: offset, kind, pauseMs, untouched, deliveries });
   }
   return [...partitions.values()];
 }

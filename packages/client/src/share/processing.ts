@@ -50,7 +50,7 @@ export class RecordProcessor {
   readonly #onDone: (record: RawRecord) => void;
   readonly #deadLetters: DeadLetterWriter | null;
   readonly #badRecords: BadRecords | null;
-  /** Finished records whose acknowledgement failed, so that they will be redelivered. Collected for one log line. */
+  /** Finished records whose acknowledgement failed, so that they may be redelivered. Collected for one log line. */
   readonly #failedAcks: HeldRecord[] = [];
   /** Whether any record has been processed yet, successfully or not. */
   #hasProcessedAny = false;
@@ -192,7 +192,7 @@ export class RecordProcessor {
     const others = records.length === 1 ? "" : ` and ${records.length - 1} more`;
     this.#cluster.logger.warn(
       { group: this.#subscription.group, topic, partition, offset: first.offset, count: records.length },
-      `the record of ${topic}-${partition} at offset ${first.offset}${others} was processed, but will be redelivered: ${message}`,
+      `the record of ${topic}-${partition} at offset ${first.offset}${others} was processed, but its acknowledgement was not confirmed, so it may be redelivered: ${message}`,
     );
   }
 

@@ -186,7 +186,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   ShareAcknowledgeCall: { group: "string", memberId: "string", partitions: "SharePartitionOutcomes[]", leaves: "bool", keepsAll: "bool", releasesUnstarted: "bool", started: "StartedRecord[]" },
   StartedRecord: { topicId: "bytes", partition: "uint32", offset: "uint64" },
   SharePartitionOutcomes: { topicId: "bytes", partition: "uint32", outcomes: "ShareOutcome[]" },
-  ShareOutcome: { firstOffset: "uint64", lastOffset: "uint64", kind: "ShareOutcome_Kind", pauseMs: "uint32", untouched: "bool" },
+  ShareOutcome: { firstOffset: "uint64", lastOffset: "uint64", kind: "ShareOutcome_Kind", pauseMs: "uint32", untouched: "bool", deliveries: "uint32?" },
   ShareAcknowledgeAnswer: { partitions: "SharePartitionOutcome[]" },
   SharePartitionOutcome: { topicId: "bytes", partition: "uint32", errorCode: "int32", errorMessage: "string", leader: "LeaderHint?" },
   ShareReclaimCall: { group: "string", memberId: "string", partitions: "ReclaimingPartition[]", maxWaitMs: "uint32" },

@@ -7343,9 +7343,12 @@ export interface ShareOutcome {
   pauseMs: number;
   /** With RELEASE: the delivery does not count, because the member has not begun with the record. */
   untouched: boolean;
+  /** The delivery count with which the member got the records. If it has got one of them again since, the outcome fails with
+   * INVALID_RECORD_STATE, so that a retry cannot end the later delivery. Absent: the outcome is for whichever delivery is in progress. */
+  deliveries: number | undefined;
 }
 export const ShareOutcome: MessageType<ShareOutcome> = messageType<ShareOutcome>({
-  empty: () => ({ firstOffset: 0, lastOffset: 0, kind: 0, pauseMs: 0, untouched: false }),
+  empty: () => ({ firstOffset: 0, lastOffset: 0, kind: 0, pauseMs: 0, untouched: false, deliveries: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareOutcome");
@@ -7365,12 +7368,16 @@ export const ShareOutcome: MessageType<ShareOutcome> = messageType<ShareOutcome>
         case 40:
           m.untouched = r.bool("ShareOutcome.untouched");
           break;
+        case 48:
+          m.deliveries = r.uint32("ShareOutcome.deliveries");
+          break;
         default:
           r.skip(tag, "ShareOutcome");
       }
     }
   },
   write: (w, m) => {
+    if (m.deliveries !== undefined) w.uint32(m.deliveries, "ShareOutcome.deliveries").tag(48);
     if (m.untouched) w.bool(m.untouched).tag(40);
     if (m.pauseMs !== 0) w.uint32(m.pauseMs, "ShareOutcome.pauseMs").tag(32);
     if (m.kind !== 0) w.int32(m.kind, "ShareOutcome.kind").tag(24);

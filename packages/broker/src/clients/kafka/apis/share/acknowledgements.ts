@@ -95,7 +95,15 @@ function outcomesOf(batches: readonly Batch[], mayRenew: boolean): pb.ShareOutco
       // Consecutive offsets of a batch with the same outcome are merged into one range.
       // `pauseMs` (delay the redelivery) and `untouched` (do not count this delivery) have no field in Kafka's request.
       if (at > 0 && previous?.kind === kind) previous.lastOffset = first;
-      else outcomes.push({ firstOffset: first, lastOffset: hasSingleType ? lastOffset : first, kind, pauseMs: 0, untouched: false });
+      else
+        outcomes.push({
+          firstOffset: first,
+          lastOffset: hasSingleType ? lastOffset : first,
+          kind,
+          pauseMs: 0,
+          untouched: false,
+          deliveries: undefined,
+        });
     }
   }
   return outcomes;

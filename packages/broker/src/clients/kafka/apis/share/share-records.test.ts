@@ -174,7 +174,9 @@ test("late acknowledgements are ignored below the start offset only, and only fo
   expect(await one.acknowledge(all(1, 2, RELEASE))).toBe("NONE");
   expect((await one.fetch(9)).taken).toContainEqual([2, 2, 2]);
 
-  const outcomes = [{ firstOffset: 0, lastOffset: 0, kind: pb.ShareOutcome_Kind.RENEW, pauseMs: 0, untouched: false }];
+  const outcomes = [
+    { firstOffset: 0, lastOffset: 0, kind: pb.ShareOutcome_Kind.RENEW, pauseMs: 0, untouched: false, deliveries: undefined },
+  ];
   const partitions = [{ topicId: uuidToBytes(rig.topicId), partition: 0, outcomes }];
   const { answer } = await rig.client().call("shareAcknowledge", {
     group: "workers",
