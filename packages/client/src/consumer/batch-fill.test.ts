@@ -55,6 +55,15 @@ describe.each(kinds)("%s with the option batch", (_, start) => {
     },
   );
 
+  test("when several partitions together have the records that count allows, they come without a wait", async () => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("t", 3);
+    for (const partition of [0, 1, 2]) await fill(cluster, "t", numbers(5), { partition });
+    const { sizes, running } = load(cluster, { records: 100, waitMs: HOUR_MS }, { count: 15 });
+    await cluster.run(running, 30_000);
+    expect(sizes).toEqual([5, 5, 5]);
+  });
+
   test("slow records come together after waitMs, and the wait is not committed, not a stall and not part of a transaction", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");

@@ -18,11 +18,11 @@ export interface BatchFillOptions {
   readonly clock: Clock;
   /** The first offset in the partition's buffer that is not decoded yet. */
   readonly firstUndecoded: (partition: Partition) => number;
-  /** Makes a reader that waits for records look again. */
+  /** Wakes the reader if it waits for records. */
   readonly wake: () => void;
 }
 
-/** The records in the first `length` fetched batches of a partition's buffer, of which `last` is the last. */
+/** How many records a partition's buffer had when it held `length` fetched batches and ended with `last`. */
 interface Count {
   length: number;
   last: FetchedBatch | undefined;
@@ -63,18 +63,22 @@ export class BatchFill {
 
   /** Whether the partition's buffer has too few records for a whole batch. */
   needsMore(partition: Partition): boolean {
+    return this.#bufferedRecords(partition) < this.limits.records;
+  }
+
+  #bufferedRecords(partition: Partition): number {
     const { batches } = partition;
     const first = batches[0]?.header;
-    if (first === undefined) return true;
+    if (first === undefined) return 0;
     let count = this.#counts.get(partition);
-    // The buffer has changed otherwise than by growing.
+    // The count is still valid if the buffer has only grown.
     if (count === undefined || batches[count.length - 1] !== count.last) count = { length: 0, last: undefined, records: 0 };
     for (const { header } of batches.slice(count.length)) count.records += header.recordCount;
     count.length = batches.length;
     count.last = batches.at(-1);
     this.#counts.set(partition, count);
     const leftOfFirst = Math.min(first.recordCount, first.lastOffset + 1 - this.#options.firstUndecoded(partition));
-    return count.records - first.recordCount + leftOfFirst < this.limits.records;
+    return count.records - first.recordCount + leftOfFirst;
   }
 
   /**
@@ -82,10 +86,11 @@ export class BatchFill {
    * @param isFailing whether reading is about to fail, so that no more records will come
    */
   update(all: readonly Partition[], isFailing: boolean): void {
-    const { batch, clock, prefetchBytes, wake } = this.#options;
+    const { batch, budget, clock, prefetchBytes, wake } = this.#options;
     const nowMs = clock.monotonicMs();
     let wakeMs = Number.POSITIVE_INFINITY;
     let fillingBytes = 0;
+    let fillingRecords = 0;
     let largest: Partition | undefined;
     for (const partition of all) {
       const dueMs = (partition.batches[0]?.receivedMs ?? Number.NEGATIVE_INFINITY) + batch.waitMs;
@@ -93,10 +98,11 @@ export class BatchFill {
       if (!partition.isFilling) continue;
       wakeMs = Math.min(wakeMs, dueMs);
       fillingBytes += partition.bufferedBytes;
+      fillingRecords += this.#bufferedRecords(partition);
       if (partition.bufferedBytes > (largest?.bufferedBytes ?? 0)) largest = partition;
     }
-    // Nothing is fetched while the buffer is full, so no batch could grow.
-    if (largest !== undefined && fillingBytes >= prefetchBytes) largest.isFilling = false;
+    // Waiting is pointless if the buffer is full, because nothing more is fetched, or if it has all the records that `count` allows.
+    if (largest !== undefined && (fillingBytes >= prefetchBytes || fillingRecords >= budget.left)) largest.isFilling = false;
     this.#timer?.cancel();
     this.#timer = wakeMs === Number.POSITIVE_INFINITY ? null : clock.after(Math.ceil(wakeMs - nowMs), wake);
   }
