@@ -59,10 +59,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #signal: AbortSignal | undefined;
   /** Makes the client forget this consumer. */
   readonly #onClosed: () => void;
-  /** Undoes `#onClosed`, and returns false if the client is closed. null if the consumer's owner must not forget it before `close`. */
+  /** Makes the client hold this consumer again; returns false if the client is closed. If null, only `close` calls `#onClosed`. */
   readonly #onRestart: (() => boolean) | null;
   /** Whether the last loop or run has reached `until: "end"` or `count`, and no seek has followed. */
   #hasFinishedReading = false;
+  /** The monotonic time at which the consumer last finished reading. */
+  #finishedMs = 0;
   /** The source does not stop during a commit. */
   #commitsInProgress = 0;
   #closed: Promise<void> | null = null;
@@ -98,10 +100,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       onDecodeError: this.#settings.onDecodeError,
       closing: this.#closing.signal,
       signal: options.signal,
+      beforeBegin: () => this.#beforeReading(),
       onActiveChange: (isActive) => {
         // That of an earlier run with a database lasts until now, because the last commit comes after the run.
         if (isActive && this.#commits !== null) this.#commits.metadataOf = null;
-        if (isActive) this.#hasFinishedReading = false;
+        if (isActive && this.#source.stopped === null) this.#hasFinishedReading = false;
         this.#groupPartitions?.setReaderActive(isActive);
         if (isActive && !this.#source.signal.aborted) this.#stallWatch.start();
         else this.#stallWatch.stop();
@@ -125,7 +128,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     const { membership: group } = this.#settings;
     const commits = this.#commits;
     if (group === null || commits === null) return new AssignedPartitions({ ...source, commits });
-    return new GroupPartitions({ ...source, commits, group, consumer: this, rebalanceScope: this.#rebalanceScope });
+    const onLeftIdle = (): void => void this.#stopIfFinished();
+    return new GroupPartitions({ ...source, commits, group, consumer: this, rebalanceScope: this.#rebalanceScope, onLeftIdle });
   }
 
   /** Starts the timer and the listeners that last until the source stops. */
@@ -479,20 +483,34 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   async #partitionsToSeek(): Promise<Partitions> {
     this.#hasFinishedReading = false;
-    this.#source.isAtEnd = false;
     if (this.#source.stopped !== null) await this.#restart();
     this.#groupPartitions?.allowRejoin();
     return await this.#startedPartitions();
   }
 
+  #beforeReading(): void {
+    if (this.#source.stopped === null) return;
+    // The client has forgotten this consumer, so it has not closed it.
+    if (this.#cluster.closing.aborted) void this.close();
+    // A timer job may use one consumer for all its runs.
+    else if (this.#hasBeenIdle && !this.#reader.hasReachedCount) void this.#restart();
+  }
+
+  /** A member without a reader for `rebalanceTimeoutMs` gives up its partitions with their end offsets, whether it has finished or not. */
+  get #hasBeenIdle(): boolean {
+    const { membership } = this.#settings;
+    return membership !== null && this.#cluster.host.clock.monotonicMs() - this.#finishedMs >= membership.rebalanceTimeoutMs;
+  }
+
   async #afterReading(): Promise<void> {
     const source = this.#source;
-    if (this.#closed !== null || this.#reader.isActive || !source.hasStarted) return;
-    this.#hasFinishedReading = this.#reader.hasReachedCount || (source.isAtEnd && source.partitions.finished);
-    if (!this.#hasFinishedReading || source.stopped !== null) return;
+    if (this.#closed !== null || this.#reader.isActive || !source.hasStarted || source.stopped !== null) return;
+    this.#hasFinishedReading = this.#reader.hasReachedCount || source.isAtEnd;
+    if (!this.#hasFinishedReading) return;
+    this.#finishedMs = this.#cluster.host.clock.monotonicMs();
     if (this.#settings.autoCommit) {
       const limit = deadline(this.#cluster.host.clock, this.#cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit");
-      // After a failure the consumer goes on with its periodic commits, which report it.
+      // After a failure the periodic commits try again, and log their errors.
       const isCommitted = await this.#storeProcessed(limit.signal).then(
         () => true,
         () => false,
@@ -503,8 +521,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     await this.#stopIfFinished();
   }
 
-  /** Gives up everything that the consumer holds, if it has finished reading and no commit is due.
-   * @returns null if it goes on; else a promise that resolves once it has left its group, and never rejects */
+  /** Stops the source and makes the client forget the consumer, if it has finished reading and no commit is due.
+   * @returns null if it does not stop; else a promise that resolves once it has left its group, and never rejects */
   #stopIfFinished(): Promise<void> | null {
     const source = this.#source;
     if (!this.#hasFinishedReading || this.#commitsInProgress > 0 || this.#closed !== null || source.stopped !== null) return null;
@@ -518,13 +536,13 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     });
   }
 
-  /** Lets a consumer that has stopped go on. In `onRevoked` it does nothing, because the consumer still has its partitions there. */
+  /** Starts a stopped source again. In `onRevoked` it does nothing, because the consumer still has its partitions there. */
   async #restart(): Promise<void> {
     const source = this.#source;
     if (source.stopped?.hasLeft === false) await this.#rebalanceScope.waitUnlessAwaitedByCallback(source.stopped.left);
     if (source.stopped?.hasLeft !== true || this.#closed !== null) return;
     if (this.#signal?.aborted === true || this.#onRestart?.() === false) return await this.close();
-    source.restart();
+    source.restart({ keepsOffsets: !this.#hasBeenIdle });
     source.group?.setReaderActive(this.#reader.isActive);
     this.#attach();
   }

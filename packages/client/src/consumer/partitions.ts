@@ -101,7 +101,7 @@ export class Partitions {
     this.#predecessors = new Map(partitions.map((partition) => [partition.label, partition]));
     this.#allPaused = previous.#allPaused;
     for (const [label, paused] of previous.#pausedByLabel) this.#pausedByLabel.set(label, paused);
-    for (const { label } of partitions) this.#removedLabels.add(label);
+    for (const label of previous.#removedLabels) this.#removedLabels.add(label);
     this.#ready.decodesLazily = previous.#ready.decodesLazily;
   }
 

@@ -32,13 +32,15 @@ export interface ReaderOptions {
   readonly closing: AbortSignal;
   /** The signal of the caller, which closes the consumer too. */
   readonly signal: AbortSignal | undefined;
+  /** Called before a loop or `run` begins. It may close the consumer. */
+  readonly beforeBegin: () => void;
   /** Called when a loop or `run` begins and ends. */
   readonly onActiveChange: (isActive: boolean) => void;
   /** Called by `runExactlyOnce` once every former process with the same transactional id is fenced. */
   readonly onFenced: (transactionalId: string) => void;
   /** Does the final commit of a closed consumer. Called once the last record is processed. */
   readonly finishClose: () => Promise<void>;
-  /** Called when a loop or run has ended without an error, which waits for it. Never rejects. */
+  /** Called when reading has ended without an error. The loop or run waits for it. Never rejects. */
   readonly afterEnd: () => Promise<void>;
 }
 
@@ -243,7 +245,8 @@ export class Reader<R> {
   }
 
   #begin(): void {
-    const { closing, signal } = this.#options;
+    const { closing, signal, beforeBegin } = this.#options;
+    beforeBegin();
     // Reading from a closed consumer is an error, unless the caller's signal has closed it. In that case the loop or run just ends at once.
     if (closing.aborted && signal?.aborted !== true) throw new ClosedError("read", "this consumer");
     if (this.#reading) throw new ClosedError("read", "this consumer", "already being read by another loop or run");

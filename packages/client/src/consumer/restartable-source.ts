@@ -25,8 +25,8 @@ export class RestartableSource implements PartitionSource {
   #lifetime: Lifetime;
   #current: PartitionSource;
   #stopped: Stopped | null = null;
-  /** Whether the last call of {@link next} has found the end of `until: "end"`. */
-  isAtEnd = false;
+  /** The partitions that were read to their end when {@link next} found the end of `until: "end"`; null if its last call did not. */
+  #readToEnd: readonly Partition[] | null = null;
 
   /** @param create its signal aborts when that source stops, or the consumer closes */
   constructor(create: (signal: AbortSignal) => PartitionSource, closing: AbortSignal) {
@@ -58,15 +58,24 @@ export class RestartableSource implements PartitionSource {
     return this.#current.hasStarted;
   }
 
+  /**
+   * Whether the reader has reached `until: "end"`, and no partition has been moved back since. A partition that arrives at the last moment,
+   * from a member that has finished first, does not count.
+   */
+  get isAtEnd(): boolean {
+    const held = new Set(this.partitions.all);
+    return this.#readToEnd?.every((partition) => partition.finished || !held.has(partition)) === true;
+  }
+
   start(): Promise<void> {
     return this.#stopped === null ? this.#current.start() : Promise.resolve();
   }
 
   async next(signal?: AbortSignal): Promise<Cursor | null> {
     if (this.#stopped !== null) return null;
-    this.isAtEnd = false;
+    this.#readToEnd = null;
     const cursor = await this.#current.next(signal);
-    this.isAtEnd = cursor === null && signal?.aborted !== true;
+    if (cursor === null && signal?.aborted !== true) this.#readToEnd = this.partitions.all.filter(({ finished }) => finished);
     return cursor;
   }
 
@@ -89,15 +98,17 @@ export class RestartableSource implements PartitionSource {
     return left;
   }
 
-  /** Replaces the source that has stopped and left its group. */
-  restart(): void {
+  /** Replaces the source that has stopped and left its group.
+   * @param options.keepsOffsets whether partitions keep their positions and end offsets, or start like newly assigned ones */
+  restart({ keepsOffsets }: { readonly keepsOffsets: boolean }): void {
     assert(this.#stopped?.hasLeft === true, "a source is restarted before it has left its group");
     const previous = this.partitions;
     this.#lifetime = new Lifetime(this.#closing);
     this.#current = this.#create(this.signal);
-    this.partitions.continueFrom(previous, this.#stopped.partitions);
+    this.partitions.continueFrom(previous, keepsOffsets ? this.#stopped.partitions : []);
     for (const partition of this.#stopped.partitions) partition.revoke();
     this.#stopped = null;
+    this.#readToEnd = null;
   }
 }
 

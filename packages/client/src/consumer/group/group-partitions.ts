@@ -25,7 +25,10 @@ const LAST_RECORD_TIMEOUT_MS = 30_000;
 /** With `until: "end"`, a consumer that has read its own partitions checks the progress of the other members at this interval. */
 const END_CHECK_INTERVAL_MS = 500;
 
-type GroupPartitionsOptions = Omit<HandoverOptions, "partitions" | "member" | "onReady">;
+interface GroupPartitionsOptions extends Omit<HandoverOptions, "partitions" | "member" | "onReady"> {
+  /** Called when the consumer has left its group for lack of a reader. */
+  readonly onLeftIdle: () => void;
+}
 
 /** What the callers of `start` wait for. */
 class JoinAttempt {
@@ -348,6 +351,7 @@ export class GroupPartitions implements PartitionSource {
     cluster.logger.error({ group: group.group }, what);
     this.partitions.droppedRecords.onLeftIdle();
     this.#dispatch({ kind: "idle" });
+    void this.#left.then(this.#options.onLeftIdle);
   }
 
   async #leave(): Promise<void> {
