@@ -134,15 +134,15 @@ export class Health {
   #leftoverLogs(): string[] {
     const { partitions } = this.#invariants.metadata;
     // A log is left over if a serving node has it without being one of its replicas. The exception is a deleted topic (not in `partitions`)
-    // on a node that was restored from an old copy: that node is never told again to remove the log.
-    return this.#cluster.allMachines.flatMap(({ nodeId, logs, serving, restoredFromCopy, gone }) =>
+    // on a node that is never told to remove the log.
+    return this.#cluster.allMachines.flatMap(({ nodeId, logs, serving, keepsDeletedLogs, gone }) =>
       [...logs.logs.keys()]
         .filter(
           (log) =>
             serving &&
             !gone &&
             partitions.get(log)?.record.replicas.includes(nodeId) !== true &&
-            (!restoredFromCopy || partitions.has(log)),
+            (!keepsDeletedLogs || partitions.has(log)),
         )
         .map((log) => `${this.#invariants.nameOf(log)} at node ${nodeId}`),
     );

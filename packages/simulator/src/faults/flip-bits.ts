@@ -9,9 +9,11 @@ interface StoredData {
 
 /**
  * Flips one or two random bits under the data directory of a simulated node: each in a non-empty file, or in a value of a key-value store.
+ * @returns the paths of the damaged files
  */
-export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom): Promise<void> {
-  if (!(await disk.exists(DATA_DIRECTORY))) return;
+export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom): Promise<string[]> {
+  const damaged: string[] = [];
+  if (!(await disk.exists(DATA_DIRECTORY))) return damaged;
   const found: StoredData = { files: [], stores: [] };
   await collect(disk, DATA_DIRECTORY, found);
   for (let count = 1 + random.below(2); count > 0; count -= 1) {
@@ -24,8 +26,11 @@ export async function flipBits({ disk, stores }: MemoryHost, random: SeededRando
       continue;
     }
     const chosen = found.files[random.below(Math.max(1, found.files.length))];
-    if (chosen !== undefined) disk.flipBit(chosen.path, random.below(chosen.size), random.below(8));
+    if (chosen === undefined) continue;
+    disk.flipBit(chosen.path, random.below(chosen.size), random.below(8));
+    damaged.push(chosen.path);
   }
+  return damaged;
 }
 
 async function collect(disk: MemoryHost["disk"], directory: string, found: StoredData): Promise<void> {

@@ -98,7 +98,10 @@ const injections: Record<FaultKind, Injection> = {
     machine.damaged = true;
     await delay(clock, forMs);
     // The callback changes the disk before the node starts.
-    await cluster.start(node, (host) => flipBits(host, random));
+    await cluster.start(node, async (host) => {
+      const damaged = await flipBits(host, random);
+      if (damaged.some((path) => path.endsWith("/log/directory.id"))) machine.keepsDeletedLogs = true;
+    });
   },
   async "emptied disk"({ node, forMs }, { cluster, clock, mayLoseData }) {
     if (!mayLoseData(node)) return;

@@ -47,7 +47,7 @@ export async function restoreStaleDisk(fault: Fault, context: FaultContext): Pro
   await cluster.start(node, async ({ disk }) => {
     if (!isHarmless) return;
     disk.restoreSnapshot(snapshot);
-    machine.restoredFromCopy = true;
+    machine.keepsDeletedLogs = true;
     machine.logs.clear();
     await machine.logs.loadFromDisk(disk, `${DATA_DIRECTORY}/log`, logs);
   });

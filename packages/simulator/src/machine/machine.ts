@@ -40,10 +40,10 @@ export class Machine {
   /** Whether bits of its files have flipped. The node may not have noticed all of that yet. */
   damaged = false;
   /**
-   * Whether an old copy of its disk was restored. The copy may bring back the logs of deleted topics. Those logs stay forever: the node has
-   * already confirmed their removal once, so it is not told again to remove them.
+   * Whether the logs of deleted topics may stay forever, because nobody tells the node to remove them. An old copy of its disk brings back
+   * logs whose removal it has confirmed already. And after damage to its directory id, a deletion names another directory.
    */
-  restoredFromCopy = false;
+  keepsDeletedLogs = false;
   /** Whether the machine is permanently lost. It is never started, resumed or connected again. */
   gone = false;
   /** How far the machine's wall clock is off. */
@@ -141,7 +141,7 @@ export class Machine {
     if (!(await host.disk.exists(DATA_DIRECTORY))) {
       this.logs.clear();
       this.damaged = false;
-      this.restoredFromCopy = false;
+      this.keepsDeletedLogs = false;
     }
     await this.logs.beforeStart(host.disk, `${DATA_DIRECTORY}/log`).catch((error: unknown) => {
       if (!host.crashed) throw error;
