@@ -2,10 +2,10 @@ import type { pb } from "@ottla/protocol";
 import type { Clock } from "@ottla/runtime";
 
 /**
- * A broker stops reading a stream while 100 of its calls are in flight. A member has one long poll in flight, and at times a second call, so
- * this many members leave room for all other calls.
+ * A broker stops reading a stream while 100 of its calls are in flight. A share consumer has two long polls in flight, at times an
+ * acknowledgement, and another long poll after its partitions have changed. So this many members leave room for all other calls.
  */
-const MEMBERS_PER_STREAM = 32;
+const MEMBERS_PER_STREAM = 20;
 /** Longer than a heartbeat waits at the broker. A consumer that is silent for longer has left, or sends its heartbeats to another broker. */
 const FORGET_CONSUMER_MS = 15_000;
 
@@ -26,7 +26,7 @@ export class MemberStreams {
   streamFor(call: pb.CallRequest["call"]): number {
     if (call.case === "consumerHeartbeat") return this.#place(call.value.memberId, FORGET_CONSUMER_MS);
     // A share consumer does not fetch while it is busy, but it tells each broker when it leaves.
-    if (call.case === "shareFetch") return this.#place(call.value.memberId, Number.POSITIVE_INFINITY);
+    if (call.case === "shareFetch" || call.case === "shareReclaim") return this.#place(call.value.memberId, Number.POSITIVE_INFINITY);
     if (call.case !== "shareAcknowledge") return 0;
     const member = this.#members.get(call.value.memberId);
     if (call.value.leaves) this.#members.delete(call.value.memberId);

@@ -143,7 +143,6 @@ export class LockRenewer {
     held.node = node;
     held.leaderEpoch = leaderEpoch;
     this.#started.updateLeaderEpoch(held);
-    this.nodes.add(node);
   }
 
   /** Sends an outcome to the broker that has the record's lock, and follows the lock to a new leader.

@@ -100,6 +100,7 @@ export class Reclaimer {
     // The broker may stay silent for the whole long poll without being suspected to be down.
     const limits = { ...untilSilentFor(silenceMs), node, attemptMs: silenceMs, suspectAfterMs: silenceMs, once: true, signal };
     let pauseMs = RETRY_MS;
+    this.#locks.nodes.add(node);
     try {
       const answer = await this.#cluster.call("shareReclaim", { case: "shareReclaim", value }, limits);
       for (const answered of answer.partitions) {
