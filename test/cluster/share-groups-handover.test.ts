@@ -183,3 +183,18 @@ test("a worker that has been closing for longer than its session keeps its last 
   await cluster.clock.advance(10_000);
   expect(cluster.runs()).toEqual(["a 1"]);
 });
+
+test("a worker keeps its jobs although new jobs have used up the partition's locks before it reaches the new leader", async () => {
+  await using cluster = await withJobs();
+  await cluster.send({ value: "old" });
+  const late = await cluster.startWorker("late", { concurrency: 1 });
+  await cluster.startWorker("waiting", { concurrency: 2_000 });
+  late.cutOff(true);
+  await cluster.clock.run(cluster.stop(await cluster.leader()));
+  await cluster.send(...Array.from({ length: 2_000 }, () => ({ value: "new" })));
+  await cluster.clock.advance(1_000);
+  expect(cluster.jobs).toHaveLength(2_001);
+  late.cutOff(false);
+  await cluster.clock.advance(10_000);
+  expect(cluster.runs().filter((run) => run.startsWith("old"))).toEqual(["old 1"]);
+});

@@ -265,6 +265,7 @@ export class Deliveries {
 
   /**
    * Locks records for a member that got them from an earlier leader. A record's delivery count does not rise, because the delivery goes on.
+   * The limit of locked records does not apply, because newer records may have used it up before the member reached this leader.
    * @param mayDisplace whether a later delivery takes the lock from an earlier one. That is right while all locks are reclaimed ones: the
    *   member of the earlier delivery had lost its lock without knowing it.
    * @returns the deliveries whose lock the member holds now
@@ -283,7 +284,7 @@ export class Deliveries {
       if (record.member === member && record.deliveries === deliveries) return true;
       // Unless the count is higher, that delivery has ended: its lock expired, or the member released the record.
       if (deliveries <= record.deliveries || deliveries > Math.max(limits.deliveries, record.deliveries + 1)) return false;
-      if (record.member === null ? this.#locked.size >= limits.taken || !this.#takeTurnOfKey(record) : !mayDisplace) return false;
+      if (record.member === null ? !this.#takeTurnOfKey(record) : !mayDisplace) return false;
       // The stored end of a pause is rounded up, and clocks differ, so a record that was delivered may still be waiting here.
       hasEndedWait ||= record.pause !== null || record.notBeforeMs > 0;
       this.#available.delete(record);

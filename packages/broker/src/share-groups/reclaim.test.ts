@@ -32,9 +32,9 @@ test("if a stale member reclaims a record first, the member with the later deliv
   expect([state.firstNotHeld("stale", 0, 0), state.firstNotHeld("current", 0, 0)]).toEqual([0, null]);
 });
 
-test("members cannot reclaim more locks than the partition allows, but may repeat a request", () => {
+test("a member may reclaim more locks than the partition allows, and may repeat a request", () => {
   const state = restored();
-  expect([0, 1, 2, 1].map((offset) => reclaims(state, "one", offset, 2))).toEqual([true, true, false, true]);
+  expect([0, 1, 2, 1].map((offset) => reclaims(state, "one", offset, 2))).toEqual([true, true, true, true]);
 });
 
 test("with key order, only one record of a key can be reclaimed, and no other is delivered", () => {
