@@ -264,10 +264,10 @@ export class Deliveries {
   }
 
   /**
-   * Locks records for a member that got them from an earlier leader. A record's delivery count does not rise, because the delivery goes on.
+   * Gives a member back the locks that it got from an earlier leader. The delivery goes on, so its count does not rise.
    * The limit of locked records does not apply, because newer records may have used it up before the member reached this leader.
-   * @param mayDisplace whether a later delivery takes the lock from an earlier one. That is right while all locks are reclaimed ones: the
-   *   member of the earlier delivery had lost its lock without knowing it.
+   * @param mayDisplace whether a claim with a higher delivery count takes the lock from another member. That is right during the
+   *   handover, when the other member can only have reclaimed a lock that had expired without its knowledge.
    * @returns the deliveries whose lock the member holds now
    */
   reclaim<Claim extends AcquiredRecord>(

@@ -64,7 +64,7 @@ export class SharePartition implements WaitingFetch {
   readonly partition: Partition;
   /** Set by simulations, which check the locks. */
   observer: LockObserver | null = null;
-  /** Called when the leadership, the log or the topic has changed. */
+  /** The waiting ShareReclaim calls. Each is woken when the leadership, the log or the topic has changed. */
   readonly watchers = new Set<() => void>();
   readonly #components: ShareComponents;
   readonly #fence: WriteFence;
@@ -139,6 +139,7 @@ export class SharePartition implements WaitingFetch {
     // The group has no write yet, so make the first write store its start offset.
     if (write === 0) deliveries.markStartUnreported();
     const opened = new SharePartition(components, group, source, fence, deliveries);
+    // Members can hold earlier locks only if an earlier leader wrote the progress.
     if (!hasBegun || write === 0 || progress.leaderEpoch === leaderEpoch) return opened;
     opened.#inheritedEnd = progress.end;
     if (reclaimingMembers.length > 0)
@@ -181,8 +182,8 @@ export class SharePartition implements WaitingFetch {
   }
 
   /**
-   * Whether a request or a handover of locks waits, or any record is locked, waits for its delivery time or a retry, waits for the object store or the dead-letter
-   * topic, or blocks its key.
+   * Whether a request is waiting, a handover of locks is under way, or any record is locked, blocks its key, or waits for its delivery
+   * time, a retry, the object store or the dead-letter topic.
    */
   get isBusy(): boolean {
     const { lockedCount, delayedCount, hasSetAside, hasDead, hasBlockedKeys } = this.#deliveries;
@@ -268,7 +269,7 @@ export class SharePartition implements WaitingFetch {
     return this.#handover !== null && this.#deliveries.setAsideCount >= this.#limits().taken;
   }
 
-  /** Locks the records that a member got from earlier leaders, and notes that the member has no others.
+  /** Gives a member back the locks that it got from earlier leaders. The handover then no longer waits for that member.
    * @returns the offsets whose lock the member does not get, because the group has `finished` them or for another reason (`lost`)
    * @throws ProtocolError when this broker does not lead any more, or cannot read the records yet */
   async reclaim(member: string, locks: readonly pb.ReclaimedLock[]): Promise<Pick<pb.ReclaimedPartition, "lost" | "finished">> {

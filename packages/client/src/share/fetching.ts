@@ -147,7 +147,7 @@ export class ShareFetcher {
       );
       cluster.metadata.requestRefresh();
       await delay(cluster.host.clock, RETRY_MS);
-      // The failure may also have cost the response to a release, whose retry must not meet a new lock of the same record.
+      // The response to a release may have been lost too. If the next fetch got that record again, the retry would end the new lock.
       await acknowledger.idle(node);
     }
   }

@@ -21,7 +21,7 @@ export class LockRenewer {
   readonly #held = new Set<HeldRecord>();
   /** The records that have run, until a leader has confirmed their outcome. */
   readonly #unconfirmed = new Set<HeldRecord>();
-  /** By {@link recordKey}, the records whose release is not confirmed. The broker may deliver them again before it confirms that. */
+  /** By {@link recordKey}, the records whose release is not confirmed. The broker may deliver them again meanwhile. */
   readonly #releasing = new Map<string, HeldRecord>();
   /** One timer for all outcomes that wait, which may be thousands. */
   #pause: Promise<void> | null = null;
@@ -71,7 +71,7 @@ export class LockRenewer {
 
   /** Stops renewing the lock of a record and acknowledges it. Resolves as {@link Acknowledger.acknowledge} does. */
   async acknowledge(held: HeldRecord, outcome: Outcome): Promise<ProtocolError | null> {
-    // A new leader needs no word of a release that leaves the record as it was before this delivery.
+    // An untouched release without a pause changes nothing that is stored, so it need not be sent to a new leader.
     const changesNothing = outcome.untouched === true && outcome.pauseMs === undefined;
     if (this.#held.delete(held) && !changesNothing) this.#unconfirmed.add(held);
     const key = outcome.kind === pb.ShareOutcome_Kind.RELEASE ? recordKey(held) : null;
@@ -146,7 +146,7 @@ export class LockRenewer {
   }
 
   /** Sends an outcome to the broker that has the record's lock, and follows the lock to a new leader.
-   * @param kept the set in which the record stays as long as the outcome is worth sending */
+   * @param kept the retries end once the record has left this set, as when its lock is lost */
   async #sendToLeader(held: HeldRecord, outcome: Outcome, withinMs: number, kept: ReadonlySet<HeldRecord>): Promise<ProtocolError | null> {
     const { clock } = this.#cluster.host;
     const untilMs = clock.monotonicMs() + withinMs;

@@ -20,8 +20,8 @@ interface Leadership {
 
 /**
  * Moves the locks of a share consumer to the new leaders of their partitions. A new leader waits only briefly for that, and a consumer
- * whose callbacks are all busy sends no fetch that would tell it of the change. So each leader always has a request that returns when its
- * leadership ends. The same request tells a new leader that it need not wait for this member.
+ * whose callbacks are all busy sends no fetch that would tell it of the change. So the consumer keeps a request waiting at each leader,
+ * which returns when that leadership ends. The same request tells a new leader that it need not wait for this member.
  */
 export class Reclaimer {
   readonly #cluster: Cluster;

@@ -20,7 +20,7 @@ export function limitReclaimedLocks(call: pb.ShareReclaimCall): void {
 }
 
 /**
- * ShareReclaim: locks the records for a member that it got from earlier leaders. A call without locks waits until the leadership of one of
+ * ShareReclaim: gives a member back the locks that it got from earlier leaders. A call without locks waits until the leadership of one of
  * its partitions ends, so that a member that is too busy to fetch learns of that too.
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST, UNSUPPORTED_VERSION; errors of single partitions are in the answer
  */
@@ -32,7 +32,7 @@ export async function shareReclaim(
   requireShareGroups(components);
   requireRight(components, context, requiredRights.shareReclaim, "group", call.group);
   if (call.memberId === "") throw new ProtocolError("INVALID_REQUEST", "A request to reclaim locks needs a member id");
-  // A call that may not wait can come from the thread of a blocked worker, whose connection says nothing about the worker's life.
+  // The lock thread of a blocked worker sends this call without a wait. The end of its connection does not mean that the worker has died.
   const memberLeft = call.maxWaitMs > 0 ? components.shareGroups.noteFetch(context.signal, call.group, call.memberId) : null;
   const { answered, opened } = await reclaimAll(components, context, call);
   if (answered.length > 0 || memberLeft === null) return { partitions: answered };
