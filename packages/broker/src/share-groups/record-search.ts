@@ -86,7 +86,7 @@ export class RecordSearch {
   async findUntil(wanted: number, requireOpen: () => void): Promise<void> {
     for (;;) {
       requireOpen();
-      while (this.#deliveries.hasDueBacklog && !this.#isFull) this.#addCounted(() => this.#deliveries.takeFromBacklog());
+      this.#takeDueBacklog();
       const { availableCount, firstUnseenOffset } = this.#deliveries;
       // Even if records are available: those that no worker can read become available again and again.
       if (this.#isFull) return this.#warnOfLimit();
@@ -110,6 +110,7 @@ export class RecordSearch {
   async findThrough(offset: number, requireOpen: () => void): Promise<void> {
     for (;;) {
       requireOpen();
+      this.#takeDueBacklog();
       const { firstUnseenOffset } = this.#deliveries;
       if (firstUnseenOffset > offset || this.#isFull || firstUnseenOffset >= this.#readableEnd()) return;
       await (this.#runningScan ??= this.#findNext(offset + 1 - firstUnseenOffset).finally(() => (this.#runningScan = null)));
@@ -124,6 +125,10 @@ export class RecordSearch {
     this.#logStart = startOffset;
     this.#deliveries.finishRemovedBelow(startOffset);
     return true;
+  }
+
+  #takeDueBacklog(): void {
+    while (this.#deliveries.hasDueBacklog && !this.#isFull) this.#addCounted(() => this.#deliveries.takeFromBacklog());
   }
 
   #warnOfLimit(): void {

@@ -1,4 +1,4 @@
-import { errorName, limits, pb, uuidToBytes } from "@ottla/protocol";
+import { errorName, limits, pb, SHARE_BACKLOG_MARK_MS, uuidToBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { kafkaRig } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
 
@@ -28,4 +28,22 @@ test("a request may name 100,000 locks, but not one more", async () => {
   const offsets = (length: number): number[] => Array.from({ length }, (_, offset) => offset);
   expect(await reclaim(offsets(limits.namedItems))).toEqual([{ lost: limits.namedItems }]);
   expect(await reclaim(offsets(limits.namedItems + 1))).toBe("MESSAGE_TOO_LARGE");
+});
+
+test("a member gets back the lock of a record that is stored as the backlog of a batch that the broker cannot open", async () => {
+  const { controller, topicId, host, client } = await kafkaRig({ batches: 3 });
+  const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
+  const earlierEpoch = controller.brokerEpoch;
+  const leaderEpoch = earlierEpoch + 1;
+  const backlog = { starts: [1], lengths: [2], deliveries: [0], notBeforeMs: [SHARE_BACKLOG_MARK_MS], pausedUntilMs: [], pauseMs: [] };
+  controller.shareProgress = {
+    progress: { ...place, end: 3, reset: 0, leaderEpoch: earlierEpoch, write: 1 },
+    blocks: [{ ...place, block: 0, ...backlog }],
+  };
+  const elected = controller.partition(topicId, 0, { leaderEpoch, partitionEpoch: 1, completeSinceEpoch: 0 });
+  controller.commit({ case: "partition", value: elected });
+  await host.clock.advance(100);
+  const partitions = [{ ...place, leaderEpoch, locks: [{ offset: 2, deliveries: 1, leaderEpoch: earlierEpoch }] }];
+  const { answer } = await client().call("shareReclaim", pb.ShareReclaimCall.create({ group: "workers", memberId: "one", partitions }));
+  expect(answer).toMatchObject({ value: { partitions: [{ errorCode: 0, lost: [], finished: [] }] } });
 });
