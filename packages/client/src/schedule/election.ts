@@ -22,6 +22,9 @@ const PERMANENT: readonly ErrorName[] = [
   "INVALID_TRANSACTION_TIMEOUT",
 ];
 
+/** A failure after this long in the group counts as the first one again. */
+const FORGET_FAILURES_MS = 600_000;
+
 /**
  * Takes part in the election until the signal aborts or no tick is left. After a failure it leaves the group for a while, so that a process
  * without that fault takes over.
@@ -33,6 +36,7 @@ export async function runSchedule(client: ClientContext, settings: RunSettings, 
   let hasStarted = false;
   let failures = 0;
   while (!signal.aborted) {
+    const startMs = cluster.host.clock.monotonicMs();
     try {
       await ensureTopic(cluster, topic, signal);
       hasStarted = true;
@@ -41,6 +45,8 @@ export async function runSchedule(client: ClientContext, settings: RunSettings, 
       if (signal.aborted && !(error instanceof TickFailure)) return;
       if (error instanceof OptionError) throw error;
       if (error instanceof ProtocolError && (PERMANENT.includes(error.error) || (!hasStarted && !error.retriable))) throw error;
+      // A standby sends no tick that would reset the count.
+      if (cluster.host.clock.monotonicMs() - startMs > FORGET_FAILURES_MS) failures = 0;
       failures++;
       // Any other failure is only a warning the first time, because a process that was frozen and replaced always fails once.
       const level = error instanceof TickFailure || failures > 1 ? "error" : "warn";
