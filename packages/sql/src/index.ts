@@ -1,8 +1,10 @@
 export { fromMysql2, fromPGlite, fromPostgresJs } from "./adapters/drivers.ts";
-export { fromMikroOrm, fromSequelize, fromTypeOrm, type TypeOrmOptions } from "./adapters/orms.ts";
+export { fromMikroOrm } from "./adapters/mikro-orm.ts";
+export { fromSequelize } from "./adapters/orms.ts";
 export { fromPg } from "./adapters/pg.ts";
 export { fromDrizzle, fromKnex, fromKysely, fromPrisma, fromPrisma8 } from "./adapters/query-builders.ts";
 export { fromSqlite } from "./adapters/sqlite.ts";
+export { fromTypeOrm, type TypeOrmOptions } from "./adapters/typeorm.ts";
 export { Database } from "./database.ts";
 export { SqlError } from "./errors.ts";
 export { createOutbox, type Outbox, type OutboxOptions, type RelayOptions } from "./outbox/outbox.ts";
