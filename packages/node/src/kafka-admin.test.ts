@@ -470,6 +470,22 @@ describe("partitions", () => {
     expect(described?.partitions[0]).toMatchObject({ replicaNodes: [3, 2] });
   });
 
+  test("keep their replication factor if the request does not allow a change, also while they move", async () => {
+    await create("kept", placed);
+    const move = async (replicas: number[] | null) => {
+      const topics = [{ name: "kept", partitions: [{ partitionIndex: 0, replicas }] }];
+      const response = await ask(apis.alterPartitionReassignments, 1, { allowReplicationFactorChange: false, topics }, 2);
+      expect(response).toMatchObject({ errorCode: 0, allowReplicationFactorChange: false });
+      return response.responses[0]?.partitions[0]?.errorCode;
+    };
+    const rejected = errors.INVALID_REPLICATION_FACTOR.code;
+    expect([await move([1]), await move([1, 2, 3])]).toEqual([rejected, rejected]);
+    expect((await describeTopics(["kept"]))[0]?.partitions).toMatchObject([{ replicaNodes: [1, 2] }]);
+    // Without broker 3 the reassignment cannot complete.
+    await hosts[0].clock.run(nodes[2]!.close());
+    expect([await move([3, 2]), await move([1, 2, 3]), await move([2, 3]), await move(null)]).toEqual([0, rejected, 0, 0]);
+  });
+
   test("that cannot move are refused one by one, each with its reason", async () => {
     await create("still", placed);
     expect(await reassign("still", 0, null)).toMatchObject({ errorCode: errors.NO_REASSIGNMENT_IN_PROGRESS.code });

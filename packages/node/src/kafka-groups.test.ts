@@ -115,12 +115,12 @@ test("committed offsets are deleted one by one, and with their group", async () 
   // The group itself is there until somebody deletes it, or the offsets of all groups are looked through.
   expect((await ask(apis.offsetDelete, 0, offsets)).errorCode).toBe(0);
 
-  const { results } = await ask(apis.deleteGroups, 2, { groupsNames: ["", "café", "billing", "nobody"] });
+  const { results } = await ask(apis.deleteGroups, 3, { groupsNames: ["", "café", "billing", "nobody"] });
   expect(results).toMatchObject([
     { groupId: "", errorCode: 0 },
     { groupId: "café", errorCode: 0 },
-    { groupId: "billing", errorCode: 0 },
-    { groupId: "nobody", errorCode: errors.GROUP_ID_NOT_FOUND.code },
+    { groupId: "billing", errorCode: 0, errorMessage: null },
+    { groupId: "nobody", errorCode: errors.GROUP_ID_NOT_FOUND.code, errorMessage: expect.stringContaining("nobody") },
   ]);
   expect(await list()).toEqual(["reports", "search", "shipping"]);
 });

@@ -1,5 +1,5 @@
 import { memoryHost, type MemoryHost } from "@ottla/host";
-import { batches, encodeBatchSync, errorName, kafka, readEndMarker } from "@ottla/protocol";
+import { batches, encodeBatchSync, errorName, kafka, readEndMarker, type Uuid } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { machines, start, voterSettings } from "./cluster.test.kit.ts";
 import type { Node, Settings } from "./node.ts";
@@ -439,3 +439,52 @@ test(
     expect(await cluster.read(0, 1)).toMatchObject({ values: ["c"] });
   },
 );
+
+test("AddPartitionsToTxn 5 adds to one transaction and verifies each partition of another", async () => {
+  await using cluster = await Cluster.start();
+  const [one, other] = [new Producer(cluster, "one"), new Producer(cluster, "other")];
+  await one.begin();
+  await other.begin();
+  await other.add(1);
+  const topics = [{ name: "t", partitions: [0, 1] }];
+  const { resultsByTransaction } = await ask(cluster.client, 1, addPartitionsToTxn, 5, {
+    transactions: [
+      { transactionalId: "one", producerId: one.producerId, producerEpoch: one.producerEpoch, verifyOnly: false, topics },
+      { transactionalId: "other", producerId: other.producerId, producerEpoch: other.producerEpoch, verifyOnly: true, topics },
+      { transactionalId: "nobody", producerId: 77, producerEpoch: 0, verifyOnly: true, topics },
+    ],
+  });
+  const results = resultsByTransaction.map(({ transactionalId, topicResults }) => [
+    transactionalId,
+    topicResults[0]?.resultsByPartition.map(({ partitionErrorCode }) => errorName(partitionErrorCode)),
+  ]);
+  expect(Object.fromEntries(results)).toEqual({
+    one: ["NONE", "NONE"],
+    other: ["TRANSACTION_ABORTABLE", "NONE"],
+    nobody: ["INVALID_PRODUCER_ID_MAPPING", "INVALID_PRODUCER_ID_MAPPING"],
+  });
+  expect([await one.send(0, "a", 11), await other.send(0, "x", 11)]).toEqual(["NONE", "TRANSACTION_ABORTABLE"]);
+});
+
+test("TxnOffsetCommit 6 commits offsets by topic id, and returns UNKNOWN_TOPIC_ID for an unknown id", async () => {
+  await using cluster = await Cluster.start();
+  const producer = new Producer(cluster, "one");
+  await producer.begin();
+  const described = await ask(cluster.client, 1, metadata, 12, { topics: [{ name: "t" }] });
+  const topicIds = [described.topics[0]!.topicId, "0123456789abcdef0123456789abcdef" as Uuid];
+  const partitions = [0, 2].map((partitionIndex) => ({ partitionIndex, committedOffset: 7, committedMetadata: null }));
+  const { topics } = await ask(cluster.client, 1, txnOffsetCommit, 6, {
+    transactionalId: "one",
+    groupId: "g",
+    producerId: producer.producerId,
+    producerEpoch: producer.producerEpoch,
+    topics: topicIds.map((topicId) => ({ topicId, partitions })),
+  });
+  expect(topics.map(({ topicId, partitions: results }) => [topicId, ...results.map(({ errorCode }) => errorName(errorCode))])).toEqual([
+    [topicIds[0], "NONE", "UNKNOWN_TOPIC_OR_PARTITION"],
+    [topicIds[1], "UNKNOWN_TOPIC_ID", "UNKNOWN_TOPIC_ID"],
+  ]);
+  expect(await producer.end(true)).toBe("NONE");
+  const fetched = await ask(cluster.client, 1, offsetFetch, 7, { groupId: "g", topics: null });
+  expect(fetched.topics).toMatchObject([{ name: "t", partitions: [{ partitionIndex: 0, committedOffset: 7 }] }]);
+});

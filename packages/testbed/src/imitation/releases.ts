@@ -51,6 +51,7 @@ export const KAFKA_3_6: Release = {
     ListGroups: 4,
     ApiVersions: 3,
     InitProducerId: 4,
+    AddPartitionsToTxn: 4,
     AddOffsetsToTxn: 3,
     EndTxn: 3,
     TxnOffsetCommit: 3,

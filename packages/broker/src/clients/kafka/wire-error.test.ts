@@ -22,6 +22,8 @@ test.each<[ErrorName, kafka.Api, number, number]>([
   ["PRODUCER_FENCED", endTxn, 1, 47],
   ["PRODUCER_FENCED", endTxn, 2, 90],
   ["PRODUCER_FENCED", txnOffsetCommit, 5, 47],
+  ["STALE_MEMBER_EPOCH", txnOffsetCommit, 5, 22],
+  ["STALE_MEMBER_EPOCH", txnOffsetCommit, 6, 113],
   ["WRONG_NODE", metadata, 13, -1],
 ])("%s (case %#) goes out as one that its clients know", (name, api, version, code) => {
   expect(wireError(api, version, new ProtocolError(name, "why"))).toBe(code);

@@ -30,7 +30,17 @@ const versionedErrors: { readonly [Name in ErrorName]?: VersionedError } = {
     beforeIn: { Fetch: "NOT_LEADER_OR_FOLLOWER" },
   },
   UNKNOWN_TOPIC_ID: {
-    since: { Produce: 13, Fetch: 13, Metadata: 10, DeleteTopics: 6, OffsetCommit: 10, OffsetFetch: 10, ShareFetch: 1, ShareAcknowledge: 1 },
+    since: {
+      Produce: 13,
+      Fetch: 13,
+      Metadata: 10,
+      DeleteTopics: 6,
+      OffsetCommit: 10,
+      OffsetFetch: 10,
+      TxnOffsetCommit: 6,
+      ShareFetch: 1,
+      ShareAcknowledge: 1,
+    },
     only: true,
     before: "UNKNOWN_TOPIC_OR_PARTITION",
   },
@@ -40,11 +50,10 @@ const versionedErrors: { readonly [Name in ErrorName]?: VersionedError } = {
     before: "UNKNOWN_TOPIC_OR_PARTITION",
   },
   THROTTLING_QUOTA_EXCEEDED: { since: { CreateTopics: 6, DeleteTopics: 5, CreatePartitions: 3 }, before: "REQUEST_TIMED_OUT" },
-  TRANSACTION_ABORTABLE: { since: { Produce: 11, TxnOffsetCommit: 4 }, before: "INVALID_TXN_STATE" },
+  TRANSACTION_ABORTABLE: { since: { Produce: 11, AddPartitionsToTxn: 5, TxnOffsetCommit: 4 }, before: "INVALID_TXN_STATE" },
   // Kafka uses this code too while another change of the voters is in progress.
   VOTER_CHANGE_PENDING: { since: {}, only: true, before: "REQUEST_TIMED_OUT" },
-  // After STALE_MEMBER_EPOCH in a response to TxnOffsetCommit a producer cannot be used any more.
-  STALE_MEMBER_EPOCH: { since: { OffsetCommit: 9, OffsetFetch: 9, TxnOffsetCommit: Infinity }, before: "ILLEGAL_GENERATION" },
+  STALE_MEMBER_EPOCH: { since: { OffsetCommit: 9, OffsetFetch: 9, TxnOffsetCommit: 6 }, before: "ILLEGAL_GENERATION" },
   // After PRODUCER_FENCED in a response to TxnOffsetCommit librdkafka lets the fenced producer abort the transaction and continue.
   PRODUCER_FENCED: {
     since: { InitProducerId: 4, AddPartitionsToTxn: 2, AddOffsetsToTxn: 2, EndTxn: 2, TxnOffsetCommit: Infinity },

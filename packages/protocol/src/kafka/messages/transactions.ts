@@ -1,5 +1,5 @@
 import { defineApi } from "../api.ts";
-import { array, bool, int16, int32, int64, int8, nullable, saturatingInt64, since, string, struct, until } from "../schema.ts";
+import { array, bool, int16, int32, int64, int8, nullable, saturatingInt64, since, string, struct, until, uuid } from "../schema.ts";
 import { partitionErrorCodes, throttleTimeMs, topicPartitions } from "./shared.ts";
 
 // `since(version, type, fallback)` is a field that exists from that version on; earlier versions read it as `fallback`. `until` includes
@@ -56,7 +56,7 @@ export const endTxn = defineApi({
   }),
 });
 
-/** Sent between Kafka's brokers, and by the tool that aborts hanging transactions. New in version 1: flexible. */
+/** Sent between Kafka's brokers, and by the tool that aborts hanging transactions. New in version 1: flexible. 2: KIP-1228. */
 export const writeTxnMarkers = defineApi({
   key: 27,
   name: "WriteTxnMarkers",
@@ -79,11 +79,11 @@ export const writeTxnMarkers = defineApi({
   }),
 });
 
-/** New in version 3: flexible, generation and member id. 5: adds the group to the transaction (KIP-890). */
+/** New in version 3: flexible, generation and member id. 5: adds the group to the transaction (KIP-890). 6: topic ids (KIP-1319). */
 export const txnOffsetCommit = defineApi({
   key: 28,
   name: "TxnOffsetCommit",
-  versions: [0, 5],
+  versions: [0, 6],
   flexibleFrom: 3,
   request: struct({
     transactionalId: string,
@@ -95,7 +95,8 @@ export const txnOffsetCommit = defineApi({
     groupInstanceId: since(3, nullable(string)),
     topics: array(
       struct({
-        name: string,
+        name: until(5, string),
+        topicId: since(6, uuid),
         partitions: array(
           struct({
             partitionIndex: int32,
@@ -107,7 +108,10 @@ export const txnOffsetCommit = defineApi({
       }),
     ),
   }),
-  response: struct({ throttleTimeMs, topics: array(struct({ name: string, partitions: partitionErrorCodes })) }),
+  response: struct({
+    throttleTimeMs,
+    topics: array(struct({ name: until(5, string), topicId: since(6, uuid), partitions: partitionErrorCodes })),
+  }),
 });
 
 /** See KIP-664. */

@@ -49,7 +49,8 @@ export class CoordinatorV2 implements Coordinator {
     offsets: OffsetsToCommit,
     limits: CallLimits,
   ): Promise<pb.CommitOffsetsAnswer> {
-    const versions = { minVersion: V2_VERSIONS.txnOffsetCommit };
+    // Later versions identify topics by id, and the request has only their names.
+    const versions = { minVersion: V2_VERSIONS.txnOffsetCommit, maxVersion: V2_VERSIONS.txnOffsetCommit };
     return txnOffsetCommit({ calls: this.#calls, producer, versions }, cluster, offsets, limits);
   }
 

@@ -10,7 +10,7 @@ type Directory = kafka.DescribeLogDirsResponse["results"][number];
 
 export const describeLogDirs = defineApi<kafka.DescribeLogDirsRequest, kafka.DescribeLogDirsResponse>({
   api: kafka.apis.describeLogDirs,
-  versions: [1, 4],
+  versions: [1, 5],
   handle,
 });
 
@@ -39,7 +39,9 @@ async function handle(
     // To the operation, an empty list means all partitions. A client that named only unknown partitions must get none.
     const partitions = wanted?.length === 0 ? [] : answer.partitions;
     const { directory: logDir, totalBytes, freeBytes: usableBytes } = answer;
-    return { results: [{ errorCode: 0, logDir, topics: byTopic(broker, partitions), totalBytes, usableBytes }] };
+    // Like a cordoned directory of Kafka (KIP-1066), a broker that is being drained gets no new replicas.
+    const isCordoned = components.image.brokers.get(components.nodeId)?.draining === true;
+    return { results: [{ errorCode: 0, logDir, topics: byTopic(broker, partitions), totalBytes, usableBytes, isCordoned }] };
   } catch (error) {
     const { errorCode } = new ResponseErrors(broker, kafka.apis.describeLogDirs, version).fromCaught(error);
     return { results: [{ errorCode, logDir: components.directory.path, topics: [] }] };

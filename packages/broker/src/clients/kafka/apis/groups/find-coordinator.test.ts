@@ -14,7 +14,7 @@ test.each([0, 1, 2, 3])("version %i names a live broker for a group, under the a
   expect(found).toMatchObject({ errorCode: 0, nodeId: 1, port: rig.kafka[0]?.port });
 });
 
-test.each([4, 5])("version %i names one for each of many", async (version) => {
+test.each([4, 5, 6])("version %i names one for each of many", async (version) => {
   const rig = await kafkaRig();
   const { coordinators } = await rig.kafkaClient.ask(findCoordinator, version, { keyType: 0, coordinatorKeys: ["a", "b"] });
   expect(coordinators).toMatchObject(["a", "b"].map((key) => ({ key, errorCode: 0, nodeId: 1 })));

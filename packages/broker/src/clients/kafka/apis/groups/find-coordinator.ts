@@ -21,10 +21,13 @@ interface Coordinator {
   readonly errorMessage: string | null;
 }
 
-/** Names the broker to which a client must send requests about a group or a transactional id. */
+/**
+ * Names the broker to which a client must send requests about a group or a transactional id. Version 6 adds a key type for share
+ * coordinators, which only Kafka's brokers ask for. Ottla has none, because its controllers store the progress of share groups.
+ */
 export const findCoordinator = defineApi({
   api: kafka.apis.findCoordinator,
-  versions: [0, 5],
+  versions: [0, 6],
   handle({ components, metrics }, { version, context, body: { key, keyType, coordinatorKeys } }) {
     const count = checkItemCount("FindCoordinator", coordinatorKeys);
     const findBroker = coordinatorFinder(components, context);

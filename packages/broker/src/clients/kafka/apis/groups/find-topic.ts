@@ -4,17 +4,25 @@ import { type TopicRequirement, authorizationError } from "../../../../access/ch
 import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
 
-/** The first version of OffsetCommit and OffsetFetch that names topics by id. */
-const FIRST_WITH_IDS = 10;
+/** The first version of each API that identifies topics by id. */
+const FIRST_WITH_IDS = { OffsetCommit: 10, OffsetFetch: 10, TxnOffsetCommit: 6 } as const;
+
+/** An API that commits or fetches the offsets of a group. */
+export type OffsetApi = keyof typeof FIRST_WITH_IDS;
 
 interface NamedTopic {
   readonly name: string;
   readonly topicId: Uuid;
 }
 
-/** Looks up a topic of an OffsetCommit or OffsetFetch request, by id or by name, depending on the request's version. */
-export function findTopic({ image }: Components<"image">, version: number, { name, topicId }: NamedTopic): Topic | undefined {
-  return version >= FIRST_WITH_IDS ? image.topic(topicId) : image.topicByName(name);
+/** Looks up a topic of a request, by id or by name, depending on the request's version. */
+export function findTopic(
+  { image }: Components<"image">,
+  api: OffsetApi,
+  version: number,
+  { name, topicId }: NamedTopic,
+): Topic | undefined {
+  return version >= FIRST_WITH_IDS[api] ? image.topic(topicId) : image.topicByName(name);
 }
 
 /**
@@ -35,6 +43,6 @@ export function topicAuthorizationError(
 }
 
 /** The error for a topic or a partition that does not exist. */
-export function unknownTopicError(version: number, topic: Topic | undefined): ErrorName {
-  return version >= FIRST_WITH_IDS && topic === undefined ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION";
+export function unknownTopicError(api: OffsetApi, version: number, topic: Topic | undefined): ErrorName {
+  return version >= FIRST_WITH_IDS[api] && topic === undefined ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION";
 }

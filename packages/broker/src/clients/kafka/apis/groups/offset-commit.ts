@@ -1,14 +1,13 @@
 import { splitBySize } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, NO_OFFSET, type pb } from "@ottla/protocol";
-import type { Topic } from "@ottla/metadata";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { commitAuthorizationError, type CommitOffsetsRequest } from "../../../../operations/groups/group-offsets.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { groupContext, groupErrorName, memberOf, itemError } from "./group-errors.ts";
-import { findTopic, topicAuthorizationError, unknownTopicError } from "./find-topic.ts";
+import { findTopic, type OffsetApi, topicAuthorizationError, unknownTopicError } from "./find-topic.ts";
 
 /**
  * Size limit of one command to the controllers. It stays well below their own limit of 4 MiB for the state changes and replies of one
@@ -42,7 +41,6 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Offse
     version,
     group: body.groupId,
     transaction: undefined,
-    findTopic: (named) => findTopic(broker.components, version, named),
     // A consumer that assigns its partitions itself is not a member and has no generation, although newer clients still send a member id.
     member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
     renewal: generationId < 0 && memberId === kafka.RENEWAL_MEMBER_ID ? {} : undefined,
@@ -53,13 +51,13 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Offse
 }
 
 /** One topic of a request that commits offsets. */
-type TopicToCommit = Pick<kafka.OffsetCommitRequest["topics"][number], "name"> & {
+type TopicToCommit = Pick<kafka.OffsetCommitRequest["topics"][number], "name" | "topicId"> & {
   readonly partitions: readonly Omit<kafka.OffsetCommitRequest["topics"][number]["partitions"][number], "commitTimestamp">[];
 };
 
 /** The group, member and transaction for which offsets are committed, and the API whose error codes the response needs. */
 interface Commit extends Pick<CommitOffsetsRequest, "group" | "retentionMs" | "member" | "transaction" | "lease" | "renewal"> {
-  readonly api: string;
+  readonly api: OffsetApi;
   readonly version: number;
   /** Called before each command is sent to the controllers; rejects if nothing may be committed. */
   readonly check?: () => Promise<void>;
@@ -77,7 +75,7 @@ export async function commitTopics<T extends TopicToCommit>(
   { operations, components, metrics }: KafkaComponents,
   context: RequestContext,
   requested: readonly T[],
-  { api, version, check, findTopic: find, ...commit }: Commit & { findTopic(topic: T): Topic | undefined },
+  { api, version, check, ...commit }: Commit,
 ): Promise<(T & { partitions: { partitionIndex: number; errorCode: number }[] })[]> {
   checkItemCount(api, requested, ({ partitions }) => partitions);
   const code = (error: ErrorName): number => countErrorAndGetCode(metrics, api, version, error);
@@ -86,11 +84,11 @@ export async function commitTopics<T extends TopicToCommit>(
   const requestRefusal = commitAuthorizationError(components, context, commit);
   const toCommit: OffsetToCommit[] = [];
   const topics = requested.map((named) => {
-    const topic = find(named);
+    const topic = findTopic(components, api, version, named);
     const refusal = requestRefusal ?? topicAuthorizationError(components, context, requiredRights.commitOffsets, topic, named);
     const partitions = named.partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
       const partitionExists = topic?.partitions[partitionIndex] !== undefined;
-      const error = refusal?.error ?? (partitionExists ? "NONE" : unknownTopicError(version, topic));
+      const error = refusal?.error ?? (partitionExists ? "NONE" : unknownTopicError(api, version, topic));
       const answer = { partitionIndex, errorCode: code(error) };
       if (topic !== undefined && error === "NONE") {
         const metadata = committedMetadata ?? "";

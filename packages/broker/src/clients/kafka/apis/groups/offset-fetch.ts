@@ -126,10 +126,10 @@ class OffsetFetchAnswers {
     const seen = new PartitionSet();
     // A number is a placeholder for an offset to look up: it is the index in `toFetch`, and in the response of the controllers.
     const answers = topics.map((named) => {
-      const topic = findTopic(components, this.#version, named);
+      const topic = findTopic(components, "OffsetFetch", this.#version, named);
       const refusal = topicAuthorizationError(components, this.#context, requiredRights.fetchOffsets, topic, named);
       // Only an unknown topic id is an error. An unknown name or partition is answered as "nothing committed".
-      const unknown = topic === undefined && unknownTopicError(this.#version, topic) === "UNKNOWN_TOPIC_ID";
+      const unknown = topic === undefined && unknownTopicError("OffsetFetch", this.#version, topic) === "UNKNOWN_TOPIC_ID";
       const partitions = named.partitionIndexes.map((partition): Partition | number => {
         if (refusal !== null) return noOffset(partition, this.#code(refusal.error));
         if (unknown) return noOffset(partition, this.#code("UNKNOWN_TOPIC_ID"));

@@ -1,4 +1,4 @@
-import { batches, crc32c, decodeBatch, encodeBatch, encodeBatchSync, errors, kafka, readBatchHeader } from "@ottla/protocol";
+import { batches, crc32c, decodeBatch, encodeBatch, encodeBatchSync, errors, kafka, readBatchHeader, type Uuid } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
 import { batchOf } from "../../../../partition/partition.test.kit.ts";
 import { recordingLogger } from "../../wire.test.kit.ts";
@@ -161,6 +161,34 @@ describe("producing", () => {
       expect(one?.currentLeader).toMatchObject(version < 10 ? { leaderId: -1, leaderEpoch: -1 } : { leaderId: 2, leaderEpoch: 40 });
       expect(answer.nodeEndpoints).toEqual(version < 10 ? [] : [{ nodeId: 2, host: "two.example", port: 9292, rack: null }]);
     }
+  });
+});
+
+describe("version 13, which identifies topics by id", () => {
+  const unknownId = "0123456789abcdef0123456789abcdef" as Uuid;
+  const sendTo = (rig: KafkaRig, ...topicIds: Uuid[]) => {
+    const topicData = topicIds.map((topicId) => ({ topicId, partitionData: [{ index: 0, records: batchOf(rig.host) }] }));
+    return rig.kafkaClient.ask(produce, 13, { acks: -1, timeoutMs: 5000, topicData });
+  };
+
+  test("appends to a known topic, and returns UNKNOWN_TOPIC_ID for another", async () => {
+    const rig = await kafkaRig({ batches: 1 });
+    expect((await sendTo(rig, unknownId, rig.topicId)).responses).toMatchObject([
+      { topicId: unknownId, partitionResponses: [{ errorCode: errors.UNKNOWN_TOPIC_ID.code }] },
+      { topicId: rig.topicId, partitionResponses: [{ errorCode: 0, baseOffset: 1 }] },
+    ]);
+    expect([...batches(await stored(rig))]).toHaveLength(2);
+  });
+
+  test("names the current leader of a partition that has moved", async () => {
+    const rig = await kafkaRig();
+    const moved = rig.controller.partition(rig.topicId, 0, { leader: 2, leaderEpoch: 40, replicas: [2], isr: [2] });
+    rig.controller.commit({ case: "broker", value: brokerTwo }, { case: "partition", value: moved });
+    await rig.host.clock.advance(50);
+    expect(await sendTo(rig, rig.topicId)).toMatchObject({
+      responses: [{ partitionResponses: [{ errorCode: errors.NOT_LEADER_OR_FOLLOWER.code, currentLeader: { leaderId: 2 } }] }],
+      nodeEndpoints: [{ nodeId: 2 }],
+    });
   });
 });
 

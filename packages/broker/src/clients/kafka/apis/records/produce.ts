@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { invariantBroken, kafka, ProtocolError } from "@ottla/protocol";
+import { invariantBroken, kafka, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { type ProducedPartition, type ProduceRequest, releaseWhenAppended } from "../../../../operations/records/produce.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
@@ -15,6 +15,8 @@ const FIRST_WITH_ZSTD = 7;
 const ZSTD = 4;
 /** First version that adds partitions to a transaction with their first batch (KIP-890). */
 const FIRST_THAT_ADDS_PARTITIONS = 12;
+/** First version that identifies topics by id, and not by name. */
+const FIRST_WITH_TOPIC_IDS = 13;
 /** The mask for the compression codec: the lowest three bits of a batch's attributes. */
 const CODEC_BITS = 7;
 /** Offset within a batch of the byte that contains the codec. */
@@ -25,11 +27,12 @@ const NO_BYTES = new Uint8Array(0);
 type Request = KafkaRequest<kafka.ProduceRequest>;
 
 /**
- * The names from the request that its response repeats. Only these are kept while the response waits for replicas, so that the memory of
- * the request can be freed.
+ * The names or ids from the request that its response repeats. Only these are kept while the response waits for replicas, so that the
+ * memory of the request can be freed.
  */
 interface RequestedTopic {
   readonly name: string;
+  readonly topicId: Uuid;
   readonly indexes: readonly number[];
 }
 type AppendResults = ProducedPartition[] | Promise<ProducedPartition[]>;
@@ -42,7 +45,7 @@ type PartitionAnswer = TopicAnswer["partitionResponses"][number];
  */
 export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
   api: kafka.apis.produce,
-  versions: [0, 12],
+  versions: [0, 13],
   carriesRecords: true,
   /** The order of the appends is fixed when this returns; the promise waits for the acknowledgements. */
   handle(broker, request) {
@@ -52,7 +55,11 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
     const results = append(broker, request);
     releaseWhenAppended(request.message, results);
     if (body.acks === 0) return finishWithoutResponse(broker, results);
-    const requested = body.topicData.map(({ name, partitionData }) => ({ name, indexes: partitionData.map(({ index }) => index) }));
+    const requested = body.topicData.map(({ name, topicId, partitionData }) => ({
+      name,
+      topicId,
+      indexes: partitionData.map(({ index }) => index),
+    }));
     return buildResponse(broker, version, context, requested, results);
   },
 });
@@ -62,11 +69,13 @@ function append({ operations, components }: KafkaComponents, { version, context,
   const { acks, timeoutMs } = body;
   const requestError = errorOfRequest(version);
   const partitions: ProduceRequest["partitions"][number][] = [];
-  for (const { name, partitionData } of body.topicData) {
-    const topicId = topicIdOf(components, name);
+  const hasTopicIds = version >= FIRST_WITH_TOPIC_IDS;
+  for (const { name, topicId: requestedId, partitionData } of body.topicData) {
+    const topicId = hasTopicIds ? requestedId : topicIdOf(components, name);
+    const topic = hasTopicIds ? requestedId : name;
     for (const { index, records } of partitionData) {
       const batch = records ?? NO_BYTES;
-      partitions.push({ topicId, topic: name, partition: index, records: batch, refusal: requestError ?? errorOfBatch(version, batch) });
+      partitions.push({ topicId, topic, partition: index, records: batch, refusal: requestError ?? errorOfBatch(version, batch) });
     }
   }
   const producer = { transactionalId: body.transactionalId ?? "", addsPartitions: version >= FIRST_THAT_ADDS_PARTITIONS };
@@ -84,17 +93,18 @@ async function buildResponse(
   const leaders = new CurrentLeaders(components);
   const texts = new ErrorTextBudget();
   const responses: TopicAnswer[] = [];
+  const hasTopicIds = version >= FIRST_WITH_TOPIC_IDS;
   let at = 0;
-  for (const { name, indexes } of requested) {
+  for (const { name, topicId, indexes } of requested) {
     const partitionResponses: PartitionAnswer[] = [];
     for (const index of indexes) {
-      const result = results[at++] ?? invariantBroken(`${results.length} results, and partition ${index} of ${name} is number ${at}`);
+      const result = results[at++] ?? invariantBroken(`${results.length} results, and partition ${index} is number ${at}`);
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error !== null) {
         metrics.countError("Produce", error.code);
-        // The client named the topic, so UNKNOWN_TOPIC_ID is translated. An unauthorized client must not learn whether the topic exists.
-        const clientError = errorByTopicName(components, context, requiredRights.produce, error, name);
-        const currentLeader = leaders.currentLeader(error, topicIdOf(components, name), index);
+        // If the client has named the topic, UNKNOWN_TOPIC_ID is translated. An unauthorized client must not learn whether the name exists.
+        const clientError = hasTopicIds ? error : errorByTopicName(components, context, requiredRights.produce, error, name);
+        const currentLeader = leaders.currentLeader(error, hasTopicIds ? topicId : topicIdOf(components, name), index);
         partitionResponses.push({
           index,
           errorCode: wireCode(kafka.apis.produce.name, version, clientError.error),
@@ -110,7 +120,7 @@ async function buildResponse(
         partitionResponses.push({ index, errorCode: 0, baseOffset, logAppendTimeMs, logStartOffset });
       }
     }
-    responses.push({ name, partitionResponses });
+    responses.push({ name, topicId, partitionResponses });
   }
   return { responses, nodeEndpoints: leaders.endpoints(context) };
 }

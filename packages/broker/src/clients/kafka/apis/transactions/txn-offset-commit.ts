@@ -12,7 +12,7 @@ const FIRST_VERSION_THAT_ADDS_GROUP = 5;
  */
 export const txnOffsetCommit = defineApi({
   api: kafka.apis.txnOffsetCommit,
-  versions: [0, 5],
+  versions: [0, 6],
   async handle(broker, { version, context, body, pending }) {
     const { transactionalId, producerId, producerEpoch, groupId: group, generationId, memberId, groupInstanceId } = body;
     const producer = { transactionalId, producerId, producerEpoch };
@@ -24,7 +24,6 @@ export const txnOffsetCommit = defineApi({
       version,
       group,
       retentionMs: 0, // 0 means that offsets.retention.minutes applies
-      findTopic: ({ name }) => broker.components.image.topicByName(name),
       // Clients of Kafka before 2.5, and those without a group, do not name the member.
       member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
       transaction: producer,

@@ -11,6 +11,8 @@ import { transactionContext, transactionError } from "./transaction-error.ts";
 
 /** Timeout for replicating an abort marker to the in-sync replicas. */
 const MARKER_TIMEOUT_MS = 10_000;
+/** From this `transaction.version` on, a marker has the epoch after that of the transaction that it ends (KIP-890, KIP-1228). */
+const FIRST_WITH_BUMPED_EPOCH = 2;
 
 /**
  * Aborts the transactions that `kafka-transactions abort` names by producer and partition. Kafka's brokers use this API among themselves;
@@ -18,13 +20,14 @@ const MARKER_TIMEOUT_MS = 10_000;
  */
 export const writeTxnMarkers = defineApi({
   api: kafka.apis.writeTxnMarkers,
-  versions: [1, 1],
+  versions: [1, 2],
   async handle(broker, { version, context: clientContext, body: { markers } }) {
     checkItemCount("WriteTxnMarkers", markers, ({ topics }) => topics.flatMap(({ partitionIndexes }) => partitionIndexes));
     const context = transactionContext(broker.components, clientContext);
     const refusal = clusterAuthorizationError(broker.components, context, requiredRights.abortTransaction);
     const answers = [];
-    for (const { producerId, producerEpoch, transactionResult, coordinatorEpoch, topics } of markers) {
+    for (const { producerId, producerEpoch: markerEpoch, transactionVersion, transactionResult, coordinatorEpoch, topics } of markers) {
+      const producerEpoch = transactionVersion >= FIRST_WITH_BUMPED_EPOCH ? markerEpoch - 1 : markerEpoch;
       const results = [];
       for (const { name, partitionIndexes } of topics) {
         const partitions = [];
