@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { machines, start, voterSettings } from "./cluster.test.kit.ts";
 import { ask, KAFKA_PORT } from "./kafka.test.kit.ts";
 
-const { addRaftVoter, describeQuorum, removeRaftVoter, unregisterBroker, updateFeatures } = kafka.apis;
+const { addRaftVoter, describeQuorum, removeRaftVoter, unregisterBroker, unregisterController, updateFeatures } = kafka.apis;
 
 test("Kafka's tools change the voters of the controllers, unregister brokers, and learn that features follow from the cluster's version", async () => {
   const hosts = machines();
@@ -29,7 +29,10 @@ test("Kafka's tools change the voters of the controllers, unregister brokers, an
   expect(await remove({ clusterId: "another" as never })).toBe("INCONSISTENT_CLUSTER_ID");
   expect(await remove({ voterDirectoryId: "1".repeat(32) as Uuid })).toBe("INVALID_VOTER_KEY");
   expect(await voters()).toEqual([1, 2, 3]);
+  const unregister = async () => errorName((await ask(client, 1, unregisterController, 0, { controllerId: lost })).errorCode);
+  expect(await unregister()).toBe("INVALID_REQUEST");
   expect(await remove({})).toBe("NONE");
+  expect(await unregister()).toBe("NONE");
   expect(await voters()).toEqual([1, 2, 3].filter((nodeId) => nodeId !== lost));
   await client.clock.advance(5_000);
   const added = await ask(client, 1, addRaftVoter, 1, { ...voter, timeoutMs: 30_000, listeners: [] });

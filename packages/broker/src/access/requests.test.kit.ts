@@ -102,6 +102,20 @@ export function kafkaRequests({ topic: name, topicId, batch, transactionalBatch 
     describeShareGroupOffsets,
     alterShareGroupOffsets,
     deleteShareGroupOffsets,
+    alterReplicaLogDirs,
+    unregisterController,
+    initializeShareGroupState,
+    readShareGroupState,
+    writeShareGroupState,
+    deleteShareGroupState,
+    readShareGroupStateSummary,
+    createDelegationToken,
+    renewDelegationToken,
+    expireDelegationToken,
+    describeDelegationToken,
+    streamsGroupHeartbeat,
+    streamsGroupDescribe,
+    streamsGroupTopologyDescriptionUpdate,
   } = kafka.apis;
   const by = <Written>(
     api: kafka.Api<unknown, never, Written>,
@@ -127,6 +141,7 @@ export function kafkaRequests({ topic: name, topicId, batch, transactionalBatch 
     ...{ groupId: GROUP, memberId: "one", shareSessionEpoch: 0, maxWaitMs: 0, minBytes: 0 },
     ...{ maxRecords: 1, batchSize: 1, forgottenTopicsData: [] },
   };
+  const shareState = { groupId: GROUP, topics: [{ topicId, partitions: [{ partition: 0 }] }] };
   const read = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }];
   const described = { allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false };
   const produced = (records: Uint8Array, transactionalId: string | null) => {
@@ -281,6 +296,25 @@ export function kafkaRequests({ topic: name, topicId, batch, transactionalBatch 
     }),
     by(describeUserScramCredentials, 0, "describeUsers", { users: [{ name: "alice" }] }),
     by(alterUserScramCredentials, 0, "alterUsers", { deletions: [{ name: "alice", mechanism: 1 }], upsertions: [] }),
+    by(alterReplicaLogDirs, 2, "alterReplicaLogDirs", { dirs: [{ path: "/other", topics: [{ name, partitions: [0] }] }] }),
+    by(unregisterController, 0, "changeVoters", { controllerId: 9 }),
+    by(initializeShareGroupState, 0, "shareGroupState", shareState),
+    by(readShareGroupState, 0, "shareGroupState", shareState),
+    by(writeShareGroupState, 1, "shareGroupState", shareState),
+    by(deleteShareGroupState, 0, "shareGroupState", shareState),
+    by(readShareGroupStateSummary, 1, "shareGroupState", shareState),
+    by(createDelegationToken, 3, "delegationTokens", { renewers: [], maxLifetimeMs: -1 }),
+    by(renewDelegationToken, 2, "delegationTokens", { hmac: new Uint8Array(), renewPeriodMs: -1 }),
+    by(expireDelegationToken, 2, "delegationTokens", { hmac: new Uint8Array(), expiryTimePeriodMs: -1 }),
+    by(describeDelegationToken, 3, "delegationTokens", { owners: null }),
+    by(streamsGroupHeartbeat, 1, "streamsGroups", { groupId: GROUP, memberId: "one", memberEpoch: 0 }),
+    by(streamsGroupDescribe, 1, "streamsGroups", { groupIds: [GROUP], includeAuthorizedOperations: false }),
+    by(streamsGroupTopologyDescriptionUpdate, 0, "streamsGroups", {
+      groupId: GROUP,
+      memberId: "one",
+      topologyEpoch: 0,
+      topologyDescription: { subtopologies: [], globalStores: [] },
+    }),
   ];
 }
 

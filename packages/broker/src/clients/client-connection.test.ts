@@ -122,8 +122,8 @@ test("requests that arrived before the client disconnected are still executed", 
 });
 
 test.each([
-  ["an API that nobody knows", Buffer.from("7fff000000000001ffff", "hex"), "API 32767 is not supported"],
-  ["an API that is not supported", Buffer.from("0004000000000001ffff", "hex"), "API 4 is not supported"],
+  ["an API that nobody knows", Buffer.from("7fff000000000001ffff", "hex"), "version 0 of API 32767 is not supported; no version is"],
+  ["an API that is not supported", Buffer.from("0004000000000001ffff", "hex"), "version 0 of API 4 is not supported"],
   ["a version that is not answered", Buffer.from("0003006300000001ffff00", "hex"), "version 99 of Metadata is not supported; 0 to 13 are"],
   ["a negative version", Buffer.from("0003ffff00000001ffff", "hex"), "version -1 of Metadata is not supported"],
   ["no header at all", Buffer.alloc(0), "request header"],

@@ -58,6 +58,16 @@ export const requiredRights = {
   describeShareOffsets: { group: "describe", topic: "describe", apis: ["DescribeShareGroupOffsets"] },
   alterShareOffsets: { group: "read", topic: "read", apis: ["AlterShareGroupOffsets"] },
   deleteShareOffsets: { group: "delete", topic: "read", apis: ["DeleteShareGroupOffsets"] },
+  shareGroupState: {
+    cluster: "clusterAction",
+    apis: [
+      "InitializeShareGroupState",
+      "ReadShareGroupState",
+      "WriteShareGroupState",
+      "DeleteShareGroupState",
+      "ReadShareGroupStateSummary",
+    ],
+  },
 
   initProducerId: { transactionalId: "write", apis: ["InitProducerId"] },
   // WRITE on any topic is enough too (KIP-679).
@@ -71,6 +81,7 @@ export const requiredRights = {
   connect: { apis: ["ApiVersions", "SaslHandshake", "SaslAuthenticate"] },
   describeCluster: { apis: ["DescribeCluster"] },
   describeLogDirs: { cluster: "describe", apis: ["DescribeLogDirs"] },
+  alterReplicaLogDirs: { cluster: "alter", apis: ["AlterReplicaLogDirs"] },
   describeQuorum: { cluster: "describe", apis: ["DescribeQuorum"] },
   describeTraffic: { cluster: "describe" },
   describeEvents: { cluster: "describe" },
@@ -84,7 +95,7 @@ export const requiredRights = {
   electLeaders: { cluster: "alter", apis: ["ElectLeaders"] },
   drainBroker: { cluster: "alter" },
   removeBroker: { cluster: "alter", apis: ["UnregisterBroker"] },
-  changeVoters: { cluster: "alter", apis: ["AddRaftVoter", "RemoveRaftVoter"] },
+  changeVoters: { cluster: "alter", apis: ["AddRaftVoter", "RemoveRaftVoter", "UnregisterController"] },
   updateFeatures: { cluster: "alter", apis: ["UpdateFeatures"] },
 
   describeAcls: { cluster: "describe", apis: ["DescribeAcls"] },
@@ -95,4 +106,8 @@ export const requiredRights = {
   alterUsers: { cluster: "alter", apis: ["AlterUserScramCredentials"] },
   describeQuotas: { cluster: "describeConfigs", apis: ["DescribeClientQuotas"] },
   alterQuotas: { cluster: "alterConfigs", apis: ["AlterClientQuotas"] },
+
+  // Ottla lacks these features, and rejects the requests of every client.
+  delegationTokens: { apis: ["CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"] },
+  streamsGroups: { apis: ["StreamsGroupHeartbeat", "StreamsGroupDescribe", "StreamsGroupTopologyDescriptionUpdate"] },
 } as const satisfies Readonly<Record<Call | "produce" | "fetch", Requirement>> & Readonly<Record<string, Requirement>>;

@@ -9,6 +9,7 @@ import {
   listConfigResources,
   removeRaftVoter,
   unregisterBroker,
+  unregisterController,
   updateFeatures,
 } from "./messages/cluster-administration.ts";
 import { consumerGroupDescribe } from "./messages/consumer-group-describe.ts";
@@ -51,8 +52,16 @@ import { produce } from "./messages/produce.ts";
 import { alterClientQuotas, describeClientQuotas } from "./messages/quotas.ts";
 import { alterUserScramCredentials, describeUserScramCredentials, saslAuthenticate, saslHandshake } from "./messages/sasl.ts";
 import { alterShareGroupOffsets, deleteShareGroupOffsets, describeShareGroupOffsets } from "./messages/share-group-offsets.ts";
+import {
+  deleteShareGroupState,
+  initializeShareGroupState,
+  readShareGroupState,
+  readShareGroupStateSummary,
+  writeShareGroupState,
+} from "./messages/share-group-state.ts";
 import { shareGroupDescribe, shareGroupHeartbeat } from "./messages/share-groups.ts";
 import { shareAcknowledge, shareFetch } from "./messages/share-records.ts";
+import { streamsGroupDescribe, streamsGroupHeartbeat, streamsGroupTopologyDescriptionUpdate } from "./messages/streams-groups.ts";
 import { syncGroup } from "./messages/sync-group.ts";
 import { getTelemetrySubscriptions, pushTelemetry } from "./messages/telemetry.ts";
 import {
@@ -134,9 +143,18 @@ export const apis = {
   shareAcknowledge,
   addRaftVoter,
   removeRaftVoter,
+  initializeShareGroupState,
+  readShareGroupState,
+  writeShareGroupState,
+  deleteShareGroupState,
+  readShareGroupStateSummary,
+  streamsGroupHeartbeat,
+  streamsGroupDescribe,
   describeShareGroupOffsets,
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
+  streamsGroupTopologyDescriptionUpdate,
+  unregisterController,
 };
 
 const byKey = new Map<number, Api>(Object.values(apis).map((api) => [api.key, api]));

@@ -102,6 +102,19 @@ function withThrottleTime<Res>({ context: { quota } }: PendingRequest, response:
   return pauseMs === 0 ? response : { ...response, throttleTimeMs: Math.ceil(pauseMs) };
 }
 
+/** Finds the API that a request asks for.
+ * @throws CloseConnection when the API or its version is not supported. Kafka's protocol has no response for such a request, so the log is
+ * the only place that tells an operator which client sent what. */
+export function requireSupportedApi(apis: ReadonlyMap<number, Api>, { apiKey, apiVersion, clientId }: kafka.RequestHeader): Api {
+  const api = apis.get(apiKey);
+  if (api !== undefined && apiVersion >= api.minVersion && apiVersion <= api.maxVersion) return api;
+  const name = kafka.apiByKey(apiKey)?.name ?? `API ${apiKey}`;
+  const supported = api === undefined ? "no version is" : `${api.minVersion} to ${api.maxVersion} are`;
+  throw new CloseConnection(
+    `version ${apiVersion} of ${name} is not supported; ${supported}. If the client is set to a fixed version of Kafka, remove that setting. Its client id is ${JSON.stringify(clientId ?? "")}`,
+  );
+}
+
 /** Thrown to close the connection, for errors that the protocol cannot express in a response. */
 export class CloseConnection extends Error {
   override readonly name = "CloseConnection";

@@ -1,6 +1,13 @@
 import type { Components } from "../../operations/components.ts";
 import type { Api } from "./api.ts";
+import { alterReplicaLogDirs } from "./apis/cluster/alter-replica-log-dirs.ts";
 import { apiVersions } from "./apis/cluster/api-versions.ts";
+import {
+  createDelegationToken,
+  describeDelegationToken,
+  expireDelegationToken,
+  renewDelegationToken,
+} from "./apis/cluster/delegation-tokens.ts";
 import { describeCluster } from "./apis/cluster/describe-cluster.ts";
 import { describeLogDirs } from "./apis/cluster/describe-log-dirs.ts";
 import { describeQuorum } from "./apis/cluster/describe-quorum.ts";
@@ -10,6 +17,7 @@ import { createAcls, deleteAcls, describeAcls } from "./apis/cluster/acls.ts";
 import { alterClientQuotas, describeClientQuotas } from "./apis/cluster/client-quotas.ts";
 import { alterUserScramCredentials, describeUserScramCredentials } from "./apis/cluster/scram-credentials.ts";
 import { unregisterBroker } from "./apis/cluster/unregister-broker.ts";
+import { unregisterController } from "./apis/cluster/unregister-controller.ts";
 import { updateFeatures } from "./apis/cluster/update-features.ts";
 import { consumerGroupDescribe } from "./apis/groups/consumer-group-describe.ts";
 import { consumerGroupHeartbeat } from "./apis/groups/consumer-group-heartbeat.ts";
@@ -23,6 +31,7 @@ import { listGroups } from "./apis/groups/list-groups.ts";
 import { offsetCommit } from "./apis/groups/offset-commit.ts";
 import { offsetDelete } from "./apis/groups/offset-delete.ts";
 import { offsetFetch } from "./apis/groups/offset-fetch.ts";
+import { streamsGroupDescribe, streamsGroupHeartbeat, streamsGroupTopologyDescriptionUpdate } from "./apis/groups/streams-groups.ts";
 import { syncGroup } from "./apis/groups/sync-group.ts";
 import { deleteRecords } from "./apis/records/delete-records.ts";
 import { describeProducers } from "./apis/records/describe-producers.ts";
@@ -33,6 +42,7 @@ import { produce } from "./apis/records/produce.ts";
 import { shareGroupDescribe } from "./apis/share/share-group-describe.ts";
 import { shareGroupHeartbeat } from "./apis/share/share-group-heartbeat.ts";
 import { alterShareGroupOffsets, deleteShareGroupOffsets, describeShareGroupOffsets } from "./apis/share/share-group-offsets.ts";
+import { shareGroupStateApis } from "./apis/share/share-group-state.ts";
 import { shareRecordsApis } from "./apis/share/share-records.ts";
 import { addOffsetsToTxn, addPartitionsToTxn } from "./apis/transactions/add-to-transaction.ts";
 import { describeTransactions, listTransactions } from "./apis/transactions/describe-transactions.ts";
@@ -86,6 +96,9 @@ export function kafkaApis(components: Components<"clock" | "config" | "random" |
     deleteGroups,
     consumerGroupHeartbeat,
     consumerGroupDescribe,
+    streamsGroupHeartbeat,
+    streamsGroupDescribe,
+    streamsGroupTopologyDescriptionUpdate,
   ];
   const shareGroups = [
     shareGroupHeartbeat,
@@ -94,14 +107,17 @@ export function kafkaApis(components: Components<"clock" | "config" | "random" |
     describeShareGroupOffsets,
     alterShareGroupOffsets,
     deleteShareGroupOffsets,
+    ...shareGroupStateApis,
   ];
   const cluster = [
     apiVersions,
     describeCluster,
     describeLogDirs,
+    alterReplicaLogDirs,
     describeQuorum,
     updateFeatures,
     unregisterBroker,
+    unregisterController,
     addRaftVoter,
     removeRaftVoter,
     saslHandshake,
@@ -115,6 +131,10 @@ export function kafkaApis(components: Components<"clock" | "config" | "random" |
     alterClientQuotas,
     describeUserScramCredentials,
     alterUserScramCredentials,
+    createDelegationToken,
+    renewDelegationToken,
+    expireDelegationToken,
+    describeDelegationToken,
   ];
   const transactions = [
     initProducerId,

@@ -190,3 +190,16 @@ test("a listener without authentication answers a handshake with an error", asyn
     errorCode: errors.ILLEGAL_SASL_STATE.code,
   });
 });
+
+test("a client that has authenticated is told that delegation tokens are turned off", async () => {
+  const client = await KafkaClient.connect(await securedBroker());
+  await authenticateAs(client, plain("alice", "pencil"));
+  const { errorCode } = await client.ask(kafka.apis.createDelegationToken, 3, { renewers: [], maxLifetimeMs: -1 });
+  expect(errorCode).toBe(errors.DELEGATION_TOKEN_AUTH_DISABLED.code);
+});
+
+test("a client that expects another node is sent back to its bootstrap servers before it authenticates", async () => {
+  const client = await KafkaClient.connect(await securedBroker());
+  const { errorCode } = await client.ask(apiVersions, 5, { ...who, clusterId: "another", nodeId: 2 });
+  expect(errorCode).toBe(errors.REBOOTSTRAP_REQUIRED.code);
+});

@@ -2,7 +2,7 @@ import { type Frame, type FramedConnection, LARGE_FRAME_BYTES, onAbort, stallDea
 import { kafka } from "@ottla/protocol";
 import type { SaslSession } from "../../authentication/sasl-session.ts";
 import type { Budget } from "../../budget.ts";
-import { CloseConnection, type KafkaComponents } from "./api.ts";
+import { CloseConnection, type KafkaComponents, requireSupportedApi } from "./api.ts";
 import { supportedVersions, unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/cluster/api-versions.ts";
 
 const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
@@ -91,19 +91,20 @@ class SaslExchange {
     const { apis } = this.#broker;
     const unknownVersion = unknownApiVersionsRequest(frame, apis);
     if (unknownVersion !== null) return versionsForUnknownRequest(apis, unknownVersion);
-    const { apiKey, apiVersion: version, correlationId, clientId, bodyAt } = kafka.decodeRequestHeader(frame);
+    const header = kafka.decodeRequestHeader(frame);
+    const { apiKey, apiVersion: version, correlationId, clientId, bodyAt } = header;
     this.clientId = clientId ?? "";
-    const api = apis.get(apiKey);
-    if (api === undefined || version < api.minVersion || version > api.maxVersion)
-      throw new CloseConnection(`it sends API ${apiKey} in version ${version}, which is not supported`);
+    const api = requireSupportedApi(apis, header);
     if (apiKey !== saslAuthenticate.key && frame.byteLength > REQUEST_BYTES_MAX)
       throw new CloseConnection(
         `its ${api.name} request has ${frame.byteLength} bytes; ${REQUEST_BYTES_MAX} are allowed before it authenticates`,
       );
     switch (apiKey) {
-      case apiVersions.key:
-        this.softwareName = kafka.decodeRequest(apiVersions, version, frame, bodyAt).clientSoftwareName;
-        return kafka.encodeResponse(apiVersions, version, correlationId, supportedVersions(this.#broker, this.softwareName));
+      case apiVersions.key: {
+        const request = kafka.decodeRequest(apiVersions, version, frame, bodyAt);
+        this.softwareName = request.clientSoftwareName;
+        return kafka.encodeResponse(apiVersions, version, correlationId, supportedVersions(this.#broker, version, request));
+      }
       case saslHandshake.key: {
         const { mechanism } = kafka.decodeRequest(saslHandshake, version, frame, bodyAt);
         const answer = this.#session.handshake(mechanism);

@@ -2,7 +2,7 @@ import { LARGE_FRAME_BYTES } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import type { Budget } from "../../budget.ts";
 import type { ClientProtocol } from "../client-protocol.ts";
-import { type Api, CloseConnection, type KafkaComponents } from "./api.ts";
+import { CloseConnection, type KafkaComponents, requireSupportedApi } from "./api.ts";
 import { unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/cluster/api-versions.ts";
 
 const IN_FLIGHT_MAX = 5;
@@ -25,14 +25,19 @@ export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): C
       const unknownVersion = unknownApiVersionsRequest(frame, broker.apis);
       if (unknownVersion !== null) return versionsForUnknownRequest(broker.apis, unknownVersion);
       const header = kafka.decodeRequestHeader(frame);
-      const api = requireApi(broker, header, frame.length);
-      request.name = api.name;
+      // The client id and the API's name are set before any check, so that a rejection is logged with them, and rate-limited by API.
+      const clientId = header.clientId ?? "";
+      if (clientId !== request.context.clientId) request.connection.setClientId(clientId);
+      request.name = kafka.apiByKey(header.apiKey)?.name ?? request.name;
+      const api = requireSupportedApi(broker.apis, header);
+      if (frame.length > api.maxBytes)
+        throw new CloseConnection(
+          `the ${api.name} request has ${frame.length} bytes; at most ${api.maxBytes} are allowed: split it into smaller requests`,
+        );
       if (request.connection.authSession?.hasEnded(request.arrivedMs) && !reauthentication.has(api.key))
         throw new CloseConnection(
           "its session has ended: its user was deleted, or it did not authenticate again in time (connections.max.reauth.ms, or the expiry of its token)",
         );
-      const clientId = header.clientId ?? "";
-      if (clientId !== request.context.clientId) request.connection.setClientId(clientId);
       return api.answer(broker, request, header, frame);
     },
     // Called when `answer` throws; the connection is then closed. Returns no reason for the client, because this protocol cannot send one.
@@ -55,23 +60,4 @@ function requestsMax(next: Uint8Array, bytes: number, memory: Budget): number {
   // A request begins with its API key, in two bytes.
   const isSmallProduce = next[0] === 0 && next[1] === kafka.apis.produce.key && next.length <= LARGE_FRAME_BYTES;
   return isSmallProduce && bytes <= PRODUCES_IN_FLIGHT_BYTES && memory.used < memory.limit / 2 ? PRODUCES_IN_FLIGHT_MAX : IN_FLIGHT_MAX;
-}
-
-/** Finds the API that a request asks for.
- * @throws CloseConnection when the API or its version is not supported, or the request is too large */
-function requireApi({ apis }: KafkaComponents, { apiKey: key, apiVersion: version }: kafka.RequestHeader, bytes: number): Api {
-  const api = apis.get(key);
-  if (api === undefined) {
-    const name = kafka.apiByKey(key)?.name;
-    throw new CloseConnection(
-      `API ${name === undefined ? key : `${name} (${key})`} is not supported; ApiVersions lists the supported APIs`,
-    );
-  }
-  if (version < api.minVersion || version > api.maxVersion)
-    throw new CloseConnection(`version ${version} of ${api.name} is not supported; ${api.minVersion} to ${api.maxVersion} are`);
-  if (bytes > api.maxBytes)
-    throw new CloseConnection(
-      `the ${api.name} request has ${bytes} bytes; at most ${api.maxBytes} are allowed: split it into smaller requests`,
-    );
-  return api;
 }

@@ -85,3 +85,12 @@ export const removeRaftVoter = defineApi({
   request: struct({ clusterId: nullable(string), voterId: int32, voterDirectoryId: uuid }),
   response: struct(outcome),
 });
+
+export const unregisterController = defineApi({
+  key: 94,
+  name: "UnregisterController",
+  versions: [0, 0],
+  flexibleFrom: 0,
+  request: struct({ controllerId: int32 }),
+  response: struct(outcome),
+});

@@ -1,10 +1,10 @@
-import { kafka } from "@ottla/protocol";
+import { errorName, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { kafkaRig } from "../kafka-client.test.kit.ts";
 
 const who = { clientSoftwareName: "test", clientSoftwareVersion: "1" };
 
-test.each([3, 4])("version %i says by Kafka's features which release of Kafka the cluster resembles", async (version) => {
+test.each([3, 4, 5])("version %i says by Kafka's features which release of Kafka the cluster resembles", async (version) => {
   const { kafkaClient } = await kafkaRig();
   const { finalizedFeatures, finalizedFeaturesEpoch, supportedFeatures } = await kafkaClient.ask(kafka.apis.apiVersions, version, who);
   const levels = Object.fromEntries(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
@@ -30,4 +30,17 @@ test("until the cluster has been upgraded, it names no feature and no API that i
   expect(finalizedFeatures.map(({ name }) => name)).toEqual(["metadata.version", "kraft.version", "eligible.leader.replicas.version"]);
   expect(finalizedFeatures[0]?.maxVersionLevel).toBe(27);
   expect(apiKeys.filter(({ apiKey }) => kafka.apiByKey(apiKey)?.name.includes("Share"))).toEqual([]);
+});
+
+test("version 5 sends a client back to its bootstrap servers if it expects another cluster or node at this address", async () => {
+  const { kafkaClient } = await kafkaRig();
+  const { clusterId } = await kafkaClient.ask(kafka.apis.metadata, 9, { topics: [], allowAutoTopicCreation: false });
+  const resultFor = async (expected: { clusterId?: string | null; nodeId?: number }): Promise<string> =>
+    errorName((await kafkaClient.ask(kafka.apis.apiVersions, 5, { ...who, ...expected })).errorCode);
+  expect(await resultFor({})).toBe("NONE");
+  expect(await resultFor({ clusterId, nodeId: 1 })).toBe("NONE");
+  expect(await resultFor({ clusterId, nodeId: 2 })).toBe("REBOOTSTRAP_REQUIRED");
+  expect(await resultFor({ clusterId: "another", nodeId: 1 })).toBe("REBOOTSTRAP_REQUIRED");
+  expect(await resultFor({ clusterId })).toBe("INVALID_REQUEST");
+  expect(await resultFor({ nodeId: 1 })).toBe("INVALID_REQUEST");
 });

@@ -1,18 +1,19 @@
 import { type Frame, getOrCreate } from "@ottla/host";
 import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
-import { errors, kafka } from "@ottla/protocol";
+import { type ErrorName, errors, kafka } from "@ottla/protocol";
 import type { Components } from "../../../../operations/components.ts";
 import { supportsGroupMembers } from "../../../../operations/groups/members.ts";
 import { hasTransactions } from "../../../../operations/transactions/transactions.ts";
 import { type Api, defineApi, type KafkaComponents } from "../../api.ts";
+import { countErrorAndGetCode } from "../response-errors.ts";
 import { kafkaFeatures } from "./kafka-features.ts";
 
 export const apiVersions = defineApi({
   api: kafka.apis.apiVersions,
-  versions: [0, 4],
-  handle(broker, { pending, body }) {
+  versions: [0, 5],
+  handle(broker, { version, pending, body }) {
     pending.connection.softwareName ||= body.clientSoftwareName;
-    return supportedVersions(broker, body.clientSoftwareName);
+    return supportedVersions(broker, version, body);
   },
 });
 
@@ -20,11 +21,14 @@ export const apiVersions = defineApi({
  * Lists the APIs and features of this broker. The supported range of a feature is only its present level, because the level cannot be
  * changed. Some clients would also fail if the range began at 0.
  */
-export function supportedVersions({ apis, components }: KafkaComponents, softwareName: string): kafka.ApiVersionsResponse {
+export function supportedVersions(broker: KafkaComponents, version: number, request: kafka.ApiVersionsRequest): kafka.ApiVersionsResponse {
+  const { apis, components, metrics } = broker;
+  const error = checkDestination(components, request);
+  if (error !== "NONE") return { errorCode: countErrorAndGetCode(metrics, kafka.apis.apiVersions.name, version, error), apiKeys: [] };
   const apiKeys = rangesOf(apis).filter(({ apiKey }) => isOffered(components, apiKey));
   const features = kafkaFeatures(components);
   // Other clients would only show it to their users.
-  const finalized = softwareName === "ottla" ? [...features, { name: kafka.OTTLA_FEATURE, level: 1 }] : features;
+  const finalized = request.clientSoftwareName === "ottla" ? [...features, { name: kafka.OTTLA_FEATURE, level: 1 }] : features;
   return {
     errorCode: 0,
     apiKeys,
@@ -32,6 +36,18 @@ export function supportedVersions({ apis, components }: KafkaComponents, softwar
     finalizedFeaturesEpoch: components.image.index,
     finalizedFeatures: finalized.map(({ name, level }) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
   };
+}
+
+const ANY_NODE = -1;
+
+/**
+ * A client can name the cluster and the node that it expects at this address. If the address now belongs to another one, the client's
+ * metadata is stale, and it must start again from its bootstrap servers (KIP-1242).
+ */
+function checkDestination(components: Components<"image" | "nodeId">, { clusterId, nodeId }: kafka.ApiVersionsRequest): ErrorName {
+  if (clusterId === null && nodeId === ANY_NODE) return "NONE";
+  if (clusterId === null || nodeId === ANY_NODE) return "INVALID_REQUEST";
+  return clusterId === components.image.clusterId && nodeId === components.nodeId ? "NONE" : "REBOOTSTRAP_REQUIRED";
 }
 
 const shareGroupApis: ReadonlySet<number> = new Set(
