@@ -53,8 +53,14 @@ export class DatabaseServer implements AsyncDisposable {
   }
 
   createDatabase(name: string): void {
-    if (this.#scheme === "postgres") this.#run("psql", [this.url(), "-c", `create database ${name}`]);
-    else this.#run("mariadb", ["--no-defaults", "-h127.0.0.1", `-P${this.port}`, "-uroot", "-e", `create database ${name}`]);
+    this.execute(`create database ${name}`);
+  }
+
+  /** Runs a statement on a connection of its own.
+   * @returns a line for each row */
+  execute(sql: string): string {
+    if (this.#scheme === "postgres") return this.#run("psql", [this.url(), "-Atc", sql]);
+    return this.#run("mariadb", ["--no-defaults", "-h127.0.0.1", `-P${this.port}`, "-uroot", "-Ne", sql]);
   }
 
   async start(command = this.#command): Promise<this> {
@@ -93,7 +99,7 @@ export class DatabaseServer implements AsyncDisposable {
     rmSync(this.#directory, { recursive: true });
   }
 
-  #run(program: string, args: readonly string[]): void {
-    execFileSync(program, args, { ...USER, cwd: this.#directory, stdio: "pipe" });
+  #run(program: string, args: readonly string[]): string {
+    return execFileSync(program, args, { ...USER, cwd: this.#directory, stdio: "pipe", encoding: "utf8" });
   }
 }

@@ -1,6 +1,6 @@
 export { fromMysql2, fromPGlite, fromPostgresJs } from "./adapters/drivers.ts";
 export { fromMikroOrm } from "./adapters/mikro-orm.ts";
-export { fromSequelize } from "./adapters/orms.ts";
+export { fromSequelize } from "./adapters/sequelize.ts";
 export { fromPg } from "./adapters/pg.ts";
 export { fromDrizzle, fromKnex, fromKysely, fromPrisma, fromPrisma8 } from "./adapters/query-builders.ts";
 export { fromSqlite } from "./adapters/sqlite.ts";

@@ -58,7 +58,7 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromPrisma(prisma, "postgres"),
       prisma,
-      (work) => prisma.$transaction(work, { timeout: 60_000 }),
+      (work) => prisma.$transaction(work, { maxWait: 60_000, timeout: 60_000 }),
       (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
       (tx) => (id) => tx.accounts.create({ data: { id } }),
       () => prisma.$disconnect(),
@@ -120,7 +120,7 @@ export const DRIVERS: Record<(typeof DRIVER_NAMES)[number], (url: string) => Pro
     return connected(
       fromPrisma(prisma, "mysql"),
       prisma,
-      (work) => prisma.$transaction(work, { timeout: 60_000 }),
+      (work) => prisma.$transaction(work, { maxWait: 60_000, timeout: 60_000 }),
       (tx, sql) => tx.$queryRawUnsafe<unknown[]>(sql),
       (tx) => (id) => tx.accounts.create({ data: { id } }),
       () => prisma.$disconnect(),

@@ -3,6 +3,7 @@ import { AsyncResource } from "node:async_hooks";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { Ottla, type ReceivedRecord } from "@ottla/client";
 import { createOutbox } from "@ottla/sql";
+import { watchPool } from "./pool-check.ts";
 import type { Site } from "./site.ts";
 import { connect, type Connected, execute } from "./drivers.ts";
 
@@ -15,6 +16,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   await using connected = await connect(driver, url);
   await using ottla = new Ottla({ bootstrap });
   const { database, query, pool } = connected;
+  const checkPool = await watchPool(driver, connected, site, topic);
   const outbox = createOutbox(ottla, database);
   await ottla.admin().createTopics([topic, `${topic}-failed`].map((name) => ({ name, partitions: 1 })));
 
@@ -25,7 +27,9 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   await execute(connected, "insert into locks values (1, 0), (2, 0)");
   await assert.rejects(async () => outbox.send(pool, topic, { value: "" }), /without an open transaction/);
   await assert.rejects(database.transaction((tx) => outbox.send(tx, topic, { value: "rolled back" }).then(() => query(tx, "nonsense"))));
+  await checkPool();
   await checkStrayQueries(driver, connected);
+  await checkPool();
   await checkStraySends(driver, connected, (tx) =>
     outbox.sendAll(
       tx,
@@ -34,6 +38,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     ),
   );
   if (/^sqlite\/.*sqlite/.test(driver)) await checkOutsiders(connected, (tx) => outbox.send(tx, topic, { value: "rolled back" }));
+  await checkPool();
   const values = [BYTES, Buffer.alloc(0), null, Buffer.alloc(999_000, "'"), Buffer.from("fails"), Buffer.from("last")];
   // In the driver's own transaction, and too large for one statement.
   await database.executor.adapter.transaction(
@@ -50,14 +55,13 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
 
   const stop = new AbortController();
   const signal = AbortSignal.any([stop.signal, AbortSignal.timeout(120_000)]);
-  const troubles = site.server === null ? [] : [deadlock, loseConnection];
+  const troubles: ((connected: Connected, tx: unknown) => Promise<void>)[] = site.server === null ? [] : [deadlock, loseConnection];
   if (driver === "postgres/prisma") troubles.push(() => delay(5_500));
   const received: unknown[] = [];
   const eachRecord = async (record: ReceivedRecord, tx: unknown): Promise<void> => {
     received[record.offset] = [record.key, record.value, record.header("\\'😀?")];
-    const insert = (): Promise<unknown> => query(tx, `insert into seen values (${record.offset === 4 ? 0 : record.offset})`);
-    await troubles.shift()?.(connected, tx, insert);
-    await insert();
+    await troubles.shift()?.(connected, tx);
+    await query(tx, `insert into seen values (${record.offset === 4 ? 0 : record.offset})`);
   };
   if (site.cutter !== null) site.cutter.left = 3;
   // The relay must not wait for another transaction's row.
@@ -85,6 +89,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     [0, 1, 2, 3, 5],
   );
   assert.deepEqual([troubles.length, site.cutter?.left ?? 0], [0, 0]);
+  await checkPool();
 }
 
 /** A returned array of queries runs, and a query that was begun in a failed transaction does not. */
@@ -160,8 +165,8 @@ async function checkOutsiders(connected: Connected, send: (tx: unknown) => Promi
   await warningsOfRollback((tx) => outside(() => send(tx)));
 }
 
-/** Postgres ends the transaction that has waited first, and InnoDB the smaller one. The write after it must not be committed. */
-async function deadlock({ database, query }: Connected, tx: unknown, write: () => Promise<unknown>): Promise<void> {
+/** Postgres ends the transaction that has waited first, and InnoDB the smaller one. */
+export async function deadlock({ database, query }: Connected, tx: unknown): Promise<void> {
   const lock = (of: unknown, id: number): Promise<unknown> => query(of, `update locks set n = n + 1 where id = ${id}`);
   await lock(tx, 1);
   await new Promise<void>((resolve) => {
@@ -174,10 +179,7 @@ async function deadlock({ database, query }: Connected, tx: unknown, write: () =
       })
       .catch(() => {});
   });
-  await lock(tx, 2).catch(async (error: unknown) => {
-    await write().catch(() => {});
-    throw error;
-  });
+  await lock(tx, 2);
 }
 
 async function loseConnection({ database, query }: Connected, tx: unknown): Promise<void> {

@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { Ottla, type ReceivedRecord } from "@ottla/client";
 import { silentLogger } from "@ottla/runtime";
-import { createOutbox, type Dialect, type Outbox, tablesSql } from "@ottla/sql";
+import { createOutbox, Database, type Dialect, fromDrizzle, fromKnex, type Outbox, tablesSql } from "@ottla/sql";
+import { deadlock } from "./adapter-check.ts";
 import { connect, type Connected, execute } from "./drivers.ts";
+import { watchPool } from "./pool-check.ts";
 import type { Site } from "./site.ts";
 
 interface Application extends Connected {
@@ -34,6 +36,10 @@ const HABITS = [
   [usesCallbacksOfPg, ["postgres"]],
   [wrapsQueriesOfPg, ["postgres"]],
   [sendsAfterDeadlock, ["mysql"]],
+  [losesDeadlock, SERVERS],
+  [swallowsDeadlock, ["mysql"]],
+  [rollsBackWithTheLibrary, ["mysql"]],
+  [breaksTheRestore, ["mysql"]],
   [sendsWithOtherDatabase, ALL],
   [writesOnAfterFailure, ALL],
   [switchesSchema, SERVERS],
@@ -41,6 +47,9 @@ const HABITS = [
   [switchesRole, ["postgres"]],
   [endsTheTransaction, SERVERS],
   [createsTablesWhileServing, SERVERS],
+  [createsTablesInNewSchema, SERVERS],
+  [prependsSearchPath, ["postgres"]],
+  [lacksPrivateField, ["postgres"]],
   [sendsWithOnlyInsert, SERVERS],
   [deniesTheIdentity, ["postgres"]],
   [losesIdleConnections, SERVERS],
@@ -52,9 +61,12 @@ export async function checkHabits(driver: string, site: Site, bootstrap: string)
   await using ottla = new Ottla({ bootstrap, logger: silentLogger });
   const { database } = connected;
   const { dialect } = database.executor.adapter;
+  const checkPool = await watchPool(driver, connected, site, name);
   const outbox = createOutbox(ottla, database);
   await database.createTables();
   await execute(connected, "create table accounts (id integer)");
+  await execute(connected, "create table locks (id integer primary key, n integer)");
+  await execute(connected, "insert into locks values (1, 0), (2, 0)");
   await ottla.admin().createTopic({ name, partitions: 1 });
   await ottla.producer().sendAll(name, [{ value: "a" }, { value: "b" }, { value: "c" }]);
   let groups = 0;
@@ -84,7 +96,9 @@ export async function checkHabits(driver: string, site: Site, bootstrap: string)
   };
   for (const [habit, dialects] of HABITS) {
     if (!dialects.some((each) => each === dialect)) continue;
-    await habit(application).catch((cause: unknown) => Promise.reject(new Error(habit.name, { cause })));
+    await habit(application)
+      .then(checkPool)
+      .catch((cause: unknown) => Promise.reject(new Error(habit.name, { cause })));
     for (const table of ["ottla_outbox", "accounts"]) await execute(connected, `delete from ${table}`);
   }
 }
@@ -209,6 +223,51 @@ async function sendsAfterDeadlock({ database, transaction, query, send, count }:
   assert.equal(await count("ottla_outbox"), 0);
 }
 
+/** A consumer loses a deadlock, and its callback hides the reason in an error of its own. */
+async function losesDeadlock(application: Application): Promise<void> {
+  const { dialect, consume, query, count } = application;
+  let calls = 0;
+  await consume(async (_, tx) => {
+    await query(tx, "insert into accounts values (1)");
+    if (++calls === 1) await deadlock(application, tx).catch((error: unknown) => (dialect === "mysql" ? fail() : Promise.reject(error)));
+  });
+  assert.deepEqual([calls, await count("accounts")], [4, 3]);
+}
+
+/** MySQL commits each statement that follows a deadlock, so a retry would repeat those statements. */
+async function swallowsDeadlock(application: Application): Promise<void> {
+  const { driver, consume, query, count } = application;
+  let calls = 0;
+  const consuming = consume(async (_, tx) => {
+    if (++calls === 1) await deadlock(application, tx).catch(() => {});
+    await query(tx, "insert into accounts values (1)");
+  });
+  // Sequelize rejects the statements that follow a deadlock.
+  await (/sequelize|hand-written/.test(driver) ? consuming : assert.rejects(consuming, /may be applied in part/));
+  assert.equal(await count("accounts"), 3);
+}
+
+/** These libraries return the connection to the pool immediately, while the callback is still running. */
+async function rollsBackWithTheLibrary({ driver, consume, query, count }: Application): Promise<void> {
+  if (!/knex|sequelize|hand-written|mikro-orm/.test(driver)) return;
+  let calls = 0;
+  await consume(async (_, tx) => {
+    if (++calls === 1) await Object(tx).rollback();
+    await query(tx, "insert into accounts values (1)");
+  });
+  assert.equal(await count("accounts"), 3);
+}
+
+/** The statement that restores the session fails, so the connection must not return to the pool. */
+async function breaksTheRestore({ consume, query, count }: Application): Promise<void> {
+  let calls = 0;
+  await consume(async (_, tx) => {
+    if (++calls === 1) await query(tx, "set @ottla_wait = 'no number'");
+    await query(tx, "insert into accounts values (1)");
+  });
+  assert.equal(await count("accounts"), 3);
+}
+
 async function sendsWithOtherDatabase({ driver, dialect, site, send, count }: Application): Promise<void> {
   await using other = await connect(driver, site.createDatabase().url);
   await other.database.createTables();
@@ -240,7 +299,7 @@ async function writesOnAfterFailure({ consume, prepareInsert, count }: Applicati
 async function switchesSchema(application: Application): Promise<void> {
   const { dialect, name, transaction, query, send, consume, count } = application;
   const schema = `${name}_tenant`;
-  for (const sql of [`create schema ${schema}`, ...tablesSql(dialect, { schema })]) await execute(application, sql);
+  for (const sql of tablesSql(dialect, { schema })) await execute(application, sql);
   const sendAsTenant = async (tx: unknown): Promise<void> => {
     await query(tx, dialect === "mysql" ? `use ${schema}` : `set local search_path = ${schema}`);
     await send(tx);
@@ -302,6 +361,39 @@ async function createsTablesWhileServing(application: Application): Promise<void
     await starting.transaction(send);
   });
   assert.equal(await count("ottla_outbox"), 2);
+}
+
+/** Two processes start together. Then a user who may create tables in the schema, but no schemas, runs a migration. */
+async function createsTablesInNewSchema(application: Application): Promise<void> {
+  const { driver, dialect, name, url, database, count } = application;
+  const schema = `${name}_new`;
+  await Promise.all([1, 2].map(() => new Database(database.executor.adapter, { schema }).createTables()));
+  assert.equal(await count(`${schema}.ottla_relay`), 1);
+  if (dialect === "mysql") return;
+  await execute(application, `grant usage, create on schema ${schema} to ${name}_user`);
+  await using migration = await connect(driver, url.replace("root@", `${name}_user@`));
+  for (const sql of tablesSql(dialect, { schema, prefix: "second_" })) await execute(migration, sql);
+  assert.equal(await count(`${schema}.second_relay`), 1);
+}
+
+/** Sequelize then sets the search path with every query. A tenant's path that is left on the connection must not attract the tables. */
+async function prependsSearchPath({ driver, name, url, ottla, count }: Application): Promise<void> {
+  if (!driver.endsWith("sequelize")) return;
+  await using own = await connect(driver, url);
+  const sequelize = Object(own.pool);
+  sequelize.options.dialectOptions.prependSearchPath = true;
+  await sequelize.query("select 1", { searchPath: `${name}_tenant` });
+  await own.database.createTables();
+  await own.transaction((tx) => createOutbox(ottla, own.database).send(tx, name, { value: "" }));
+  assert.equal(await count("ottla_outbox"), 1);
+}
+
+/** As a later version of the library might. */
+async function lacksPrivateField({ driver, pool }: Application): Promise<void> {
+  const without = (field: string): never => Object.create(Object(pool), { [field]: { value: undefined } }) as never;
+  if (driver.endsWith("knex")) assert.throws(() => fromKnex(without("context")), /lacks the field context.transaction/);
+  const sql = Object.assign(() => {}, { raw() {} });
+  if (driver.endsWith("drizzle")) assert.throws(() => fromDrizzle(without("session"), sql), /lacks the field session.client/);
 }
 
 async function sendsWithOnlyInsert(application: Application): Promise<void> {

@@ -77,6 +77,7 @@ export function fromMysql2<Tx extends MysqlConnection>(pool: { getConnection(): 
       return rows as Row[];
     },
     isTransaction: (tx) => !("getConnection" in tx) && isOpen(tx),
+    releasedBy: [],
   };
   return new Database(adapter, options);
 }

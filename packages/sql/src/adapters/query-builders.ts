@@ -3,7 +3,7 @@ import { Database } from "../database.ts";
 import { type Adapter, type Dialect, hasRows, type Row, type Value } from "../sql/adapter.ts";
 import { intercept, isOpen, watchTransactions } from "../sql/open-transactions.ts";
 import type { TableOptions } from "../sql/tables.ts";
-import { requireShape, serverDialect, splitAtPlaceholders } from "./shapes.ts";
+import { requirePrivateFields, requireShape, serverDialect, splitAtPlaceholders } from "./shapes.ts";
 
 /** For a `Kysely` on Postgres, MySQL or SQLite. */
 export function fromKysely<Tx extends { readonly isTransaction: boolean; executeQuery(query: never): Promise<{ rows: unknown[] }> }>(
@@ -23,6 +23,7 @@ export function fromKysely<Tx extends { readonly isTransaction: boolean; execute
       return (await plain.executeQuery(compiled as never)).rows as Row[];
     },
     isTransaction: (tx) => tx.isTransaction && isOpen(tx),
+    releasedBy: [],
   };
   return new Database(adapter, options);
 }
@@ -41,6 +42,7 @@ export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql:
   options?: TableOptions,
 ): Database<Tx> {
   requireShape(knex, "transactionProvider", "fromKnex", "the result of knex(config)");
+  requirePrivateFields(knex, "fromKnex", ["client.dialect", "context.transaction"]);
   const dialect = serverDialect("fromKnex", knex.client.dialect);
   // `knex.transaction` is read-only, so we watch `knex.context.transaction`, which it calls.
   watchTransactions(Object(Reflect.get(knex, "context")), "transaction");
@@ -51,6 +53,7 @@ export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql:
     // Unlike `await`, calling `then` starts the query immediately, so it runs before any later query of the application.
     query: async (tx, sql, values) => tx.raw(splitAtPlaceholders(sql).join("?"), values as never).then((result) => rowsOf(dialect, result)),
     isTransaction: (tx) => tx.isTransaction === true && isOpen(tx),
+    releasedBy: ["commit", "rollback"],
   };
   return new Database(adapter, options);
 }
@@ -72,6 +75,8 @@ export function fromDrizzle<Tx extends { execute(query: never): PromiseLike<unkn
       "Cannot use fromDrizzle with a single connection, on which transactions would mix: give Drizzle a pool",
     );
   requireShape(sql, "raw", "fromDrizzle", 'a second argument: import { sql } from "drizzle-orm"');
+  const primary: DrizzleOnPool<Tx> = Reflect.get(db, "$primary") ?? db;
+  if ("totalCount" in Object(Reflect.get(primary, "$client"))) requirePrivateFields(primary, "fromDrizzle", ["session.client.totalCount"]);
   const builder = db as unknown as { select(fields: object): { from(table: unknown): { toSQL(): { sql: string } } } };
   const dialect =
     dialectOf(
@@ -85,9 +90,11 @@ export function fromDrizzle<Tx extends { execute(query: never): PromiseLike<unkn
   watchTransactions(db, "transaction");
   const adapter: Adapter<Tx> = {
     dialect,
-    transaction: (callback) => drizzleTransaction(Reflect.get(db, "$primary") ?? db, callback),
+    transaction: (callback) => drizzleTransaction(primary, callback),
     query: async (tx, text, values) => rowsOf(dialect, await tx.execute(sql(splitAtPlaceholders(text), ...values) as never)),
     isTransaction: (tx) => "rollback" in tx && isOpen(tx),
+    // Drizzle's `tx.rollback()` only throws.
+    releasedBy: [],
   };
   return new Database(adapter, options);
 }
@@ -152,6 +159,7 @@ export function fromPrisma<Tx extends PrismaTransaction>(
       return [];
     },
     isTransaction: (tx) => Reflect.get(tx, "$connect") === undefined && isOpen(tx),
+    releasedBy: [],
   };
   return new Database(adapter, options);
 }

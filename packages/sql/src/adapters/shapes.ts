@@ -8,6 +8,19 @@ export function requireShape(driver: object, property: string, adapter: string, 
     throw new OptionError("database", `Cannot use ${adapter} with this: it needs ${expected}`);
 }
 
+/**
+ * Checks for fields that a library does not document, so that a version without them fails at the start and not in a transaction.
+ * @param paths such as "session.client"
+ * @throws OptionError
+ */
+export function requirePrivateFields(library: object, adapter: string, paths: readonly string[]): void {
+  for (const path of paths) {
+    if (path.split(".").reduce<unknown>((owner, key) => Reflect.get(Object(owner), key), library) !== undefined) continue;
+    const fix = "Install a version that the reference of @ottla/sql lists as tested, or write an adapter";
+    throw new OptionError("database", `Cannot use ${adapter} with this version of the library, which lacks the field ${path}. ${fix}`);
+  }
+}
+
 /** @param name what the library calls its database
  * @throws OptionError */
 export function serverDialect(adapter: string, name: string): Dialect {

@@ -22,6 +22,18 @@ export interface Adapter<Tx> {
   /** For a driver whose `tx` is the shared connection: true if the open transaction is not that of the calling code.
    * @internal */
   isCallerOutside?(): boolean;
+  /** For a library whose shared `tx` finds the caller's transaction by itself: returns the `tx` of that transaction alone.
+   * @internal */
+  resolve?(tx: Tx): Tx;
+  /** Locks the rows that a unit of work has changed but not written yet. Called before a send inserts its rows.
+   * @internal */
+  lockChanges?(tx: Tx): Promise<void>;
+  /**
+   * The methods of `tx` that can return its connection to the pool before the callback has ended. We restore the session before they run.
+   * If an adapter has no such list, we cannot be sure to restore the session in time, and so we do not change it.
+   * @internal
+   */
+  readonly releasedBy?: readonly string[];
   /** Writes the changes that a unit of work has collected.
    * @internal */
   flush?(tx: Tx): Promise<void>;

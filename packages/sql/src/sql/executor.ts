@@ -5,7 +5,7 @@ import { textOrNull } from "./columns.ts";
 import { SYNTAX, type Syntax, type TableNames } from "./dialects.ts";
 import { describe, isMissingTable } from "./failures.ts";
 import { endedError, lend, runReturned } from "./lending.ts";
-import { trackSend } from "./open-transactions.ts";
+import { intercept, trackSend } from "./open-transactions.ts";
 import { type TableOptions, Tables } from "./tables.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
@@ -17,8 +17,6 @@ interface Owned {
   /** Settles when the transaction's sends have settled; null while it has none. */
   sends: Promise<unknown> | null;
   isCallbackOver: boolean;
-  /** Whether {@link Syntax.guard} is in force. */
-  isGuarded: boolean;
 }
 
 /** Runs this package's statements and transactions with an adapter. */
@@ -97,7 +95,7 @@ export class Executor<Tx> {
   async transaction<T>(work: (tx: Tx) => Promise<T>, timeoutMs = DEFAULT_TIMEOUT_MS): Promise<T> {
     // The tables are located in a separate transaction, because the work may begin with SET TRANSACTION, which must come first.
     if (!this.#isLocated && this.syntax.schemaOf !== null) await this.adapter.transaction((tx) => this.locate(tx), timeoutMs);
-    const owned: Owned = { sends: null, isCallbackOver: false, isGuarded: false };
+    const owned: Owned = { sends: null, isCallbackOver: false };
     let forget = (): void => {};
     try {
       // The result is wrapped in an object, because postgres.js treats a returned array as a list of queries.
@@ -150,7 +148,7 @@ export class Executor<Tx> {
     const owned = this.#owned.get(tx);
     const known = this.adapter.isTransaction?.(tx) ?? (owned && true);
     // In MySQL, an earlier statement may still be running and end the transaction with a deadlock, without the driver's knowledge.
-    const mayEndUnnoticed = !this.syntax.failsAfterError && !this.syntax.isEmbedded && owned?.isGuarded !== true;
+    const mayEndUnnoticed = !this.syntax.failsAfterError && !this.syntax.isEmbedded;
     return known === true && mayEndUnnoticed ? undefined : known;
   }
 
@@ -177,25 +175,39 @@ export class Executor<Tx> {
 
   /** {@link timed}, for a transaction that takes locks for which other processes may wait. */
   locking<T>(clock: Clock, timeoutMs: number, work: (tx: Tx, expired: AbortSignal) => Promise<T>): Promise<T> {
-    const { begin, commit, rollback, afterRollback = [] } = this.syntax.guard(timeoutMs + SERVER_GRACE_MS);
-    return this.timed(clock, timeoutMs, async (tx, expired) => {
-      const run = async (statements: readonly string[] = []): Promise<void> => {
-        for (const sql of statements) await this.adapter.query(tx, sql, []);
-      };
-      await run(begin);
-      this.#requireOwned(tx).isGuarded = true;
-      try {
+    return this.timed(clock, timeoutMs, (tx, expired) =>
+      this.#withIdleLimit(tx, timeoutMs + SERVER_GRACE_MS, async () => {
         const result = await work(tx, expired);
         expired.throwIfAborted();
-        await run(commit);
         return result;
-      } catch (error) {
-        await run(rollback)
-          .then(() => Promise.all(afterRollback.map((sql) => run([sql]))))
-          .catch(() => {}); // the connection is lost, which rolls back too
-        throw error;
-      }
-    });
+      }),
+    );
+  }
+
+  /** A connection whose session is changed here returns to its pool only after the server has confirmed the restore, or is closed. */
+  async #withIdleLimit<T>(tx: Tx, limitMs: number, work: () => Promise<T>): Promise<T> {
+    const { idleLimit } = this.syntax;
+    const { releasedBy } = this.adapter;
+    const run = (sql: string): Promise<unknown> => this.adapter.query(tx, sql, []);
+    if (idleLimit === null) return await work();
+    const { undo } = idleLimit;
+    if (undo === undefined) return await run(idleLimit.set(limitMs)).then(work);
+    if (releasedBy === undefined) return await work();
+    let restoring: Promise<unknown> | null = null;
+    const restore = (): Promise<unknown> =>
+      (restoring ??= run(undo.restore)
+        .catch(() => run(undo.disconnect))
+        .catch(() => {})); // a statement that closes its own connection fails
+    for (const method of releasedBy) intercept(tx as object, method, (call, args) => restore().then(() => call(args)));
+    try {
+      await run(idleLimit.set(limitMs));
+      const result = await work();
+      // The driver would commit only after the restore, and a process that froze in between would keep its locks.
+      await run("commit");
+      return result;
+    } finally {
+      await restore();
+    }
   }
 
   #requireOwned(tx: Tx): Owned {

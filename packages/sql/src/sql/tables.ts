@@ -8,7 +8,7 @@ const NAME = /^[\p{L}\p{N}_ -]+$/u;
 export interface TableOptions {
   /** The prefix of each table's name; "ottla_" by default. Each prefix has an outbox of its own. */
   readonly prefix?: string;
-  /** An existing schema for the tables; by default the connection's schema. */
+  /** The schema for the tables, which is created with them if it is missing; by default the connection's schema. */
   readonly schema?: string;
 }
 
@@ -59,10 +59,10 @@ export class Tables {
     return `insert into ${table} (id, name, batch, digest) values (1, ${randomHex}, 0, '') ${unlessPresent("id")}`;
   }
 
-  /** @param existing the names of tables and indexes to leave out */
+  /** @param existing the names of the tables and indexes that the schema has, which are left out */
   statements(only?: TableSet, existing: ReadonlySet<string> = new Set()): string[] {
     const unlessExisting = (name: string, statement: string): string[] => (existing.has(this.#prefix + name) ? [] : [statement]);
-    const { types, tableOptions, hasPartialIndexes } = SYNTAX[this.#dialect];
+    const { types, tableOptions, hasPartialIndexes, createSchema, quote } = SYNTAX[this.#dialect];
     const table = (name: keyof TableNames, columns: readonly string[]): string[] =>
       unlessExisting(name, `create table if not exists ${this[name]} (\n  ${columns.join(",\n  ")}\n)${tableOptions}`);
     const offsets = table("offsets", [
@@ -102,7 +102,9 @@ export class Tables {
       ]),
       ...unlessExisting("relay", this.insertRelay()),
     ];
-    return { offsets, outbox, all: [...offsets, ...outbox] }[enumOption<TableSet | "all">("only", only, "all", ["offsets", "outbox"])];
+    const schema = this.schema === null || createSchema === null || existing.size > 0 ? [] : [createSchema(quote + this.schema + quote)];
+    const sets = { offsets, outbox, all: [...offsets, ...outbox] };
+    return [...schema, ...sets[enumOption<TableSet | "all">("only", only, "all", ["offsets", "outbox"])]];
   }
 }
 
