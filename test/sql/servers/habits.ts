@@ -243,8 +243,9 @@ async function swallowsDeadlock(application: Application): Promise<void> {
     await query(tx, "insert into accounts values (1)");
   });
   // Sequelize rejects the statements that follow a deadlock.
-  await (/sequelize|hand-written/.test(driver) ? consuming : assert.rejects(consuming, /may be applied in part/));
-  assert.equal(await count("accounts"), 3);
+  const isRetried = /sequelize|hand-written/.test(driver);
+  await (isRetried ? consuming : assert.rejects(consuming, /may be applied in part/));
+  assert.equal(await count("accounts"), isRetried ? 3 : calls);
 }
 
 /** These libraries return the connection to the pool immediately, while the callback is still running. */
