@@ -199,21 +199,20 @@ function requireMayCommit(context: Context, id: string, inTransaction: boolean):
 
 /**
  * Checks the member epoch, which is in the field `generation`, if the member uses the consumer protocol (KIP-848). The epoch may rise while
- * a commit is in flight. So the previous epoch is accepted too, if the member still holds the partition: then no other member reads it.
- * Older epochs are refused, because another member may have held the partition in between and committed a later offset.
+ * a commit is in flight. So an earlier epoch is accepted too, if the member has held the partition ever since (KIP-1251). Otherwise another
+ * member may have held the partition in between, and committed a later offset.
  * @throws ProtocolError STALE_MEMBER_EPOCH
  */
-function checkEpoch({ entry, member }: Context, group: string, { topicId, partition }: pb.TopicPartition): void {
+function checkEpoch({ entry, member }: Context, group: string, partition: pb.TopicPartition): void {
   if (!member) return;
-  const memberRecord = entry.state.groups.get(group)?.members.get(member.memberId);
+  const { groups } = entry.state;
+  const memberRecord = groups.get(group)?.members.get(member.memberId);
   if (!memberRecord?.consumer || member.generation === memberRecord.generation) return;
-  const { assigned, revoking } = memberRecord.consumer;
-  const holdsPartition = [...assigned, ...revoking].some(
-    (each) => uuidFromBytes(each.topicId) === uuidFromBytes(topicId) && each.partitions.includes(partition),
-  );
-  if (holdsPartition && member.generation === memberRecord.consumer.previousEpoch) return;
+  const heldSince = groups.assignmentEpochs.of(memberRecord, partition);
+  if (heldSince !== null && heldSince <= member.generation && member.generation < memberRecord.generation) return;
+  const holding = heldSince === null ? "does not hold the partition" : `has held the partition since epoch ${heldSince}`;
   throw new ProtocolError(
     "STALE_MEMBER_EPOCH",
-    `Member "${member.memberId}" of group "${group}" is in epoch ${memberRecord.generation}, not ${member.generation}${holdsPartition ? "" : ", and does not hold the partition"}`,
+    `Member "${member.memberId}" of group "${group}" is in epoch ${memberRecord.generation}, not ${member.generation}, and ${holding}`,
   );
 }

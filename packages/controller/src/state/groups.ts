@@ -1,5 +1,6 @@
 import { type FactChange, type FactKey, type FactHandlers, setOrDelete, sortableNumber } from "@ottla/metadata";
 import { assert, pb } from "@ottla/protocol";
+import { AssignmentEpochs } from "./assignment-epochs.ts";
 import { EventHistory } from "./events.ts";
 import { Holdings } from "./holdings.ts";
 import type { State } from "./state.ts";
@@ -22,6 +23,7 @@ interface MutableGroup extends Group {
 
 /** Groups with their members. A group that has only committed offsets may be found in `Offsets` alone. */
 export class Groups {
+  readonly assignmentEpochs = new AssignmentEpochs();
   readonly #byId = new Map<string, MutableGroup>();
   readonly #rebalancing = new Set<string>();
   #shareGroupCount = 0;
@@ -91,6 +93,7 @@ export class Groups {
     this.#memberCount += (after ? 1 : 0) - (before ? 1 : 0);
     // Only members of a group with the consumer protocol (KIP-848) have the field `consumer`, which lists their partitions.
     if (before?.consumer || after?.consumer) group.holdings.applyChange(before, after);
+    if (before?.consumer && after?.consumer) this.assignmentEpochs.carryOver(before, after);
   }
 
   changeEvent({ value: { group: id }, before, after }: FactChange<pb.GroupEventRecord>): void {

@@ -1,6 +1,6 @@
 import { errorName, kafka, pb, uuidFromBytes } from "@ottla/protocol";
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { RetryLaterError } from "../../commands/context.ts";
 import { expireOffsets } from "../expire-offsets.ts";
 import { completeJoin } from "../rebalance.ts";
@@ -243,6 +243,96 @@ test("a commit with a previous member epoch is accepted only for partitions that
   a.beat();
   expect(commit("a", former, Number(lost.split("-")[1]))).toBe("STALE_MEMBER_EPOCH");
   expect(commit("c", 1, 0)).toBe("UNKNOWN_MEMBER_ID");
+});
+
+describe.each(["plain", "transactional"])("a %s commit with an earlier member epoch", (kind) => {
+  /** Commits an offset of a partition such as "t-0", and returns the name of the error. */
+  function commit(rig: Rig, { id: memberId }: Member, generation: number, held: string): string {
+    const transactionalId = `tx ${rig.decisions.index}`;
+    const producer = rig.ask("initProducer", { transactionalId, timeoutMs: 1000, former: undefined });
+    if (typeof producer === "string") throw new Error(producer);
+    const transaction = kind === "plain" ? undefined : { ...producer, transactionalId };
+    const [name = "", partition] = held.split("-");
+    const offsets = [{ topicId: rig.decisions.topicId(name), partition: Number(partition), offset: 5, leaderEpoch: -1, metadata: "" }];
+    const member = { memberId, instanceId: undefined, generation };
+    const answer = rig.ask("commitOffsets", { group: "g", offsets, member: undefined, transaction, retentionMs: 0 }, member);
+    return typeof answer === "string" ? answer : errorName(answer.offsets[0]?.errorCode ?? -1);
+  }
+
+  test("is accepted from the epoch in which the member got the partition", () => {
+    const rig = new Rig(1);
+    const a = new Member(rig, "a");
+    a.beat();
+    for (const total of [2, 3, 4]) {
+      rig.grow(total);
+      a.beat();
+    }
+    expect(a.epoch).toBe(4);
+    const acceptedEpochs = (held: string): number[] => [0, 1, 2, 3, 4, 5].filter((epoch) => commit(rig, a, epoch, held) === "NONE");
+    expect([...a.held].map(acceptedEpochs)).toEqual([[1, 2, 3, 4], [2, 3, 4], [3, 4], [4]]);
+  });
+
+  test("is accepted for a partition that the member is still revoking, and rejected once it has revoked it", () => {
+    const rig = new Rig(2);
+    const a = new Member(rig, "a");
+    a.beat();
+    for (const total of [3, 4]) {
+      rig.grow(total);
+      a.beat();
+    }
+    a.beat({ subscription: { ...names, topics: ["other"] } });
+    expect(commit(rig, a, 1, "t-0")).toBe("NONE");
+    a.beat();
+    expect(commit(rig, a, 1, "t-0")).toBe("STALE_MEMBER_EPOCH");
+  });
+
+  test("is rejected if another member held the partition in between, even if the epoch rose only once", () => {
+    const rig = new Rig(4);
+    rig.decisions.create({ name: "u" });
+    const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
+    const subscribe = (...topics: string[]) => ({ subscription: { ...names, topics } });
+    a.beat(subscribe("t", "u"));
+    const first = a.epoch;
+    // The epoch of a stays the same while it has something to revoke: first the topic u, and then a partition of t.
+    a.beat(subscribe("t"));
+    b.beat(subscribe("t", "u"));
+    a.beat();
+    expect(b.beat()).toBe("u-0");
+    b.beat({ memberEpoch: -1 });
+    expect(a.epoch).toBe(first);
+    expect(a.beat(subscribe("t", "u"))).toBe("t-0 t-1 t-2 t-3 u-0");
+    expect(["t-0", "t-3", "u-0"].map((held) => commit(rig, a, first, held))).toEqual(["NONE", "NONE", "STALE_MEMBER_EPOCH"]);
+  });
+
+  test("is rejected after the member has joined again", () => {
+    const rig = new Rig(1);
+    const a = new Member(rig, "a");
+    a.beat();
+    const first = a.epoch;
+    a.epoch = 0;
+    a.held.clear();
+    expect(a.beat()).toBe("t-0");
+    expect(commit(rig, a, first, "t-0")).toBe("STALE_MEMBER_EPOCH");
+  });
+
+  test("is accepted by another controller that has replayed the log, and after the removal of the member was undone", () => {
+    const rig = new Rig(1);
+    const a = new Member(rig, "a");
+    a.beat();
+    for (const total of [2, 3]) {
+      rig.grow(total);
+      a.beat();
+    }
+    const successor = new Rig(1);
+    for (const entry of rig.decisions.entries.slice(successor.decisions.entries.length))
+      for (const record of pb.Entry.decode(entry.encode()).records) successor.decisions.state.replay(record, []);
+    successor.decisions.broker(1, 2);
+    expect(commit(successor, a, 1, "t-0")).toBe("NONE");
+
+    const removal = rig.decisions.entry((entry) => entry.write({ case: "removeGroupMember", value: { group: "g", memberId: "a" } }));
+    rig.decisions.state.undo(removal.changes);
+    expect(commit(rig, a, 1, "t-0")).toBe("NONE");
+  });
 });
 
 test("when a subscribed topic is deleted, members keep their other partitions, and get the topic again when it is recreated", () => {
