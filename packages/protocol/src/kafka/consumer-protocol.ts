@@ -1,3 +1,4 @@
+import { dataView } from "../batch/int64.ts";
 import type { Infer } from "./infer.ts";
 import { MAX_REQUEST_ITEMS } from "./limits.ts";
 import { MalformedFrame } from "./malformed-frame.ts";
@@ -11,6 +12,7 @@ import { Writer } from "./writer.ts";
 // version. Bytes after the fields of the newest known version belong to later versions and are ignored.
 
 const NEWEST_VERSION = 3;
+const VERSION_BYTES = 2;
 const subscription = struct({
   topics: array(string),
   userData: nullable(bytes),
@@ -62,14 +64,20 @@ function encode<W>(message: Message<unknown, W>, version: number, value: W): Uin
   }
 }
 
+/**
+ * Reads the fields of the announced version or, if the bytes do not have them, those of the newest earlier version that they have.
+ * Kafka's coordinator reads only version 0 to learn a member's topics, so clients get away with announcing more than they write:
+ * version 2.9 of @platformatic/kafka announces version 1 and writes version 0.
+ */
 function decode<R>(message: Message<R, never>, metadata: Uint8Array): R | null {
-  if (metadata.length < 2) return null;
-  try {
-    const reader = new Reader(metadata, 0, message.title(0), MAX_REQUEST_ITEMS);
-    const version = reader.int16("version");
-    return version < 0 ? null : message.read(Math.min(version, NEWEST_VERSION))(reader);
-  } catch (error) {
-    if (error instanceof MalformedFrame) return null;
-    throw error;
+  if (metadata.length < VERSION_BYTES) return null;
+  const announced = dataView(metadata).getInt16(0);
+  for (let version = Math.max(0, Math.min(announced, NEWEST_VERSION)); version >= 0; version--) {
+    try {
+      return message.read(version)(new Reader(metadata, VERSION_BYTES, message.title(version), MAX_REQUEST_ITEMS));
+    } catch (error) {
+      if (!(error instanceof MalformedFrame)) throw error;
+    }
   }
+  return null;
 }

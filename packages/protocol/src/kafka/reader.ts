@@ -109,9 +109,10 @@ export class Reader {
     return this.#view(this.#notNull(this.int32(field), field), field);
   }
 
+  /** As in Kafka, any negative length means null. */
   nullableBytes(field: string): Uint8Array | null {
     const length = this.int32(field);
-    return length === -1 ? null : this.#view(length, field);
+    return length < 0 ? null : this.#view(length, field);
   }
 
   compactBytes(field: string): Uint8Array {
