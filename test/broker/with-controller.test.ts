@@ -1,4 +1,4 @@
-import { Broker, KafkaAcceptor } from "@ottla/broker";
+import { Broker, KafkaAcceptor, LogLevel } from "@ottla/broker";
 import { Controller } from "@ottla/controller";
 import { createSessionPair, memoryHost, type MemoryHost, type Session, silentLogger } from "@ottla/host";
 import { encodeBatchSync, errors, pb, services } from "@ottla/protocol";
@@ -50,6 +50,7 @@ async function start(host: MemoryHost): Promise<Cluster> {
       version: "test",
       logger: silentLogger,
       onFatal: fatal,
+      logLevel: new LogLevel(silentLogger, config.logLevel),
       kafka: new KafkaAcceptor({ config, clock: host.clock, logger: silentLogger }),
       endpoints: () => [{ listener: "GRPC", host: "localhost", port: 9093 }],
       clusterId: null,

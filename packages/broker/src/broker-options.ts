@@ -3,6 +3,7 @@ import type { pb } from "@ottla/protocol";
 import type { LoadedConfig, NodeConfig } from "@ottla/settings";
 import type { ReadTokenKeys } from "./authentication/token-keys.ts";
 import type { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
+import type { LogLevel } from "./log-level.ts";
 
 /** Everything that a broker gets from the node (the process) in which it runs. */
 export interface BrokerOptions {
@@ -17,6 +18,8 @@ export interface BrokerOptions {
   /** The version of Ottla that this node runs. */
   readonly version: string;
   readonly logger: Logger;
+  /** The level of all loggers of the node, `logger` among them. */
+  readonly logLevel: LogLevel;
   /** Called when the broker cannot continue: the process must exit. */
   onFatal(error: Error): void;
   /** Accepts the connections of Kafka clients. */

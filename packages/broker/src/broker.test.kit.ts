@@ -13,6 +13,7 @@ import {
 import { pb, services, type Uuid, uuidToBytes } from "@ottla/protocol";
 import { loadNodeConfig, type NodeConfig, testConfig } from "@ottla/settings";
 import { Broker } from "./broker.ts";
+import { LogLevel } from "./log-level.ts";
 import type { ReadTokenKeys } from "./authentication/token-keys.ts";
 import { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
 import { StandInController } from "./membership/controller.test.kit.ts";
@@ -46,7 +47,9 @@ export async function startBroker(options: BrokerRigOptions = {}): Promise<Broke
   const fatal: Error[] = [];
   const run = <T>(promise: Promise<T>): Promise<T> => host.clock.run(promise);
   const config = testConfig({ logMinFreeBytes: 8 << 20, ...options.config });
-  const kafka = new KafkaAcceptor({ config, clock: host.clock, logger: options.logger ?? silentLogger });
+  const logLevel = new LogLevel(options.logger ?? silentLogger, config.logLevel);
+  const { logger } = logLevel;
+  const kafka = new KafkaAcceptor({ config, clock: host.clock, logger });
   const listen = (listener: string): Promise<Listener> =>
     host.network.listenFramed({ host: "localhost", port: 0 }, (connection) => kafka.accept(listener, connection), kafka);
   const kafkaListeners = await run(Promise.all(config.listeners.map(({ name }) => listen(name))));
@@ -60,7 +63,8 @@ export async function startBroker(options: BrokerRigOptions = {}): Promise<Broke
       nodeId: 1,
       directory: "/data/log",
       version: "0.0.0-test",
-      logger: options.logger ?? silentLogger,
+      logger,
+      logLevel,
       onFatal: (error) => fatal.push(error),
       endpoints: () =>
         ["GRPC", ...config.listeners.map(({ name }) => name)].map((listener, i) => ({

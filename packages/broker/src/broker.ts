@@ -441,6 +441,7 @@ export class Broker implements AsyncDisposable {
       random,
       codecs,
       logger,
+      logLevel: this.#options.logLevel,
       timeouts: this.#timeouts,
       image: this.#image,
       directory: this.#directory,

@@ -10,6 +10,7 @@ export { AuthenticationFailed } from "./authentication/failure.ts";
 export type { Identity } from "./authentication/identity.ts";
 export type { SentCredentials } from "./authentication/sent-credentials.ts";
 export type { ClientWarnings } from "./client-warnings.ts";
+export { LogLevel } from "./log-level.ts";
 export { hostOf } from "./operations/context.ts";
 export type { LockObserver } from "./share-groups/lock-observer.ts";
 export { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";

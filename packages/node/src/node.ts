@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { LogLevel } from "@ottla/broker";
 import { type Address, exposedFiles, type Host, type Logger, type Metric, nodeHost } from "@ottla/host";
 import { assert, escapeControlCharacters, shellQuote, uuidFromBytes } from "@ottla/protocol";
 import { type LoadedConfig, loadNodeConfig, type NodeConfig, withMemoryPlan } from "@ottla/settings";
@@ -88,7 +89,8 @@ export class Node implements AsyncDisposable {
     const host = options.host ?? nodeHost();
     const loaded = withMemoryPlan(configured, host.memory?.limitBytes);
     const { config } = loaded;
-    const logger = options.logger ?? defaultLogger(config);
+    const logLevel = new LogLevel(options.logger ?? defaultLogger(config), config.logLevel);
+    const { logger } = logLevel;
     for (const warning of loaded.warnings) logger.warn({}, warning);
     if (options.host === undefined) await warnOfExposedSecrets(loaded, logger);
     // Any part raises `fatal` to report an error that must stop the node. An abort of the start is reported in the same way.
@@ -109,7 +111,7 @@ export class Node implements AsyncDisposable {
     try {
       const isNewNode = directory.clusterId === null;
       checkPrincipalRules(loaded, isNewNode, logger);
-      components = await NodeComponents.start({ host, loaded, logger, fatal, directory, processId }, options.inspector ?? {});
+      components = await NodeComponents.start({ host, loaded, logger, logLevel, fatal, directory, processId }, options.inspector ?? {});
     } catch (error) {
       await release();
       throw directory.explain(error);

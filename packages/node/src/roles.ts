@@ -1,4 +1,4 @@
-import { Broker, type BrokerOptions } from "@ottla/broker";
+import { Broker, type BrokerOptions, type LogLevel } from "@ottla/broker";
 import { Controller, UNKNOWN_NODE } from "@ottla/controller";
 import { type Attributes, type Clock, createSessionPair, type Host, type Logger, type Session } from "@ottla/host";
 import { services, version } from "@ottla/protocol";
@@ -19,6 +19,8 @@ export interface NodeEnvironment {
   /** The node's settings, with the source of each. */
   readonly loaded: LoadedConfig;
   readonly logger: Logger;
+  /** The level of `logger` and of its children. */
+  readonly logLevel: LogLevel;
   /** `fatal.raise` reports an error after which the node must stop. */
   readonly fatal: FatalSignal;
   readonly directory: DataDirectory;
@@ -80,6 +82,7 @@ export async function startBroker(
     clusterId: directory.clusterId,
     version,
     logger: logger.child({ part: "broker" }),
+    logLevel: environment.logLevel,
     onFatal: fatal.raise,
     kafka: kafka.acceptor,
     ...nodeFacts,

@@ -7,6 +7,7 @@ import type { Access } from "../access/access.ts";
 import type { AskBroker } from "../ask-broker.ts";
 import type { Authentication } from "../authentication/authentication.ts";
 import type { Budget } from "../budget.ts";
+import type { LogLevel } from "../log-level.ts";
 import type { LostBrokers } from "../membership/lost-brokers.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import type { LagSampler } from "../metrics/lag-sampler.ts";
@@ -36,6 +37,7 @@ export interface BrokerComponents {
   readonly random: Random;
   readonly codecs: Codecs;
   readonly logger: Logger;
+  readonly logLevel: LogLevel;
   /** Cheap, coarse timers for the timeouts of requests. */
   readonly timeouts: Timeouts;
   /** This broker's copy of the cluster metadata. */

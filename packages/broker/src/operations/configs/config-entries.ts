@@ -15,9 +15,10 @@ import {
 import { requireClusterRight, requireRight } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
+import { describeRootLogger, isBrokerLogger } from "./broker-loggers.ts";
 
 /** The sources of a value, with Kafka's numbers. `broker` and `cluster` are dynamic settings; `node` is the node's static configuration. */
-export const configSource = { topic: 1, broker: 2, cluster: 3, node: 4, default: 5, group: 8 } as const;
+export const configSource = { topic: 1, broker: 2, cluster: 3, node: 4, default: 5, logger: 6, group: 8 } as const;
 
 export interface ConfigSynonym {
   readonly name: string;
@@ -32,13 +33,13 @@ export interface ConfigEntry extends Omit<pb.DescribedConfig, "source"> {
 }
 
 /**
- * All settings of a topic, a group or this node. A broker resource with an empty name stands for the whole cluster.
+ * All settings of a topic, a group or this node, or its log level. A broker resource with an empty name stands for the whole cluster.
  * @param parts the components of this broker, such as its configuration and its `image` of the cluster metadata
  * @throws ProtocolError TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION,
  *   INVALID_REQUEST
  */
 export function configEntries(
-  components: Components<"access" | "config" | "image" | "loaded" | "nodeId">,
+  components: Components<"access" | "config" | "image" | "loaded" | "logLevel" | "nodeId">,
   context: RequestContext,
   { type, name }: Pick<pb.ConfigResource, "type" | "name">,
 ): ConfigEntry[] {
@@ -58,8 +59,15 @@ export function configEntries(
       "There are no settings for all groups at once: name a group, or see group.consumer.session.timeout.ms of a broker",
     );
   }
+  if (isBrokerLogger(type)) {
+    requireClusterRight(components, context, requiredRights.describeBrokerConfigs);
+    return [{ ...describeRootLogger(components, name), source: configSource.logger, synonyms: [] }];
+  }
   if (type !== pb.ResourceType.RESOURCE_BROKER)
-    throw new ProtocolError("INVALID_REQUEST", `Cannot describe settings of resources of type ${type}: topics are 2, brokers 4, groups 32`);
+    throw new ProtocolError(
+      "INVALID_REQUEST",
+      `Cannot describe settings of resources of type ${type}: topics are 2, brokers 4, groups 32, broker loggers 8`,
+    );
   requireClusterRight(components, context, requiredRights.describeBrokerConfigs);
   if (name === "") return clusterEntries(components);
   if (name === String(nodeId)) return nodeEntries(components);

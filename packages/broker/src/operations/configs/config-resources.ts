@@ -1,24 +1,26 @@
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
+import { isBrokerLogger } from "./broker-loggers.ts";
 
 type Resource = Pick<pb.ConfigResource, "type" | "name">;
 
-/** Types of resources that have settings in Kafka but not here: BROKER_LOGGER (log levels) and CLIENT_METRICS. */
-const unsupportedTypes = new Set([8, 16]);
+/** A type of resources that have settings in Kafka but not here. */
+const CLIENT_METRICS: number = 16;
 
-/** Lists the topics and brokers, and the groups that have settings of their own.
+/** Lists the topics, the brokers and their loggers, and the groups that have settings of their own.
  * @param types Kafka's numbers of the resource types to list
  * @throws ProtocolError UNSUPPORTED_VERSION */
 export function configResources({ image }: Components<"image">, _: RequestContext, types: readonly number[]): Resource[] {
   return [...new Set(types)].flatMap((type): Resource[] => {
     if (type === pb.ResourceType.RESOURCE_TOPIC) return Array.from(image.topics(), ({ name }) => ({ type, name }));
-    if (type === pb.ResourceType.RESOURCE_BROKER) return Array.from(image.brokers.keys(), (id) => ({ type, name: String(id) }));
+    if (type === pb.ResourceType.RESOURCE_BROKER || isBrokerLogger(type))
+      return Array.from(image.brokers.keys(), (id) => ({ type, name: String(id) }));
     if (type === pb.ResourceType.RESOURCE_GROUP) return Array.from(image.groupsWithConfigs(), (name) => ({ type, name }));
-    if (unsupportedTypes.has(type)) return [];
+    if (type === CLIENT_METRICS) return [];
     throw new ProtocolError(
       "UNSUPPORTED_VERSION",
-      `Cannot list resources of type ${type}: the supported types are 2 (topic), 4 (broker) and 32 (group)`,
+      `Cannot list resources of type ${type}: the supported types are 2 (topic), 4 (broker), 8 (broker logger) and 32 (group)`,
     );
   });
 }

@@ -1,5 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
 import { pb, ProtocolError, errorFields } from "@ottla/protocol";
+import { alterRootLogger, isBrokerLogger } from "./broker-loggers.ts";
 import { requireCodec } from "./codec-packages.ts";
 import { configEntries, configSource } from "./config-entries.ts";
 import { runForAuthorized, authorizationError, clusterAuthorizationError } from "../../access/checks.ts";
@@ -13,7 +14,7 @@ export const RESOURCES_PER_TURN = 100;
 
 /** Describes the settings of topics, groups or brokers. Each resource gets its own result or error. */
 export async function describeConfigs(
-  components: Components<"access" | "clock" | "config" | "image" | "loaded" | "nodeId">,
+  components: Components<"access" | "clock" | "config" | "image" | "loaded" | "logLevel" | "nodeId">,
   context: RequestContext,
   call: pb.DescribeConfigsCall,
 ): Promise<pb.DescribeConfigsAnswer> {
@@ -39,6 +40,7 @@ export async function describeConfigs(
 const sources: ReadonlyMap<number, pb.ConfigSource> = new Map([
   [configSource.topic, pb.ConfigSource.SOURCE_TOPIC],
   [configSource.broker, pb.ConfigSource.SOURCE_BROKER],
+  [configSource.logger, pb.ConfigSource.SOURCE_BROKER],
   [configSource.cluster, pb.ConfigSource.SOURCE_STATIC],
   [configSource.node, pb.ConfigSource.SOURCE_STATIC],
   [configSource.group, pb.ConfigSource.SOURCE_GROUP],
@@ -62,9 +64,10 @@ function deadLetterAuthorizationError(
 }
 
 /** Forwards to the controllers the changes of those resources that the client may alter. Each other resource gets an authorization error.
+ * The log level is not stored, so this broker changes it itself.
  * @throws ProtocolError INVALID_CONFIG if a change sets a compression.type whose codec is unavailable on this node */
 export async function alterConfigs(
-  components: Components<"access" | "clock" | "codecs" | "controllerLink" | "image" | "nodeId">,
+  components: Components<"access" | "clock" | "codecs" | "controllerLink" | "image" | "logLevel" | "nodeId">,
   context: RequestContext,
   { resources, validateOnly }: pb.AlterConfigsCall,
 ): Promise<pb.AlterConfigsAnswer> {
@@ -80,9 +83,18 @@ export async function alterConfigs(
   const refused = ({ type, name }: pb.AlterResource, error: ProtocolError): pb.AlteredResource => {
     return { type, name, ...errorFields(error) };
   };
-  const alter = async (allowed: readonly pb.AlterResource[]): Promise<pb.AlteredResource[]> => {
+  const forward = async (allowed: readonly pb.AlterResource[]): Promise<pb.AlteredResource[]> => {
     for (const { name, changes } of allowed) await requireCodec(components, `alter the settings of "${name}"`, changes);
     return (await relay(components, context, "alterConfigs", { resources: [...allowed], validateOnly })).resources;
+  };
+  const alter = async (allowed: readonly pb.AlterResource[]): Promise<pb.AlteredResource[]> => {
+    const loggers = allowed.filter(({ type }) => isBrokerLogger(type));
+    if (loggers.length === 0) return forward(allowed);
+    const stored = allowed.filter(({ type }) => !isBrokerLogger(type));
+    // The log level must be changeable while the controllers are unreachable. It changes last, because `forward` may fail the whole call.
+    const forwarded = (stored.length === 0 ? [] : await forward(stored)).values();
+    const altered = alterRootLogger(components, loggers, validateOnly).values();
+    return allowed.flatMap(({ type }) => (isBrokerLogger(type) ? altered : forwarded).next().value ?? []);
   };
   return { resources: await runForAuthorized(resources, authorizationErrorFor, refused, alter) };
 }
