@@ -372,3 +372,13 @@ test("the history ends with the latest hundred events, and a group that was neve
   expect(rig.history().at(-1)).toContain("generation 69:");
   expect(rig.ask("groupHistory", { group: "nobody" })).toBe("GROUP_ID_NOT_FOUND");
 });
+
+test("a subscription that announces version 1 and ends after the fields of version 0 protects only the offsets of its own topics", () => {
+  const rig = new GroupRig();
+  rig.decisions.create({ name: "a" }, { name: "b" });
+  rig.joined({ protocols: [{ name: "range", metadata: Buffer.from("0001 00000001 0001 61 ffffffff".replaceAll(" ", ""), "hex") }] });
+  const partitions = ["a", "b"].map((name) => ({ topicId: rig.decisions.topicId(name), partition: 0 }));
+  const answer = rig.ask("deleteOffsets", { group: "g", partitions });
+  const outcomes = typeof answer === "string" ? answer : answer.offsets.map(({ errorCode }) => errorName(errorCode));
+  expect(outcomes).toEqual(["GROUP_SUBSCRIBED_TO_TOPIC", "NONE"]);
+});

@@ -124,3 +124,9 @@ test("a subscription is read as it was written", () => {
   const subscription = { topics: ["a"], userData: null, ownedPartitions: [{ name: "a", partitions: [1] }], generationId: 4, rackId: "r" };
   expect(kafka.decodeSubscription(kafka.encodeSubscription(subscription))).toEqual(subscription);
 });
+
+test("a member whose subscription announces version 1 and ends after the fields of version 0 gets partitions", () => {
+  const metadata = Buffer.from("0001 00000001 0001 61 ffffffff".replaceAll(" ", ""), "hex");
+  const subscriber = subscriberOf({ memberId: "m", groupInstanceId: null, metadata });
+  expect(assignGroup(rangeAssignor, [subscriber], new Map([["a", 1]])).get("m")).toEqual([{ topic: "a", partition: 0 }]);
+});
