@@ -9,7 +9,8 @@ const { ALTER_SET, ALTER_DELETE, ALTER_APPEND } = pb.AlterOperation;
 const [TOPIC, BROKER_LOGGER] = [2, 8];
 type Resource = kafka.IncrementalAlterConfigsRequest["resources"][number];
 
-function loggers(value: string | null, { broker = "1", name = "root", configOperation = ALTER_SET } = {}): Resource {
+function loggers(value: string | null, options: { broker?: string; name?: string; configOperation?: number } = {}): Resource {
+  const { broker = "1", name = "root", configOperation = ALTER_SET } = options;
   return { resourceType: BROKER_LOGGER, resourceName: broker, configs: [{ name, configOperation, value }] };
 }
 
