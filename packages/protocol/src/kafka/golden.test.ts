@@ -8,8 +8,8 @@ import { decodeRequestHeader } from "./header.ts";
 type AnyApi = Api<unknown, unknown, unknown>;
 const byName = new Map<string, AnyApi>(Object.values(apis).map((api) => [api.name, api as unknown as AnyApi]));
 
-const frames = readFileSync(new URL("golden/frames.txt", import.meta.url), "utf8")
-  .split("\n")
+const frames = ["frames.txt", "kafka-4.4.txt"]
+  .flatMap((file) => readFileSync(new URL(`golden/${file}`, import.meta.url), "utf8").split("\n"))
   .filter((line) => line !== "" && !line.startsWith("#"))
   .map((line) => {
     const [name = "", version = "", kind = "", base64 = ""] = line.split(" ");
