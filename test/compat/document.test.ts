@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { document } from "./document.ts";
 import { cells } from "./matrix.ts";
 
-test("docs/reference/compatibility.md says what the matrix of clients and features says", async () => {
+test("docs/reference/compatibility.md says what the matrix of clients and features says", () => {
   const written = readFileSync(new URL("../../docs/reference/compatibility.md", import.meta.url), "utf8");
-  expect(written, "npm run suite compat -- --document writes it").toBe(await document());
+  expect(written, "npm run suite compat -- --document writes it").toBe(document());
 });
 
 test("no two cells of the matrix have a test of the same name", () => {

@@ -1,13 +1,14 @@
+import { apiExceptions } from "./api-exceptions.ts";
 import { type FeatureId, featureIds, features } from "./features/index.ts";
+import { RECORDED_KAFKA_VERSION } from "./kafka-api-versions.ts";
 import { cells, clients } from "./matrix.ts";
-import { missingApis } from "./missing-apis.ts";
 import { versions } from "./rig/tools.ts";
 import { securedFeatureIds, securedFeatures } from "./secured/features.ts";
 import { securedClients } from "./secured/matrix.ts";
 import { toolRows } from "./tool-table.ts";
 
 /** The text of docs/reference/compatibility.md. */
-export async function document(): Promise<string> {
+export function document(): string {
   const all = cells();
   const cell = (client: string, feature: FeatureId): string => {
     const missing = all.find((one) => one.client.name === client && one.featureId === feature)?.missing;
@@ -28,7 +29,9 @@ export async function document(): Promise<string> {
       ...securedClients.map(({ missing }) => (missing[id] === undefined ? "yes" : "–")),
     ]),
   );
-  const toolTable = [["Tool", "Status", "Notes"], ["---", "---", "---"], ...toolRows(await missingApis())].map(row).join("\n");
+  const toolTable = [["Tool", "Status", "Notes"], ["---", "---", "---"], ...toolRows()].map(row).join("\n");
+  const exceptionRows = apiExceptions.map(({ apis, difference, reason }) => [apis.join(", "), difference, reason]);
+  const exceptionTable = [["APIs", "In Ottla", "Reason"], ["---", "---", "---"], ...exceptionRows].map(row).join("\n");
   return `# Kafka compatibility
 
 <!-- Generated from test/compat by npm run suite compat -- --document. Do not edit. -->
@@ -41,7 +44,17 @@ This page lists what is tested, and the [differences from Kafka](#differences-fr
 
 ${toolTable}
 
-An option names the part of \`npm run suite compat --\` that tests the tool. All but \`--schemas\` count records while brokers are killed. \`test/compat/suites.sh\` runs the clients' own tests, and is not part of CI.
+An option names the part of \`npm run suite compat --\` that tests the tool. All but \`--schemas\` count records while brokers are killed. \`test/compat/suites.sh\` runs the clients' own tests. It is not part of CI, so those results may be from an earlier release.
+
+## APIs and versions
+
+A broker serves every API that Kafka ${RECORDED_KAFKA_VERSION} lists in ApiVersions, in each of its versions. Tools that guess the release from that list, such as those built on franz-go, take it for Kafka 4.4. Where Ottla lacks a feature, it responds as Kafka does with that feature turned off. These are the exceptions:
+
+${exceptionTable}
+
+Like Kafka without a telemetry plugin, a broker does not list GetTelemetrySubscriptions and PushTelemetry (KIP-714), so clients send no metrics. During an upgrade, the APIs of a new feature are listed once the cluster has its [\`metadata.version\`](../operations/upgrade.md#metadata-versions).
+
+A request with any other API or version closes the connection, as in Kafka. Some clients then retry without reporting an error. The broker logs the client id, the API and the version, at most once a second for each API.
 
 ## Features of each client
 
@@ -171,6 +184,10 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 ### Administration
 
 - \`kafka-features.sh upgrade\` confirms feature levels but changes none. Kafka's \`metadata.version\` is reported as 4.4, or 4.1 until share groups are enabled. It is not the same as [Ottla's \`metadata.version\`](../operations/upgrade.md#metadata-versions).
+- \`kafka-configs.sh --entity-type broker-loggers\` [reads and changes the log level](../operations/monitor.md#change-the-log-level-of-a-running-broker) of a running broker. A node has only the logger \`root\`, where Kafka also has one for each Java class.
+- While brokers run, you can change the [dynamic broker settings](settings.md#dynamic-broker-settings), and the defaults of topic settings for all brokers together. Of these defaults, only \`log.retention.ms\` and \`log.retention.bytes\` can be set for a single broker. Kafka allows that for the others too, such as \`message.max.bytes\`.
+- Only Kafka can change these settings while a broker runs: \`max.connections\`, \`max.connections.per.ip\`, \`producer.id.expiration.ms\`, \`listeners\`, \`listener.security.protocol.map\`, \`sasl.enabled.mechanisms\`, the \`ssl.*\` settings, \`errors.deadletterqueue.auto.create.topics.enable\` and \`errors.deadletterqueue.topic.name.prefix\`. Ottla rejects the change with \`INVALID_CONFIG\`, as it does for settings that it lacks, such as \`max.connection.creation.rate\`. Change the configuration of each node, and restart the nodes one by one. [Renewed certificates](../operations/certificates.md#renew-certificates) need no restart.
+- DescribeLogDirs reports the directory of a broker that is being drained as cordoned.
 - \`kafka-cluster.sh unregister\` removes only a stopped broker without replicas. Run \`ottla broker drain\` first.
 - Cancelling or replacing a reassignment fails with \`NOT_ENOUGH_REPLICAS\` if fewer than \`min.insync.replicas\` would stay in sync, or if a removed replica may be the last with acknowledged records. Wait until more replicas are in sync, or let the reassignment finish. Kafka rejects it only if no replica would stay in sync.
 

@@ -30,9 +30,9 @@ const { values } = parseArgs({
   },
 });
 if (values.document) {
-  // It loads a whole node, which the other options do not need.
+  // It loads every client and feature, which the other options do not need.
   const { document } = await import("./document.ts");
-  writeFileSync(new URL("../../docs/reference/compatibility.md", import.meta.url), await document());
+  writeFileSync(new URL("../../docs/reference/compatibility.md", import.meta.url), document());
 } else process.exitCode = run();
 
 function run(): number {

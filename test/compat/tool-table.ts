@@ -26,7 +26,7 @@ const tested: readonly Row[] = [
   [`KafkaShareConsumer ${shareLibraries.versions.kafka} and its tools`, "`--share-groups`"],
   [`franz-go ${pinnedIn("exactly-once/franz-go/go.mod", "franz-go")}`, "`--exactly-once`, `--share-groups`"],
   [`aiokafka ${versions.aiokafka}`, "`--members`, `--exactly-once`"],
-  [`kafka-python ${versions.kafkaPython}`, "`--members`, and its own group tests"],
+  [`kafka-python ${versions.kafkaPython}`, "`--members`, and a group with a fixed `api_version` from 2.1 to 4.3. Its own group tests."],
   [`sarama ${pinnedIn("suites.sh", "IBM/sarama")}`, "Its own group tests"],
   [
     `kafka-go ${pinnedIn("suites.sh", "segmentio/kafka-go")}`,
@@ -53,7 +53,10 @@ const tested: readonly Row[] = [
 
 const expected: readonly Row[] = [
   ["Kafka UI, AKHQ, Redpanda Console, Confluent's Schema Registry, ClickHouse, kafka_exporter", ""],
-  ["KMinion", "Set `minion.consumerGroups.scrapeMode` to `adminApi`."],
+  [
+    "KMinion",
+    "It needs its `adminApi` mode: set `minion.consumerGroups.scrapeMode` to `adminApi`. Its mode `offsetsTopic` reads [`__consumer_offsets`](#groups).",
+  ],
   ["Telegraf", 'Set `version = "2.6.0"` in its Kafka plugins, as for Kafka 4.'],
 ];
 
@@ -64,8 +67,7 @@ const unable: readonly Row[] = [
 ];
 
 /** The rows of the manual's table of tools. */
-export function toolRows(missingApis: readonly string[]): string[][] {
-  const apis: Row = ["APIs of Kafka 4.4", missingApis.join(", ")];
-  const byStatus = { Tested: tested, "Expected to work, not tested": expected, "Cannot work": unable, Missing: [apis] };
+export function toolRows(): string[][] {
+  const byStatus = { Tested: tested, "Expected to work, not tested": expected, "Cannot work": unable };
   return Object.entries(byStatus).flatMap(([status, rows]) => rows.map(([tool, notes]) => [tool, status, notes]));
 }

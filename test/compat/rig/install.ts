@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { fetchKafka, KAFKA_VERSION } from "../../rigs/kafka/jars.ts";
+import { RECORDED_KAFKA_VERSION } from "../kafka-api-versions.ts";
 import {
   debeziumLibraries,
   flinkLibraries,
@@ -10,6 +11,7 @@ import {
   goRegistryClient,
   goShareWorker,
   goSteps,
+  goVersionGuess,
   grpcurl,
   isOnPath,
   type Jars,
@@ -42,9 +44,11 @@ const serializers = [`confluent-kafka[avro,json,protobuf]==${versions.confluentK
 /** A client without a `part` is needed by every part of the suite. */
 const clients: readonly { readonly part?: string; readonly by: Installer; install(print: Print): void }[] = [
   { by: "maven", install: (print) => installKafka(KAFKA_VERSION, print) },
+  { by: "maven", install: (print) => installKafka(RECORDED_KAFKA_VERSION, print) },
   { by: "pip", install: (print) => installPython(python, pythonClients, print) },
   { by: "npm", install: installPlatformatic },
   { by: "go", install: installGrpcurl },
+  { by: "go", install: (print) => installGoProgram(goVersionGuess, "exactly-once", print, "./guess") },
   { part: "exactly-once", by: "maven", install: (print) => installJars(javaLibraries, "exactly-once", print) },
   { part: "exactly-once", by: "maven", install: (print) => installKafka(LAST_KAFKA_WITH_TRANSACTIONS_V1, print) },
   { part: "exactly-once", by: "go", install: (print) => installGoProgram(goClient, "exactly-once", print) },

@@ -50,6 +50,9 @@ export const goClient = { directory: goDirectory, program: join(goDirectory, "co
 const goStepsDirectory = join(downloads, "franz-go-1.22.4-steps");
 export const goSteps = { directory: goStepsDirectory, program: join(goStepsDirectory, "steps") };
 
+const goGuessDirectory = join(downloads, "franz-go-1.22.4-guess");
+export const goVersionGuess = { directory: goGuessDirectory, program: join(goGuessDirectory, "guess") };
+
 export const LAST_KAFKA_WITH_TRANSACTIONS_V1 = "3.9.1";
 
 export const registryClientVersions = { kafkajs: "4.1.0", confluent: "1.10.1" } as const;
@@ -94,6 +97,8 @@ export const whyNot = {
     existsSync(newerNode.program) ? null : "@platformatic/kafka could not be installed (Linux on x64 is needed)",
   go: (): string | null => (existsSync(goClient.program) ? null : "franz-go's client could not be built (Go is needed)"),
   goSteps: (): string | null => (existsSync(goSteps.program) ? null : "franz-go's producer could not be built (Go is needed)"),
+  goVersionGuess: (): string | null =>
+    existsSync(goVersionGuess.program) ? null : "franz-go's version guess could not be built (Go is needed)",
   shareLibraries: (): string | null =>
     existsSync(shareLibraries.complete) && isOnPath("javac")
       ? null

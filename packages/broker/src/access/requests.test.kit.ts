@@ -150,6 +150,13 @@ export function kafkaRequests({ topic: name, topicId, batch, transactionalBatch 
   return [
     by(produce, 7, "produce", produced(batch, null), { uses: ["topic"] }),
     by(produce, 9, "produce", produced(transactionalBatch, TRANSACTIONAL_ID)),
+    by(
+      produce,
+      13,
+      "produce",
+      { acks: 1, timeoutMs: 1000, topicData: [{ topicId, partitionData: [{ index: 0, records: batch }] }] },
+      { uses: ["topic"] },
+    ),
     by(fetch, 12, "fetch", { ...asked, topics: [{ topic: name, partitions: read }] }),
     by(fetch, 13, "fetch", { ...asked, topics: [{ topicId, partitions: read }] }),
     by(listOffsets, 5, "listOffsets", {
@@ -229,6 +236,7 @@ export function kafkaRequests({ topic: name, topicId, batch, transactionalBatch 
       groupInstanceId: null,
       topics: [{ name, partitions: [offset] }],
     }),
+    by(txnOffsetCommit, 6, "commitOffsets", { ...producer, groupId: GROUP, topics: [{ topicId, partitions: [offset] }] }),
     by(writeTxnMarkers, 1, "abortTransaction", {
       markers: [
         { producerId: 7, producerEpoch: 0, transactionResult: false, topics: [{ name, partitionIndexes: [0] }], coordinatorEpoch: 0 },
