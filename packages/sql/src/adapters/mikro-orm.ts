@@ -3,7 +3,8 @@ import { Database } from "../database.ts";
 import type { Adapter, Row, Value } from "../sql/adapter.ts";
 import { endedError, lend } from "../sql/lending.ts";
 import type { TableOptions } from "../sql/tables.ts";
-import { requireShape, serverDialect, splitAtPlaceholders } from "./shapes.ts";
+import { changedEntities, type EntityTracker, lockStatements } from "./mikro-orm-locks.ts";
+import { requirePrivateFields, requireShape, serverDialect, splitAtPlaceholders } from "./shapes.ts";
 
 interface MikroOrmManager {
   fork(options: object): { transactional<T>(callback: (tx: unknown) => Promise<T>): Promise<T> };
@@ -14,14 +15,35 @@ interface MikroOrmManager {
   setTransactionContext(context: never): void;
 }
 
+/** What the adapter uses beyond {@link MikroOrmManager}, which is part of our public types. */
+interface Internals<Tx> {
+  /** MikroORM marks this method as internal. It returns the fork of the caller's transaction or request. */
+  getContext(validate: false): Tx;
+  getMetadata(): Iterable<{ readonly prototype?: object }>;
+}
+
 /** For an `EntityManager` of MikroORM on Postgres or MySQL. `tx` is a fork, which is flushed when the callback returns. */
 export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: TableOptions): Database<Tx> {
   requireShape(em, "transactional", "fromMikroOrm", "an EntityManager, such as orm.em");
+  requireInternals(em as Tx & Internals<Tx>);
   const platform = em.getPlatform();
   const isMysql = platform.getDefaultCharset() === "utf8mb4";
+  const dialect = serverDialect(
+    "fromMikroOrm",
+    platform.getDefaultSchemaName() === "public" ? "postgres" : isMysql ? "mysql" : "this driver",
+  );
   const begun = new WeakMap<Tx, { readonly context: unknown; isCutOff: boolean }>();
+  /** The entities whose rows we have locked. A savepoint has its own context, because its rollback releases its locks. */
+  const lockedByContext = new WeakMap<object, WeakSet<object>>();
+  const contextOf = (tx: Tx): object => {
+    const context = begun.get(tx)?.context ?? tx.getTransactionContext();
+    if (context === undefined) throw endedError();
+    return context as object;
+  };
+  const execute = async (tx: Tx, sql: string, values: Value[]): Promise<Row[]> =>
+    (await tx.getConnection().execute(sql, values, "all", contextOf(tx) as never)) as Row[];
   const adapter: Adapter<Tx> = {
-    dialect: serverDialect("fromMikroOrm", platform.getDefaultSchemaName() === "public" ? "postgres" : isMysql ? "mysql" : "this driver"),
+    dialect,
     transaction: (callback) =>
       // Without this option, MikroORM would fork the manager of whichever request or transaction has called us.
       em.fork({ disableContextResolution: true }).transactional((fork) => {
@@ -32,14 +54,31 @@ export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: Table
         tx.setTransactionContext(lend(state.context, () => state.isCutOff) as never);
         return callback(tx);
       }),
-    async query(tx, sql, values) {
-      const context = begun.get(tx)?.context ?? tx.getTransactionContext();
-      if (context === undefined) throw endedError();
-      return (await tx.getConnection().execute(splitAtPlaceholders(sql).join("?"), values, "all", context as never)) as Row[];
+    query: (tx, sql, values) => execute(tx, splitAtPlaceholders(sql).join("?"), values),
+    resolve: (tx) => (tx as Tx & Internals<Tx>).getContext(false),
+    async lockChanges(tx) {
+      const tracker = tx as Tx & EntityTracker;
+      const locked = lockedByContext.get(contextOf(tx)) ?? new WeakSet();
+      lockedByContext.set(contextOf(tx), locked);
+      const changed = changedEntities(tracker, locked);
+      for (const sql of lockStatements(tracker, dialect, changed)) await execute(tx, sql, []);
+      for (const entity of changed) locked.add(entity);
     },
     isTransaction: (tx) => (tx.getTransactionContext() === undefined ? false : undefined),
+    releasedBy: ["commit", "rollback"],
     flush: (tx) => tx.flush(),
     cutOff: (tx) => void Object.assign(begun.get(tx) ?? {}, { isCutOff: true }),
   };
   return new Database(adapter, options);
+}
+
+/** @throws OptionError */
+function requireInternals(em: Internals<unknown>): void {
+  requirePrivateFields(em, "fromMikroOrm", ["getContext"]);
+  // The metadata also lists types that are not entities, such as embeddables.
+  const prototypes = [...em.getMetadata()].flatMap(({ prototype }) => prototype ?? []);
+  if (prototypes.length === 0) return;
+  // The getter itself works only on an entity, so it is not called here.
+  const hasHelper = prototypes.some((prototype) => "__helper" in prototype);
+  requirePrivateFields({ __helper: hasHelper || undefined }, "fromMikroOrm", ["__helper"]);
 }

@@ -12,6 +12,10 @@ interface TypeOrmManager {
   transaction<T>(callback: (tx: unknown) => Promise<T>): Promise<T>;
 }
 
+interface Repositories<Tx> {
+  getRepository(name: string): { readonly manager: Tx };
+}
+
 export interface TypeOrmOptions extends TableOptions {
   /**
    * The function of this name from typeorm-transactional, if you use that. `@Transactional()` methods then join a callback's transaction.
@@ -32,11 +36,15 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
   const adapter: Adapter<Tx> = {
     dialect: serverDialect("fromTypeOrm", dataSource.options.type),
     async transaction<T>(callback: (tx: Tx) => Promise<T>) {
-      const isPropagating = Object.getOwnPropertyDescriptor(dataSource, "manager")?.get !== undefined;
-      if (!isPropagating) return await manager.transaction((tx) => callback(tx as Tx));
-      if (runInTransaction === undefined) throw propagationError();
-      const inContext = (): Promise<T> =>
-        dataSource.manager.queryRunner?.isTransactionActive === true ? callback(dataSource.manager) : Promise.reject(propagationError());
+      if (runInTransaction === undefined) {
+        if (Object.getOwnPropertyDescriptor(dataSource, "manager")?.get !== undefined) throw propagationError();
+        return await manager.transaction((tx) => callback(tx as Tx));
+      }
+      const inContext = (): Promise<T> => {
+        // With the option `patch: false`, only repositories know the current transaction. A repository needs no entity for that.
+        const tx = (manager as Tx & Repositories<Tx>).getRepository("@ottla/sql").manager;
+        return tx.queryRunner?.isTransactionActive === true ? callback(tx) : Promise.reject(propagationError());
+      };
       return (await runInTransaction(inContext, { propagation: "REQUIRES_NEW" } as never)) as T;
     },
     async query(tx, sql, values) {
@@ -45,15 +53,31 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
     },
     // A TypeORM subscriber may still send between the end of the callback and the commit. So after the callback, the server is asked.
     isTransaction: (tx) => tx.queryRunner?.isTransactionActive === true && (isOpen(tx) || undefined),
-    cutOff({ queryRunner }) {
-      // While a savepoint is open, TypeORM would roll back only that, and return the connection with our transaction still open.
-      Reflect.defineProperty(Object(queryRunner), "transactionDepth", { get: () => 1, set() {} });
-      intercept(Object(queryRunner), "query", (call, args) =>
-        args[0] === "ROLLBACK" || ourValues.has(Object(args[1])) ? call(args) : Promise.reject(endedError()),
-      );
-    },
+    releasedBy: [],
+    cutOff: ({ queryRunner }) => cutOff(Object(queryRunner), ourValues),
   };
   return new Database(adapter, options);
+}
+
+/**
+ * Makes the further queries of a failed callback fail. They can reach the transaction without calling a method of `tx`, so a stand-in (see
+ * `lend`) could not stop them. The query runner belongs to this one transaction, so the connection itself is not changed.
+ * @param ourValues the values of this package's own statements, which still run
+ */
+function cutOff(queryRunner: { query(sql: string): Promise<unknown> }, ourValues: WeakSet<object>): void {
+  let isRolledBack = false;
+  intercept(queryRunner, "query", (call, args) => {
+    const [sql, values] = args;
+    if (!String(sql).startsWith("ROLLBACK") && !ourValues.has(Object(values))) return Promise.reject(endedError());
+    isRolledBack = sql === "ROLLBACK";
+    return call(args);
+  });
+  // TypeORM would return the connection with its transaction open if the callback has left a savepoint open, or if we have rejected the
+  // query of a `beforeTransactionRollback` subscriber.
+  intercept(queryRunner, "release", async (call, args) => {
+    if (!isRolledBack) await queryRunner.query("ROLLBACK").catch(() => {}); // the connection is lost, which rolls back too
+    return await call(args);
+  });
 }
 
 function propagationError(): OptionError {

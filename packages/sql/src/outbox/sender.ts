@@ -53,10 +53,12 @@ export class Sender<Tx> {
 
   /** Throws for a wrong `tx` instead of rejecting, so that a synchronous transaction of better-sqlite3 is rolled back. */
   send(given: Tx, topic: AnyTopic, records: readonly AnyRecord[]): Promise<void> {
-    const tx = originalOf(given);
+    const { adapter } = this.#sql;
+    const original = originalOf(given);
+    const tx = Object(original) === original ? (adapter.resolve?.(original) ?? original) : original;
     const isTransaction = Object(tx) === tx && !records.includes(undefined as never) && this.#sql.isTransaction(tx);
     // If the caller passed a stand-in (see `lend`), the transaction is certainly its own, even if its callback has lost the async context.
-    if (isTransaction === false || (given === tx && this.#sql.adapter.isCallerOutside?.() === true)) throw noTransactionError();
+    if (isTransaction === false || (given === original && adapter.isCallerOutside?.() === true)) throw noTransactionError();
     this.monitor.checkLater();
     // The records are encoded before the wait for earlier sends, because the caller may reuse its buffers.
     const encoding = this.#encodeAll(topic, records);
@@ -72,6 +74,8 @@ export class Sender<Tx> {
 
   /** Rows that are already encoded are passed to the driver synchronously, and so before the caller's COMMIT or ROLLBACK. */
   async #insert(tx: Tx, topic: AnyTopic, encoding: Encoding, mark?: Mark): Promise<void> {
+    const { adapter } = this.#sql;
+    if (adapter.lockChanges !== undefined) await adapter.lockChanges(tx);
     for (const rows of Array.isArray(encoding) ? encoding : await encoding)
       await this.#rows.insert(tx, topicName(topic), rows, this.#nowMs(), mark);
   }

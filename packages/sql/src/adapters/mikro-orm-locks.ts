@@ -1,0 +1,71 @@
+// MikroORM writes the changes of entities when it flushes, which is usually after the application's sends. Two transactions that change one
+// entity would then send in one order and update in the other. So a send first locks the rows that the flush is going to write.
+//
+// Flushing instead would harm the application: a flush fails in a lifecycle hook and for an entity that is not complete yet, and it forgets
+// the entities that are persisted while it runs.
+import { groupBy, splitBySize } from "@ottla/runtime";
+import type { Dialect } from "../sql/adapter.ts";
+
+const ROWS_PER_STATEMENT = 500;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+interface Metadata {
+  readonly primaryKeys: string[];
+  readonly readonly?: boolean;
+  readonly root: { readonly discriminatorColumn?: string };
+}
+
+/** `__helper` is private. It is what MikroORM's `wrap(entity)` returns, which we cannot import. */
+type Entity = Fields & { readonly __helper: { getSchema(): string | undefined } };
+
+interface QueryBuilder {
+  select(properties: string[]): QueryBuilder;
+  withSchema(schema: string | undefined): QueryBuilder;
+  where(condition: object): QueryBuilder;
+  getFormattedQuery(): string;
+}
+
+/** The part of an `EntityManager` that knows the entities. */
+export interface EntityTracker {
+  getUnitOfWork(): {
+    getIdentityMap(): Iterable<Entity>;
+    getRemoveStack(): ReadonlySet<Entity>;
+    /** Undefined for an entity that has no row yet. */
+    getOriginalEntityData(entity: Entity): Fields | undefined;
+  };
+  getComparator(): { prepareEntity(entity: Entity): Fields; diffEntities(type: unknown, before: Fields, after: Fields): Fields };
+  getMetadata(type: unknown): Metadata;
+  createQueryBuilder(type: unknown, alias: string): QueryBuilder;
+}
+
+/** The entities whose rows the next flush will update or delete, except those in `ignored`. */
+export function changedEntities(em: EntityTracker, ignored: WeakSet<object>): Entity[] {
+  const unitOfWork = em.getUnitOfWork();
+  const comparator = em.getComparator();
+  const removed = unitOfWork.getRemoveStack();
+  return [...new Set([...unitOfWork.getIdentityMap(), ...removed])].filter((entity) => {
+    const before = unitOfWork.getOriginalEntityData(entity);
+    if (before === undefined || ignored.has(entity)) return false;
+    if (removed.has(entity)) return true;
+    const metadata = em.getMetadata(entity.constructor);
+    if (metadata.readonly === true) return false;
+    const changes = comparator.diffEntities(entity.constructor, before, comparator.prepareEntity(entity));
+    // The snapshot of a reference that is not loaded lacks the discriminator, which therefore looks changed.
+    return Object.keys(changes).some((property) => property !== metadata.root.discriminatorColumn);
+  });
+}
+
+export function* lockStatements(em: EntityTracker, dialect: Dialect, entities: Entity[]): Generator<string> {
+  // This is the lock that an UPDATE takes. In Postgres, the FOR UPDATE of `em.lock` would also wait for transactions that refer to the row.
+  const lock = dialect === "postgres" ? "for no key update of changed" : "for update";
+  for (const [type, ofType] of groupBy(entities, (entity) => entity.constructor)) {
+    const { primaryKeys } = em.getMetadata(type);
+    for (const [schema, ofTable] of groupBy(ofType, (entity) => entity["__helper"].getSchema()))
+      for (const part of splitBySize(ofTable, ROWS_PER_STATEMENT, () => 1)) {
+        const keys = part.map((entity) => Object.fromEntries(primaryKeys.map((property) => [property, entity[property]])));
+        const query = em.createQueryBuilder(type, "changed").withSchema(schema).select(primaryKeys).where({ $or: keys });
+        yield `${query.getFormattedQuery()} ${lock}`;
+      }
+  }
+}
