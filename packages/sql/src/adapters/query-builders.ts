@@ -42,7 +42,7 @@ export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql:
   options?: TableOptions,
 ): Database<Tx> {
   requireShape(knex, "transactionProvider", "fromKnex", "the result of knex(config)");
-  requirePrivateFields(knex, "fromKnex", ["client.dialect", "context.transaction"]);
+  requirePrivateFields(knex, "fromKnex", ["context.transaction", "client.dialect"]);
   const dialect = serverDialect("fromKnex", knex.client.dialect);
   // `knex.transaction` is read-only, so we watch `knex.context.transaction`, which it calls.
   watchTransactions(Object(Reflect.get(knex, "context")), "transaction");
