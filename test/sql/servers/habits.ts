@@ -254,6 +254,8 @@ async function rollsBackWithTheLibrary({ driver, consume, query, count }: Applic
   let calls = 0;
   await consume(async (_, tx) => {
     if (++calls === 1) await Object(tx).rollback();
+    // After its rollback, MikroORM commits each further query alone, with or without @ottla/sql.
+    if (Object(tx).isInTransaction?.() === false) return;
     await query(tx, "insert into accounts values (1)");
   });
   assert.equal(await count("accounts"), 3);

@@ -10,10 +10,11 @@ import { checkAdapter } from "./adapter-check.ts";
 import { runBank } from "./bank.ts";
 import { DRIVERS_FOLDER, installDrivers } from "./drivers.ts";
 import { checkHabits } from "./habits.ts";
+import { checkOrmHabits } from "./orm-check.ts";
 import { SITES, startSite } from "./site.ts";
 
 const USAGE = `npm run suite sql -- [options]
-  --only PATTERN   a regular expression for the checks: "types", "SITE DRIVER", "SITE DRIVER habits" and "SITE bank", with the sites ${SITES.join(", ")}
+  --only PATTERN   a regular expression for the checks: "types", "SITE DRIVER", "SITE DRIVER habits", "SITE orms" and "SITE bank", with the sites ${SITES.join(", ")}
   --kafka VERSION  three brokers of Apache Kafka in place of Ottla
   --rounds N       how often the bank gets each fault (1)
   --seed N         chooses the bank's drivers and victims`;
@@ -52,6 +53,7 @@ async function checkAll(directory: string): Promise<void> {
       await check(name, () => checkAdapter(driver, site, cluster.bootstrap));
       if (kind !== "pgbouncer") await check(`${name} habits`, () => checkHabits(driver, site, cluster.bootstrap));
     }
+    if (kind === "postgres" || kind === "mysql") await check(`${kind} orms`, () => checkOrmHabits(site, cluster.bootstrap));
     if (kind !== "pgbouncer") await check(`${kind} bank`, () => runBank(site, cluster, { directory, seed, rounds }));
   }
 }
