@@ -34,7 +34,7 @@ test.each([0, 1, 2, 3, 4])("ApiVersions %i lists what is answered, as often as i
   }
 });
 
-test.each([5, 99, 32_767])(
+test.each([6, 99, 32_767])(
   "ApiVersions %i is answered in the oldest layout with the versions that can be asked instead",
   async (version) => {
     const rig = await startBroker();
@@ -45,7 +45,7 @@ test.each([5, 99, 32_767])(
     const { errorCode, apiKeys } = await client.next(apiVersions, 0);
     expect(errorCode).toBe(errors.UNSUPPORTED_VERSION.code);
     // With more in it, franz-go takes it for the whole answer, which has no features in this layout.
-    expect(apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 4 }]);
+    expect(apiKeys).toEqual([{ apiKey: 18, minVersion: 0, maxVersion: 5 }]);
     expect((await client.ask(apiVersions, 4, who)).errorCode).toBe(0);
   },
 );
