@@ -1,4 +1,5 @@
 import type { Clock } from "./clock.ts";
+import { messageOf } from "./message-of.ts";
 import { onAbort } from "./on-abort.ts";
 import { patienceLeftMs, type Traffic } from "./traffic.ts";
 
@@ -67,7 +68,40 @@ function extensibleDeadline(
 /** Jest 27 runs tests without the global DOMException. */
 function timeoutError(message: string): Error {
   const name = "TimeoutError";
-  return typeof DOMException === "undefined" ? Object.assign(new Error(message), { name }) : new DOMException(message, name);
+  const error = typeof DOMException === "undefined" ? Object.assign(new Error(message), { name }) : new DOMException(message, name);
+  unexplained.add(error);
+  return error;
+}
+
+/** The errors of deadlines that name no cause yet. The reason of any other signal belongs to the application, and is never changed. */
+const unexplained = new WeakSet<Error>();
+
+/** Adds to the message of a timeout the last error that was retried during the wait, unless that is null or undefined. */
+export function withLastError(message: string, lastError: unknown): string {
+  if (lastError === null || lastError === undefined) return message;
+  const text = messageOf(lastError);
+  return message.includes(text) ? message : `${message}; last error: ${text}`;
+}
+
+/**
+ * For a loop that retries until `signal` aborts. If a deadline aborts it before the result is disposed, the deadline's error gets the
+ * loop's last error, in its message and as its `cause`. The error is changed in place, because the owner of the deadline gets it from the
+ * signal, often without waiting for the loop. If several loops share a deadline, the first one that has an error explains it.
+ */
+export function explainTimeout(signal: AbortSignal | undefined, lastError: () => unknown): Disposable {
+  if (signal === undefined) return { [Symbol.dispose]: () => {} };
+  const explain = (): void => {
+    const cause = unexplained.has(signal.reason) ? lastError() : null;
+    if (cause === null || cause === undefined) return;
+    const timeout: Error = signal.reason;
+    unexplained.delete(timeout);
+    // The message of a DOMException cannot be assigned.
+    Object.defineProperties(timeout, {
+      message: { value: withLastError(timeout.message, cause), configurable: true, writable: true },
+      cause: { value: cause, configurable: true, writable: true },
+    });
+  };
+  return { [Symbol.dispose]: onAbort(signal, explain) };
 }
 
 /** Resolves after `delayMs`; rejects with the signal's reason when aborted. */

@@ -5,6 +5,7 @@ import {
   createChildSignal,
   deadline,
   delay,
+  explainTimeout,
   type Logger,
   patienceLeftMs,
   type Runtime,
@@ -154,13 +155,14 @@ export class Cluster {
         const connection = this.connection(nodeId);
         if (connection !== undefined) this.#connections.demote(connection);
       },
-      request: (value) =>
+      request: (value, onRetry) =>
         this.call(
           "metadata",
           { case: "metadata", value },
           {
             ...untilSilentFor(METADATA_SILENCE_MS),
             outlastsOutage: true,
+            onRetry,
             attemptMs: METADATA_ATTEMPT_MS[value.allowAutoCreation ? "creating" : "plain"],
           },
         ),
@@ -255,6 +257,7 @@ export class Cluster {
       return Math.min(untilMs, giveUpMs) - clock.monotonicMs();
     };
     let failure: ProtocolError | null = null;
+    using _ = explainTimeout(signal, () => failure);
     let nextAttemptMs = attemptMs;
     for (let attempt = 1; ; attempt++) {
       if (this.closing.aborted) throw new ClosedError(`call ${name}`, "this client");

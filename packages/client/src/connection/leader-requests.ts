@@ -1,4 +1,4 @@
-import { backoffMs, createChildSignal, delay, messageOf } from "@ottla/runtime";
+import { backoffMs, createChildSignal, delay, explainTimeout, messageOf } from "@ottla/runtime";
 import { errorName, type pb, ProtocolError, uuidFromBytes, type ErrorFields } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "./cluster.ts";
 import type { TopicInfo } from "./topics.ts";
@@ -46,6 +46,8 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
   const retryMs = Math.min(timeoutMs, silenceMs);
   // Final outcomes go into `done`. The errors of one attempt go into `failures`, and become final only if the request is not retried.
   const done = new Map<Q, A | ProtocolError>();
+  let lastError: ProtocolError | undefined;
+  using _ = explainTimeout(signal, () => lastError);
   for (let pending = [...requests], attempt = 1; ; attempt++) {
     const elapsedMs = clock.monotonicMs() - startedMs;
     const failures = new Map<Q, ProtocolError>();
@@ -83,6 +85,7 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
     }
     pending = pending.filter((request) => !done.has(request));
     if (pending.length === 0) return inOrder(requests, done);
+    for (const request of pending) lastError = failures.get(request) ?? lastError;
     cluster.metadata.requestRefresh();
     await delay(clock, pauseMs, signal);
   }

@@ -1,4 +1,14 @@
-import { abortable, type Address, type Clock, createChildSignal, delay, type Logger, messageOf, type Timer } from "@ottla/runtime";
+import {
+  abortable,
+  type Address,
+  type Clock,
+  createChildSignal,
+  delay,
+  explainTimeout,
+  type Logger,
+  messageOf,
+  type Timer,
+} from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { ConnectionError } from "../errors.ts";
@@ -25,7 +35,7 @@ export interface MetadataOptions {
   /** Makes the next refresh avoid this broker, if there is another. */
   readonly avoidBroker: (nodeId: number) => void;
   /** Sends the request to any broker that answers. */
-  readonly request: (call: pb.MetadataCall) => Promise<pb.MetadataAnswer>;
+  readonly request: (call: pb.MetadataCall, onRetry: (error: ProtocolError) => void) => Promise<pb.MetadataAnswer>;
 }
 
 /**
@@ -53,6 +63,8 @@ export class Metadata {
   readonly #avoided = new Set<number>();
   #ageTimer: Timer | null = null;
   #failure: unknown = null;
+  /** The error of the last attempt of the running refresh. */
+  #retriedError: ProtocolError | null = null;
   /**
    * How often the metadata has proved wrong or a connection has broken. While it stays the same, the client still talks to the same run of
    * the cluster.
@@ -77,6 +89,11 @@ export class Metadata {
   /** The error of the last refresh; null if it succeeded. */
   get failure(): unknown {
     return this.#failure;
+  }
+
+  /** Why a wait for metadata, or for that of one topic, has not ended yet; null if nothing has failed. */
+  lastError(topic?: string): unknown {
+    return this.#failure ?? this.#retriedError ?? (topic === undefined ? null : this.#topics.lastError(topic));
   }
 
   topic(name: string): TopicInfo | undefined {
@@ -176,20 +193,26 @@ export class Metadata {
    * @throws ProtocolError when the topic cannot be used; ClosedError; or the signal's reason
    */
   resolve(name: string, signal: AbortSignal): Promise<TopicInfo> {
-    return this.refreshUntil(() => {
-      const error = this.topicError(name);
-      if (error !== null) throw error;
-      return this.topic(name);
-    }, signal);
+    return this.refreshUntil(
+      () => {
+        const error = this.topicError(name);
+        if (error !== null) throw error;
+        return this.topic(name);
+      },
+      signal,
+      name,
+    );
   }
 
   /** Refreshes at least once, and until `find` has a result.
+   * @param topic the topic that `find` waits for, if it is only one
    * @throws ClosedError, or the signal's reason */
-  async refreshUntil<T>(find: () => T | undefined, callerSignal: AbortSignal): Promise<T> {
+  async refreshUntil<T>(find: () => T | undefined, callerSignal: AbortSignal, topic?: string): Promise<T> {
     const { clock, closing } = this.#options;
     // This call adds its listeners to a child signal, so that they do not pile up on a `callerSignal` that many calls share.
     using childSignal = createChildSignal(callerSignal);
     const { signal } = childSignal;
+    using _ = explainTimeout(signal, () => this.lastError(topic));
     this.#notBeforeMs = Number.NEGATIVE_INFINITY; // the minimum interval does not apply to a caller's first refresh
     for (;;) {
       closing.throwIfAborted();
@@ -227,10 +250,11 @@ export class Metadata {
     this.#avoided.clear();
     // Topics that may be auto-created need a request of their own, because `allowAutoCreation` applies to a whole request.
     const [toCreate, others] = [this.#watched.namesToRequest(true), this.#watched.namesToRequest(false)];
+    const onRetry = (error: ProtocolError): void => void (this.#retriedError = error);
     try {
-      if (toCreate.length > 0) this.#apply(await request(metadataRequest(toCreate, true)));
+      if (toCreate.length > 0) this.#apply(await request(metadataRequest(toCreate, true), onRetry));
       // If no topic is watched, a request without topics is sent, for the list of brokers.
-      if (others.length > 0 || toCreate.length === 0) this.#apply(await request(metadataRequest(others, false)));
+      if (others.length > 0 || toCreate.length === 0) this.#apply(await request(metadataRequest(others, false), onRetry));
       this.#failure = null;
     } catch (error) {
       this.#failure = error;
@@ -240,6 +264,7 @@ export class Metadata {
       if (this.#unusableClusterError() !== null) this.#notify();
       throw error;
     } finally {
+      this.#retriedError = null;
       this.#notBeforeMs = clock.monotonicMs() + MIN_INTERVAL_MS;
       this.#scheduleMaxAgeRefresh();
       if (!this.#options.closing.aborted && this.#hasMissingLeader()) this.#leaderSearch.scheduleNext();

@@ -87,6 +87,12 @@ export class Topics {
     return this.#problems.has(name);
   }
 
+  /** The error in the last response about the topic, even if a retry may help; null if there was none. */
+  lastError(name: string): ProtocolError | null {
+    const problem = this.#problems.get(name);
+    return problem === undefined ? null : new ProtocolError(problem.error, `topic "${name}": ${problem.message || problem.error}`);
+  }
+
   forget(name: string): void {
     const known = this.#byName.get(name);
     if (known !== undefined) this.#byId.delete(known.id);

@@ -1,4 +1,4 @@
-import { abortable, deadline, type Timer } from "@ottla/runtime";
+import { abortable, deadline, explainTimeout, type Timer } from "@ottla/runtime";
 import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, GroupError, type Failure } from "../errors.ts";
@@ -33,6 +33,8 @@ export interface Committer {
    * it.
    */
   readonly removalCount: number;
+  /** The error of the member's last request; null if that has succeeded. */
+  readonly failure: unknown;
   /** Awaited after each successful heartbeat. Its errors count as errors of the heartbeat. */
   afterHeartbeat: (limits: CallLimits) => Promise<void>;
   /** Returns the member id and epoch for a commit request.
@@ -68,6 +70,8 @@ export class Commits {
   readonly #released = new WeakSet<Partition>();
   readonly #transactionOffsets = new WeakMap<OffsetTransaction, TransactionOffsets<OffsetWithEpoch>>();
   #timer: Timer | null = null;
+  /** The last error that was retried since a commit last got a response. */
+  #retriedError: ProtocolError | null = null;
   #inTransaction = false;
   /** When it was last logged that the group waits for a transaction. */
   #waitLoggedMs = Number.NEGATIVE_INFINITY;
@@ -143,7 +147,11 @@ export class Commits {
 
   #afterEarlierCommits(commit: () => Promise<void>, signal?: AbortSignal): Promise<void> {
     const earlier = this.#lastCommit;
+    // The time may run out while an earlier commit is still being retried.
+    const explaining = explainTimeout(signal, () => this.#cluster.connectionErrors ?? this.#retriedError);
+    const stopExplaining = (): void => explaining[Symbol.dispose]();
     const stored = abortable(earlier, signal).then(commit);
+    stored.then(stopExplaining, stopExplaining);
     // If this commit is aborted before its turn, `earlier` may still be running, so the next commit must wait for `earlier` instead.
     this.#lastCommit = stored.catch(() => earlier); // the caller gets the error through `stored`
     return stored;
@@ -373,6 +381,10 @@ export class Commits {
     };
     const lateCommits = transaction === undefined ? undefined : committer?.lateCommits;
     const onUnanswered = (): void => (committer === null ? this.#warnOfLateCommit() : lateCommits?.onUnanswered());
+    const onRetry = (error: ProtocolError): void => {
+      this.#retriedError = error;
+      limits.onRetry?.(error);
+    };
     for (;;) {
       if (lateCommits?.areFenced === false) await lateCommits.fence();
       const lateCount = lateCommits?.count;
@@ -382,11 +394,12 @@ export class Commits {
       const isStale = (error: ErrorName): boolean => committer?.isStale(error) === true;
       try {
         const answer = await this.#rollback.guard(
-          limits,
+          { ...limits, onRetry },
           (guarded) =>
             transaction?.commitOffsets(this.#cluster, { ...commit, member }, { ...guarded, onUnanswered }) ??
             this.#cluster.call("commitOffsets", { case: "commitOffsets", value: { ...commit, member, transaction: undefined } }, guarded),
         );
+        this.#retriedError = null;
         // A classic member that rejoins may keep its generation. The group then accepts these offsets, although the member has already
         // started its partitions again at older ones.
         if (transaction !== undefined) throwIfRemoved();
@@ -397,6 +410,7 @@ export class Commits {
         if (!(error instanceof ProtocolError) || !isStale(error.error)) throw error;
       }
       const limit = deadline(this.#cluster.host.clock, this.#cluster.requestTimeoutMs, "Waiting for the group's new epoch", limits.signal);
+      using _ = explainTimeout(limit.signal, () => committer?.failure);
       try {
         // The field `generation` holds the member epoch.
         await committer?.waitForEpochChange(member?.generation ?? 0, limit.signal);

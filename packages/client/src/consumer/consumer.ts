@@ -1,4 +1,4 @@
-import { abortable, deadline, messageOf, onAbort } from "@ottla/runtime";
+import { abortable, deadline, explainTimeout, messageOf, onAbort } from "@ottla/runtime";
 import { uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
@@ -135,11 +135,14 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** Starts the timer and the listeners that last until the source stops. */
   #attach(): void {
     const signal = this.#signal;
-    if (signal !== undefined)
-      onAbort(
-        this.#source.signal,
-        onAbort(signal, () => void this.close()),
-      );
+    if (signal !== undefined) {
+      const explaining = explainTimeout(signal, () => this.#lastFetchError());
+      const stopListening = onAbort(signal, () => void this.close());
+      onAbort(this.#source.signal, () => {
+        explaining[Symbol.dispose]();
+        stopListening();
+      });
+    }
     if (this.#settings.autoCommit) this.#commits?.startTimer(this.#settings.autoCommitIntervalMs, () => this.#commitProcessed());
     if (this.#client.telemetry !== null) this.reportLag(this.#client.telemetry);
     if (signal?.aborted) void this.close();
@@ -600,6 +603,12 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     }
   }
 
+  #lastFetchError(): unknown {
+    const failing = this.#source.partitions.all.find(({ fetchState }) => fetchState.lastError !== null);
+    if (failing !== undefined) return `${failing.label} cannot be fetched: ${failing.fetchState.lastError}`;
+    return this.#cluster.connectionErrors ?? this.#cluster.metadata.lastError();
+  }
+
   async #close(): Promise<void> {
     this.#commits?.stopTimer();
     this.#stallWatch.stop();
@@ -645,9 +654,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       if (this.#lastCommitFailed) return;
       this.#lastCommitFailed = true;
       const { group } = this.#settings;
-      const { connectionErrors } = this.#cluster;
-      const unreachable = limit.signal.aborted && connectionErrors !== null ? `: ${connectionErrors}` : "";
-      const why = `${messageOf(error)}${unreachable}`;
+      const why = messageOf(error);
       logger.error(
         { group, error: why },
         `the last offsets of group "${group}" were not stored: ${why}. Records since the last commit will be delivered again`,

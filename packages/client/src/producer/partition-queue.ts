@@ -48,6 +48,8 @@ export class PartitionQueue {
   failedBatches = 0;
   /** The leader and its epoch at the last failure: a new leader is tried without waiting. */
   leadershipAtFailure: string | null = null;
+  /** The last error that was retried, and its monotonic time. It also explains the timeout of batches that were never sent. */
+  lastRetry: { readonly error: ProtocolError; readonly atMs: number } | null = null;
   #nextSequence = 0;
   #nextOrder = 0;
   /** Whether the broker has acknowledged a batch of this producer id. Only then does it check that sequences follow each other. */

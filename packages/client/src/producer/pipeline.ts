@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/runtime";
+import { messageOf, withLastError } from "@ottla/runtime";
 import { LATE_RETRY_EPOCH, ProtocolError, setLeaderEpoch } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { Batch } from "./batch.ts";
@@ -57,6 +57,7 @@ export class Pipeline {
       ...options,
       pendingRecords,
       pause: (queue) => this.#startBackoff(queue),
+      onRetry: (queue, error) => this.#noteRetry(queue, error),
       wake: (queue) => this.wake(queue),
     });
     this.accumulator = new RecordAccumulator({
@@ -101,7 +102,7 @@ export class Pipeline {
     let overdue = false;
     for (const queue of queues) {
       for (const batch of [...queue.batches()]) {
-        if (batch.startedMs <= startedByMs) this.#responses.expire(queue, batch);
+        if (batch.startedMs <= startedByMs) this.#responses.expire(queue, batch, this.#obstacle(queue, batch.startedMs));
         else if (batch.inFlight && batch.sentMs <= sentByMs) overdue = true;
       }
       this.wake(queue);
@@ -113,8 +114,10 @@ export class Pipeline {
   close(queues: Iterable<PartitionQueue>, why: string): void {
     this.#closed = true;
     for (const queue of queues) {
-      for (const batch of [...queue.batches()])
-        this.#responses.fail(queue, batch, "REQUEST_TIMED_OUT", why, { maybeAppended: batch.inFlight, cause: batch.lastError });
+      for (const batch of [...queue.batches()]) {
+        const explained = withLastError(why, batch.lastError ?? this.#obstacle(queue, batch.startedMs));
+        this.#responses.fail(queue, batch, "REQUEST_TIMED_OUT", explained, { maybeAppended: batch.inFlight, cause: batch.lastError });
+      }
     }
     this.accumulator.close();
     this.#backoff.close();
@@ -125,6 +128,32 @@ export class Pipeline {
   fail(queue: PartitionQueue, error: ProtocolError, startedByMs = Number.POSITIVE_INFINITY): void {
     for (const batch of [...queue.batches()].filter(({ startedMs }) => startedMs <= startedByMs))
       this.#responses.fail(queue, batch, error.error, error.message, { maybeAppended: batch.inFlight, cause: error });
+  }
+
+  /** Why the records that are in the buffer now have not been acknowledged; null if nothing has failed. */
+  lastError(queues: Iterable<PartitionQueue>): unknown {
+    for (const queue of queues) {
+      const [oldest] = queue.batches();
+      const error = oldest === undefined ? null : (oldest.lastError ?? this.#obstacle(queue, oldest.startedMs));
+      if (error !== null) return error;
+    }
+    return null;
+  }
+
+  /** What has held up the queue since the monotonic time `sinceMs`; null if nothing has failed. */
+  #obstacle(queue: PartitionQueue, sinceMs: number): unknown {
+    const { lastRetry, topic, partition } = queue;
+    const { metadata } = this.#cluster;
+    if (lastRetry !== null && lastRetry.atMs >= sinceMs) return lastRetry.error;
+    if (metadata.leadership(topic.id, partition) === null) return `${topic.name}-${partition} has no leader`;
+    return (
+      this.#options.transactionalId?.lastError ?? (queue.awaitsProducerId ? this.#producerIds.lastError : null) ?? metadata.lastError()
+    );
+  }
+
+  #noteRetry(queue: PartitionQueue, error: ProtocolError): void {
+    queue.lastRetry = { error, atMs: this.#cluster.host.clock.monotonicMs() };
+    this.#options.transactionalId?.onRetry(error);
   }
 
   /** @returns false if an id has to be requested first, or the records have failed */
@@ -227,6 +256,7 @@ export class Pipeline {
         continue;
       }
       for (const batch of queue.batches()) batch.lastError = failure ?? batch.lastError;
+      if (failure !== null) this.#noteRetry(queue, failure);
       this.#startBackoff(queue);
     }
   }

@@ -1,3 +1,4 @@
+import type { ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { PartitionQueue, ProducerId } from "./partition-queue.ts";
 
@@ -16,6 +17,8 @@ export class ProducerIds {
   readonly #options: ProducerIdsOptions;
   #newest: ProducerId | null = null;
   #request: Promise<void> | null = null;
+  /** The last error that was retried since an id last arrived. */
+  lastError: ProtocolError | null = null;
 
   constructor(options: ProducerIdsOptions) {
     this.#options = options;
@@ -48,12 +51,14 @@ export class ProducerIds {
 
   async #fetch(): Promise<void> {
     const { cluster } = this.#options;
-    const limits = { signal: cluster.closing, attemptMs: cluster.traits.producerIdAttemptMs };
+    const onRetry = (error: ProtocolError): void => void (this.lastError = error);
+    const limits = { onRetry, signal: cluster.closing, attemptMs: cluster.traits.producerIdAttemptMs };
     const answer = await cluster.call(
       "initProducerId",
       { case: "initProducerId", value: { transactionalId: "", transactionTimeoutMs: 0 } },
       limits,
     );
+    this.lastError = null;
     this.#newest = { producerId: answer.producerId, epoch: answer.producerEpoch, isTransactional: false };
   }
 }

@@ -1,4 +1,4 @@
-import { abortable, createChildSignal, deadline, messageOf, onAbort, type Timer } from "@ottla/runtime";
+import { abortable, createChildSignal, deadline, explainTimeout, messageOf, onAbort, type Timer, withLastError } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
@@ -231,6 +231,7 @@ export class Producer implements AsyncDisposable {
     // A child signal, which aborts when the whole client is closed.
     using closing = createChildSignal(this.#cluster.closing);
     const limit = deadline(this.#cluster.host.clock, timeoutMs, "Flushing the producer", closing.signal);
+    using _explaining = explainTimeout(limit.signal, () => this.lastBatchError() ?? this.#cluster.metadata.lastError());
     try {
       const signal = AbortSignal.any([limit.signal, silence.signal]);
       await this.#transactions?.close(signal);
@@ -241,12 +242,22 @@ export class Producer implements AsyncDisposable {
       limit.cancel();
       this.#timeoutCheck?.cancel();
       this.#client.shutdown.busyProducers.delete(this);
-      for (const topicQueue of this.#topicQueues) topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name));
+      const batchError = this.lastBatchError();
+      for (const topicQueue of this.#topicQueues) {
+        const lastError = topicQueue.runningSteps?.lastError ?? this.#cluster.metadata.lastError(topicQueue.name) ?? batchError;
+        topicQueue.rejectWaitingCalls(ALL_CALLS, () => producerClosed(topicQueue.name, lastError));
+      }
       const when = silence.signal.aborted ? `when ${messageOf(silence.signal.reason)}` : `after ${timeoutMs} ms of flushing`;
       this.#pipeline.close(this.#topicQueues.partitionQueues(), `the producer was closed ${when}`);
       this.#topicQueues.close();
       this.#onClosed();
     }
+  }
+
+  /** Why the buffered records have not been acknowledged yet; null if nothing has failed.
+   * @internal */
+  lastBatchError(): unknown {
+    return this.#pipeline.lastError(this.#topicQueues.partitionQueues());
   }
 
   #enqueueOrFail(topic: string, call: SendCall, { signal, overrides }: SendOptions, span: SendSpan | undefined): void {
@@ -326,6 +337,8 @@ export class Producer implements AsyncDisposable {
       const nowMs = clock.monotonicMs();
       const timedOutBeforeMs = nowMs - deliveryTimeoutMs;
       const { metadata, expiredByOutage: expired } = this.#cluster;
+      // Looked up at most once, because a million calls may time out together.
+      let batchError: { readonly error: unknown } | undefined;
       for (const topicQueue of this.#topicQueues) {
         if (expired !== null) {
           topicQueue.rejectWaitingCalls(expired.startedByMs, () => unusableTopicError(topicQueue.name, expired.error));
@@ -340,8 +353,11 @@ export class Producer implements AsyncDisposable {
           // The call waited either for metadata (the topic is unknown, or is being refreshed) or for room in the buffer.
           const why =
             topicQueue.info === null || topicQueue.refreshing
-              ? unknownTopicReason(this.#cluster)
-              : `the buffer of ${this.#settings.maxBufferedBytes} bytes stayed full`;
+              ? unknownTopicReason(this.#cluster, topicQueue.name)
+              : withLastError(
+                  `the buffer of ${this.#settings.maxBufferedBytes} bytes stayed full`,
+                  (batchError ??= { error: this.lastBatchError() }).error,
+                );
           return sendTimeout(topicQueue.name, deliveryTimeoutMs, why, metadata.failure);
         });
       }

@@ -20,6 +20,8 @@ export interface ResponseHandlerOptions {
   readonly pendingRecords: PendingRecords;
   /** Delays the next attempt of the queue. */
   readonly pause: (queue: PartitionQueue) => void;
+  /** Called with each error that is retried. */
+  readonly onRetry: (queue: PartitionQueue, error: ProtocolError) => void;
   /** Called when the queue may have something to send. */
   readonly wake: (queue: PartitionQueue) => void;
 }
@@ -70,6 +72,7 @@ export class ResponseHandler {
       }
     } else {
       queue.markForRetry(batch, error, !answer.notAppended);
+      this.#options.onRetry(queue, error);
       this.#options.pause(queue);
       if (action === "find-leader") this.#options.cluster.metadata.applyLeaderHint(queue.topic.id, queue.partition, answer.leader);
     }
@@ -85,13 +88,16 @@ export class ResponseHandler {
       return this.fail(queue, batch, "MESSAGE_TOO_LARGE", why, { maybeAppended: true, cause: error });
     }
     queue.markForRetry(batch, error, error.sent);
+    this.#options.onRetry(queue, error);
     this.#options.wake(queue);
   }
 
-  /** Fails a batch whose delivery timeout has passed. */
-  expire(queue: PartitionQueue, batch: Batch): void {
+  /** Fails a batch whose delivery timeout has passed.
+   * @param obstacle what has held up the queue, for a batch without an error of its own */
+  expire(queue: PartitionQueue, batch: Batch, obstacle: unknown): void {
     const last = batch.lastError ?? this.#options.cluster.metadata.failure;
-    const why = `not acknowledged within ${this.#options.settings.deliveryTimeoutMs} ms (deliveryTimeoutMs)${last === null ? "" : `; last: ${messageOf(last)}`}`;
+    const named = last ?? obstacle;
+    const why = `not acknowledged within ${this.#options.settings.deliveryTimeoutMs} ms (deliveryTimeoutMs)${named === null ? "" : `; last: ${messageOf(named)}`}`;
     this.fail(queue, batch, last instanceof ProtocolError ? last.error : "REQUEST_TIMED_OUT", why, {
       maybeAppended: batch.inFlight,
       cause: last,

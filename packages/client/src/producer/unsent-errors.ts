@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/runtime";
+import { messageOf, withLastError } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
@@ -48,8 +48,8 @@ export function missingPartitionError({ partitions }: TopicInfo): ProtocolError 
   return new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", why, { notAppended: true });
 }
 
-export function producerClosed(topic: string): ProduceError {
-  return notSent("REQUEST_TIMED_OUT", topic, ": the producer was closed before the record was sent");
+export function producerClosed(topic: string, lastError: unknown): ProduceError {
+  return notSent("REQUEST_TIMED_OUT", topic, withLastError(": the producer was closed before the record was sent", lastError));
 }
 
 export function tooManySends(topic: string, calls: number, maxBufferedBytes: number): ProduceError {
@@ -72,6 +72,6 @@ export function sendTimeout(topic: string, deliveryTimeoutMs: number, why: strin
 }
 
 /** Explains, for a timeout error, why the producer has no metadata of a topic. */
-export function unknownTopicReason({ connectionErrors, metadata }: Cluster): string {
-  return `no broker has described the topic: ${connectionErrors ?? (metadata.failure === null ? "none answered" : messageOf(metadata.failure))}`;
+export function unknownTopicReason({ connectionErrors, metadata }: Cluster, topic: string): string {
+  return `no broker has described the topic: ${connectionErrors ?? messageOf(metadata.lastError(topic) ?? "none answered")}`;
 }

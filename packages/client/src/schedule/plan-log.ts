@@ -99,6 +99,11 @@ export class PlanLog implements AsyncDisposable {
     });
   }
 
+  /** Why the records of the open transaction have not been acknowledged yet; null if nothing has failed. */
+  lastSendError(): unknown {
+    return this.#producer.lastBatchError();
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.#producer.close();
   }

@@ -1,4 +1,4 @@
-import { abortable, deadline, delay, messageOf } from "@ottla/runtime";
+import { abortable, deadline, delay, explainTimeout, messageOf } from "@ottla/runtime";
 import type { ClientContext } from "../client-context.ts";
 import type { Transaction } from "../producer/api.ts";
 import { dateOf, type RunSettings, type Tick } from "./options.ts";
@@ -56,6 +56,7 @@ async function sendTick(client: ClientContext, settings: RunSettings, log: PlanL
       throw new Error(`the cluster's clock has gone back, so the tick of ${tick.scheduledAt.toISOString()} is not due yet`);
     wasCalled = true;
     const limit = deadline(client.cluster.host.clock, settings.timeoutMs, "eachTick");
+    using _ = explainTimeout(limit.signal, () => log.lastSendError());
     try {
       await abortable(client.callbacks.track(settings.eachTick({ ...tick, signal: limit.signal }, tx)), limit.signal);
     } finally {

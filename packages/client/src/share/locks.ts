@@ -1,4 +1,4 @@
-import { createChildSignal, delay } from "@ottla/runtime";
+import { createChildSignal, delay, withLastError } from "@ottla/runtime";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { type HeldRecord, partitionKey } from "./held-record.ts";
@@ -112,7 +112,8 @@ export class LockRenewer {
           // The renewal has still not been granted. The lock was last renewed one round before that request, which is now ROUNDS_PER_LOCK
           // rounds ago. That is a whole lock duration, so the lock expires about now.
           const why = `Broker ${held.node} has not renewed the lock of this record within the lock duration of ${this.#lockMs} ms`;
-          this.markLost(held, new ProtocolError("REQUEST_TIMED_OUT", why));
+          const cause = this.#acknowledger.lastError(held.node);
+          this.markLost(held, new ProtocolError("REQUEST_TIMED_OUT", withLastError(why, cause), { cause }));
         }
       }
     }

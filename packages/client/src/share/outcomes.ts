@@ -43,6 +43,8 @@ export class Acknowledger {
   readonly #waiting = new Map<number, PendingAck[]>();
   /** The running send loops, by broker id. */
   readonly #sending = new Map<number, Promise<void>>();
+  /** By broker id, the retriable error of the last request, if it had one. */
+  readonly #lastErrors = new Map<number, ProtocolError>();
   /** No request is retried after this time, because the consumer is closing. */
   #endMs = Infinity;
 
@@ -64,6 +66,11 @@ export class Acknowledger {
       this.#waiting.set(held.node, waiting);
       if (!this.#sending.has(held.node)) this.#sending.set(held.node, this.#send(held.node));
     });
+  }
+
+  /** Why the acknowledgements for the broker are being retried, if they are. */
+  lastError(node: number): ProtocolError | undefined {
+    return this.#lastErrors.get(node);
   }
 
   /** Resolves when no acknowledgement for the broker is pending. */
@@ -120,6 +127,7 @@ export class Acknowledger {
         return await this.#sendOnce(node, remaining);
       } catch (error) {
         const why = error instanceof ProtocolError ? error : new ProtocolError("UNKNOWN_SERVER_ERROR", messageOf(error));
+        if (why.retriable) this.#lastErrors.set(node, why);
         const toRetry: PendingAck[] = [];
         for (const one of remaining) {
           if (why.retriable && this.#isWorthRetrying(one)) toRetry.push(one);
@@ -134,6 +142,7 @@ export class Acknowledger {
   /** @throws Error when the request has failed as a whole; then no acknowledgement of the batch is settled */
   async #sendOnce(node: number, batch: readonly PendingAck[]): Promise<void> {
     const { partitions } = await this.#call(node, groupByPartition(batch), false);
+    this.#lastErrors.delete(node);
     const errors = new Map<string, pb.SharePartitionOutcome>();
     for (const failed of partitions) {
       const topicId = uuidFromBytes(failed.topicId);
@@ -149,6 +158,7 @@ export class Acknowledger {
     for (const one of batch) {
       const { errorCode = 0, errorMessage = "" } = errors.get(partitionKey(one.held.at)) ?? {};
       const error = errorCode === 0 ? null : errorOfResponse({ errorCode, errorMessage });
+      if (error?.retriable === true) this.#lastErrors.set(node, error);
       if (error?.error === "INVALID_RECORD_STATE" && batch.length > 1) failedByLostLock.push(one);
       else if (error?.error === "INVALID_REQUEST" && hasRenewal && !isRenewal(one)) failedByRenewal.push(one);
       else one.settle(error);

@@ -1,4 +1,4 @@
-import { abortable, backoffMs, delay, errorLogger, type Logger, messageOf, type Runtime } from "@ottla/runtime";
+import { abortable, backoffMs, delay, errorLogger, explainTimeout, type Logger, messageOf, type Runtime } from "@ottla/runtime";
 import type { Codec } from "./codec.ts";
 import { StalledSends } from "./stalled-sends.ts";
 import type { CodecContext, CodecStep, SchemaRegistryOptions, TopicCodec } from "./topic-codec.ts";
@@ -55,6 +55,8 @@ export class TopicCodecs {
    * @throws the first error that is not retriable; the reason of the signal */
   async run<R>(step: CodecStep<R>, topic: string, signal: AbortSignal, onRetry?: (error: unknown) => void): Promise<R> {
     const { clock, random } = this.#host;
+    let lastError: unknown = null;
+    using _ = explainTimeout(signal, () => lastError);
     for (let failures = 1; ; failures++) {
       signal.throwIfAborted();
       try {
@@ -64,6 +66,7 @@ export class TopicCodecs {
       } catch (error) {
         signal.throwIfAborted();
         if (!isRetriable(error)) throw error;
+        lastError = error;
         onRetry?.(error);
         this.#noteOutage(topic, error);
       }

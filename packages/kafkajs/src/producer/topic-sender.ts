@@ -1,7 +1,7 @@
 import type { OutgoingRecord, Producer, SendOptions, Transaction } from "@ottla/client";
 import type { TopicInfo } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
-import type { Clock } from "@ottla/runtime";
+import { type Clock, withLastError } from "@ottla/runtime";
 import { KafkaJSError } from "../api/errors.ts";
 import type { ICustomPartitioner, Message, RecordMetadata } from "../api/producer.ts";
 import { wholeNumber } from "../session/options.ts";
@@ -40,6 +40,8 @@ export class TopicSender {
   readonly #options: TopicSenderOptions;
   #lastProducer: Producer | null = null;
   #waitingCalls = 0;
+  /** The error of the last send that has failed. */
+  #lastError: unknown = null;
   /** Resolves once the client has the messages of all calls so far. */
   handedOver: Promise<unknown> = Promise.resolve();
 
@@ -72,20 +74,26 @@ export class TopicSender {
   async #waitForTurn({ producer }: Route, metadata: TopicInfo | Promise<TopicInfo>, loaded?: Promise<unknown>): Promise<TopicInfo> {
     const { clock, timeoutMs } = this.#options;
     const untilMs = clock.monotonicMs() + timeoutMs;
+    const errorBefore = this.#lastError;
     const ready = loaded ?? Promise.resolve(metadata);
     await Promise.allSettled([this.handedOver, ready]);
     await ready;
     if (producer !== this.#lastProducer) await this.#lastProducer?.waitUntilDrained(this.#topic);
     this.#lastProducer = producer;
     // During an outage, the timeouts of all waiting calls would otherwise add up.
-    if (clock.monotonicMs() > untilMs)
-      throw new ProtocolError("REQUEST_TIMED_OUT", `Cannot send to "${this.#topic}": earlier calls took more than ${timeoutMs} ms`);
+    if (clock.monotonicMs() > untilMs) {
+      const text = `Cannot send to "${this.#topic}": earlier calls took more than ${timeoutMs} ms`;
+      throw new ProtocolError("REQUEST_TIMED_OUT", withLastError(text, this.#lastError === errorBefore ? null : this.#lastError));
+    }
     return metadata;
   }
 
   #sendNow(topic: TopicInfo, { route, options, onError }: Call, messages: Message[]): Promise<RecordMetadata[]> {
     const { producer, target, hasResults } = route;
-    const failed = (error: unknown): Promise<RecordMetadata[]> => onError(error, this.#topic, messages);
+    const failed = (error: unknown): Promise<RecordMetadata[]> => {
+      this.#lastError = error;
+      return onError(error, this.#topic, messages);
+    };
     const first = messages[0];
     if (first !== undefined && messages.length === 1)
       return target

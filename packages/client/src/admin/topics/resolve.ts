@@ -1,5 +1,5 @@
 import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
-import { createChildSignal, patienceLeftMs } from "@ottla/runtime";
+import { createChildSignal, patienceLeftMs, withLastError } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
 import type { Failure } from "../../errors.ts";
@@ -74,12 +74,12 @@ async function resolveAll(
   const topics = new Map<string, TopicInfo>();
   const failures = new Map<string, Failure>();
   const pending = (): string[] => names.filter((name) => !topics.has(name) && !failures.has(name));
-  const fail = (name: string, { error, message, details }: ProtocolError): void =>
+  const fail = (name: string, { error, details }: ProtocolError, message: string): void =>
     void failures.set(name, { item: `topic "${name}"`, error, message, ...(details && { details }) });
   const settle = (): true | undefined => {
     for (const name of pending()) {
       const [error, topic] = [metadata.topicError(name), metadata.topic(name)];
-      if (error !== null) fail(name, error);
+      if (error !== null) fail(name, error, error.message);
       else if (topic !== undefined) topics.set(name, topic);
     }
     return pending().length === 0 || undefined;
@@ -88,7 +88,7 @@ async function resolveAll(
     await metadata.refreshUntil(settle, signal);
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    for (const name of pending()) fail(name, error);
+    for (const name of pending()) fail(name, error, withLastError(error.message, metadata.lastError(name)));
   }
   throwFailures(
     action,

@@ -1,4 +1,4 @@
-import { abortable, backoffMs, delay } from "@ottla/runtime";
+import { abortable, backoffMs, delay, withLastError } from "@ottla/runtime";
 import { uuidFromBytes, type pb, ProtocolError, uuidToText, type Uuid } from "@ottla/protocol";
 import { type CallLimits, type Cluster, untilSilentFor } from "../../connection/cluster.ts";
 import type { Isolation } from "../../connection/list-offsets.ts";
@@ -72,7 +72,10 @@ export class GroupTopics {
       }
       const pauseMs = backoffMs(host.random, attempt, RETRY);
       if (host.clock.monotonicMs() + pauseMs >= retryUntilMs)
-        throw new ProtocolError("UNKNOWN_TOPIC_ID", `Cannot find the assigned topic with id ${uuidToText(id)} within ${withinMs} ms`);
+        throw new ProtocolError(
+          "UNKNOWN_TOPIC_ID",
+          withLastError(`Cannot find the assigned topic with id ${uuidToText(id)} within ${withinMs} ms`, metadata.lastError(named?.name)),
+        );
       await delay(host.clock, pauseMs, signal);
     }
   }

@@ -47,6 +47,8 @@ export interface CoordinatorOptions {
   readonly transactionTimeoutMs: number;
   /** The longest time for adding partitions to a transaction. */
   readonly timeoutMs: number;
+  /** Called with each error that is retried while partitions are added. */
+  readonly onRetry: (error: ProtocolError) => void;
 }
 
 /** @param error null if the partition was added */

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/runtime";
+import { messageOf, withLastError } from "@ottla/runtime";
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { withRestoreCheck } from "../../connection/restore-check.ts";
@@ -41,6 +41,8 @@ export class TransactionalId {
   /** The error that every later transaction gets, once another instance has fenced this producer. */
   #fenced: TransactionError | null = null;
 
+  #lastError: ProtocolError | null = null;
+
   constructor(options: TransactionalIdOptions) {
     this.#options = options;
   }
@@ -66,11 +68,24 @@ export class TransactionalId {
       followsExpiry: this.#hasExpiredSinceCommit,
       stored: new Set(),
       commitOffsets: async (cluster, offsets, limits) => {
-        const answer = await this.#coordinator.commitOffsets(producer, cluster, offsets, limits);
+        const onRetry = (error: ProtocolError): void => {
+          this.onRetry(error);
+          limits.onRetry?.(error);
+        };
+        const answer = await this.#coordinator.commitOffsets(producer, cluster, offsets, { ...limits, onRetry });
         parts?.addOffsets(cluster, offsets, answer);
         return answer;
       },
     };
+  }
+
+  /** The last error that was retried in the current transaction, which may be why that has taken too long. */
+  get lastError(): ProtocolError | null {
+    return this.#lastError;
+  }
+
+  onRetry(error: ProtocolError): void {
+    this.#lastError = error;
   }
 
   onAcknowledged(queue: PartitionQueue, batch: BatchStart): void {
@@ -105,6 +120,7 @@ export class TransactionalId {
   async begin(signal: AbortSignal | undefined): Promise<void> {
     if (this.#fenced !== null) throw this.#fenced;
     const { cluster, timeoutMs } = this.#options;
+    this.#lastError = null;
     const isIdle = cluster.host.clock.monotonicMs() - this.#lastUsedMs > IDLE_MS;
     // An abort ends the last transaction if that end is unconfirmed, and starts a new epoch. After a long idle time it tests whether the id
     // has expired. If it has, `#abort` sets `#identity` to null.
@@ -124,8 +140,12 @@ export class TransactionalId {
 
   async #initialize(limits: CallLimits): Promise<void> {
     const { cluster, name, transactionTimeoutMs, timeoutMs } = this.#options;
+    const onRetry = (error: ProtocolError): void => this.onRetry(error);
     try {
-      this.#chosenCoordinator = await chooseCoordinator({ cluster, transactionalId: name, transactionTimeoutMs, timeoutMs }, limits);
+      this.#chosenCoordinator = await chooseCoordinator(
+        { onRetry, cluster, transactionalId: name, transactionTimeoutMs, timeoutMs },
+        limits,
+      );
       this.#setIdentity(await this.#coordinator.initialize(limits));
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
@@ -140,6 +160,7 @@ export class TransactionalId {
     let mayBeCommitted = false;
     const onRetry = (error: ProtocolError): void => {
       mayBeCommitted ||= !error.notAppended;
+      this.onRetry(error);
     };
     this.#unconfirmedEnd = "commit";
     try {
@@ -212,7 +233,7 @@ export class TransactionalId {
     if (isFencing(refusal)) throw this.#abortedByClusterError(refusal);
     if (refusal instanceof ProtocolError && cluster.traits.abortableErrors.includes(refusal.error)) {
       const text = `The transaction of "${name}" was aborted, and may be run again: ${refusal.message}`;
-      throw new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", text, refusal);
+      throw new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", withLastError(text, this.#lastError), refusal);
     }
   }
 
@@ -271,7 +292,7 @@ export class TransactionalId {
     const { name, transactionTimeoutMs } = this.#options;
     const why = `it was open for longer than ${transactionTimeoutMs} ms (transactionTimeoutMs), or an administrator has aborted it`;
     const text = `The transaction of "${name}" was aborted: ${why}. Run it again`;
-    return new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", text, cause);
+    return new TransactionError("TRANSACTION_ABORTABLE", name, "aborted", withLastError(text, this.#lastError), cause);
   }
 
   #setIdentity({ producerId, producerEpoch }: Identity): void {

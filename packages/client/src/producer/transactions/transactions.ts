@@ -1,4 +1,4 @@
-import { abortable, deadline, messageOf, onAbort, type Timer } from "@ottla/runtime";
+import { abortable, deadline, messageOf, onAbort, type Timer, withLastError } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../../callback-scope.ts";
 import type { Cluster } from "../../connection/cluster.ts";
@@ -113,9 +113,8 @@ export class Transactions {
       await abortable(before, limit.signal);
     } catch (error) {
       if (signal?.aborted) throw error;
-      throw refuse(
-        `another transaction of this producer has been open for ${timeoutMs} ms (deliveryTimeoutMs). A nested transaction would wait forever: use a single transaction, or a second producer`,
-      );
+      const why = `another transaction of this producer has been open for ${timeoutMs} ms (deliveryTimeoutMs). A nested transaction would wait forever: use a single transaction, or a second producer`;
+      throw refuse(withLastError(why, this.#options.id.lastError));
     } finally {
       this.#waiting--;
       limit.cancel();

@@ -1,4 +1,4 @@
-import { abortable, backoffMs, deadline, delay, onAbort } from "@ottla/runtime";
+import { abortable, backoffMs, deadline, delay, onAbort, withLastError } from "@ottla/runtime";
 import { kafka, ProtocolError, type ErrorName, type pb } from "@ottla/protocol";
 import type { TopicPartition } from "../../../records.ts";
 import type { Committer } from "../../commits.ts";
@@ -64,7 +64,12 @@ export class ClassicMember implements Member {
     this.#requests = new ClassicRequests(cluster, settings);
     this.#topics = new SubscribedTopics(cluster, settings);
     this.#confirmation = new Confirmation(cluster);
-    this.lateCommits = new LateCommits({ cluster, group: settings.group, rebalance: () => this.#rebalanceInTransaction() });
+    this.lateCommits = new LateCommits({
+      cluster,
+      group: settings.group,
+      rebalance: () => this.#rebalanceInTransaction(),
+      lastError: () => this.failure,
+    });
     this.#intervalMs = Math.min(settings.dropIn?.heartbeatIntervalMs ?? MAX_HEARTBEAT_INTERVAL_MS, settings.sessionTimeoutMs / 6);
   }
 
@@ -365,7 +370,7 @@ export class ClassicMember implements Member {
     const { sessionTimeoutMs, rebalanceTimeoutMs } = settings;
     if (this.#confirmation.ageMs > sessionTimeoutMs) {
       const why = `no heartbeat has succeeded for ${sessionTimeoutMs} ms (sessionTimeoutMs)`;
-      this.#dropAndRejoin(new ProtocolError("UNKNOWN_MEMBER_ID", why, { cause: this.failure }));
+      this.#dropAndRejoin(new ProtocolError("UNKNOWN_MEMBER_ID", withLastError(why, this.failure), { cause: this.failure }));
     } else if (this.#revokingSinceMs !== null && cluster.host.clock.monotonicMs() - this.#revokingSinceMs > rebalanceTimeoutMs) {
       const why = `it has not released its partitions within ${rebalanceTimeoutMs} ms (rebalanceTimeoutMs)`;
       this.#dropAndRejoin(new ProtocolError("UNKNOWN_MEMBER_ID", why));

@@ -1,4 +1,4 @@
-import { abortable, deadline } from "@ottla/runtime";
+import { abortable, deadline, withLastError } from "@ottla/runtime";
 import type { Cluster } from "../../../connection/cluster.ts";
 import { GroupError } from "../../../errors.ts";
 
@@ -8,6 +8,8 @@ interface LateCommitsOptions {
   /** Starts a rebalance unless one is under way, and resolves at the member's next change of state.
    * @throws GroupError if the member has lost its partitions */
   readonly rebalance: () => Promise<void>;
+  /** The error of the member's last request, if it has failed. */
+  readonly lastError: () => unknown;
 }
 
 /**
@@ -39,14 +41,19 @@ export class LateCommits {
 
   /** @throws GroupError */
   async fence(): Promise<void> {
-    const { cluster, group, rebalance } = this.#options;
+    const { cluster, group, rebalance, lastError } = this.#options;
     const limit = deadline(cluster.host.clock, cluster.requestTimeoutMs, "Waiting for a rebalance");
     try {
       while (!this.areFenced) await abortable(rebalance(), limit.signal);
     } catch (error) {
       if (!limit.signal.aborted) throw error;
       const why = `it must rebalance after a commit without a response, and has not within ${cluster.requestTimeoutMs} ms (requestTimeoutMs)`;
-      throw new GroupError("REBALANCE_IN_PROGRESS", group, `Cannot commit for group "${group}": ${why}. Run the transaction again`, error);
+      throw new GroupError(
+        "REBALANCE_IN_PROGRESS",
+        group,
+        withLastError(`Cannot commit for group "${group}": ${why}. Run the transaction again`, lastError()),
+        error,
+      );
     } finally {
       limit.cancel();
     }

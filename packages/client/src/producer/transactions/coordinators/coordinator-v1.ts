@@ -165,8 +165,9 @@ export class CoordinatorV1 implements Coordinator {
     }
     const request = { ...producer, topics: Array.from(byName, ([name, partitions]) => ({ name, partitions })) };
     const route = { to: { transactionalId: producer.transactionalId }, ...VERSIONS.addPartitionsToTxn };
+    const { timeoutMs, onRetry } = this.#options;
     this.#noteOpened();
-    return this.#calls.call("AddPartitionsToTxn", this.#watched({ timeoutMs: this.#options.timeoutMs, signal }), async (attempt) => {
+    return this.#calls.call("AddPartitionsToTxn", this.#watched({ timeoutMs, signal, onRetry }), async (attempt) => {
       const { resultsByTopic } = await attempt.request(kafka.apis.addPartitionsToTxn, request, route);
       const results = resultsByTopic.flatMap(({ name, resultsByPartition }) =>
         resultsByPartition.map(({ partitionIndex, partitionErrorCode: code }) => ({ label: `${name}-${partitionIndex}`, code })),
