@@ -333,7 +333,7 @@ describe("settings", () => {
     expect(await alter("retention.ms", 0, "1", { resource: "trains" })).toMatchObject({
       errorCode: errors.UNKNOWN_TOPIC_OR_PARTITION.code,
     });
-    expect(await alter("x", 0, "1", { type: 8, resource: "1" })).toMatchObject({ errorCode: errors.INVALID_REQUEST.code });
+    expect(await alter("x", 0, "1", { type: 16, resource: "1" })).toMatchObject({ errorCode: errors.INVALID_REQUEST.code });
   });
 
   test("of the whole cluster are the defaults of topics, and appear as synonyms under their broker names", async () => {
