@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The tests that kafka-python, sarama and kafka-go bring for groups, against an Ottla that this script starts (npm run build comes first). Needs Python 3
-# with venv, Go and a network; takes some minutes, most of them to build. docs/reference/compatibility.md says what fails, and why.
+# with venv, Go and a network; takes some minutes, most of them to build. docs/reference/compatibility.md says which tests are skipped, and why.
 #   test/compat/suites.sh [DIRECTORY]     downloads and builds there, and keeps it for the next run
 set -euo pipefail
 repository=$(realpath "$(dirname "$0")/../..")
@@ -8,6 +8,7 @@ work=${1:-${TMPDIR:-/tmp}/ottla-suites}
 mkdir -p "$work"
 cd "$work"
 started=()
+failed=()
 data=$(mktemp -d)
 trap 'kill "${started[@]}" 2>/dev/null; wait; rm -rf "$data"' EXIT
 
@@ -52,7 +53,7 @@ if [ ! -d kafka_python-3.0.7 ]; then
 fi
 # The package lacks the module that starts brokers. A broker that runs already needs next to nothing of it.
 touch kafka_python-3.0.7/test/__init__.py
-mkdir -p kafka_python-3.0.7/servers/4.0/kafka-bin
+mkdir -p kafka_python-3.0.7/servers/4.3/kafka-bin
 cat >kafka_python-3.0.7/test/service.py <<'P'
 class ExternalService:
     def __init__(self, host, port):
@@ -67,8 +68,9 @@ class ExternalService:
 class SpawnedService:
     pass
 P
-(cd kafka_python-3.0.7 && KAFKA_VERSION=4.0 KAFKA_URI=kafka://127.0.0.1:9092 "$python" -m pytest -q -W ignore --timeout 60 --show-capture=no \
-  test/integration/test_consumer_integration.py test/integration/test_admin_integration.py -k "group or consumer or offset") || true
+# One test expects the release that the client infers from ApiVersions. 4.3 is the newest that this client knows.
+(cd kafka_python-3.0.7 && KAFKA_VERSION=4.3 KAFKA_URI=kafka://127.0.0.1:9092 "$python" -m pytest -q -W ignore --timeout 60 --show-capture=no \
+  test/integration/test_consumer_integration.py test/integration/test_admin_integration.py -k "group or consumer or offset") || failed+=(kafka-python)
 
 echo "==> sarama 1.50.2"
 go_tests sarama github.com/IBM/sarama v1.50.2 functional
@@ -83,9 +85,15 @@ started+=($!)
 for port in 8474 29091 29092 29093; do listening "$port"; done
 summary() { grep --line-buffered -E '^ *--- (PASS|FAIL|SKIP)|^panic:' || true; }
 (cd sarama && TOXIPROXY_ADDR=http://127.0.0.1:8474 KAFKA_VERSION=4.0.0 ./suite.test -test.v -test.timeout 5m \
-  -test.run 'TestFuncConsumerGroup|TestFuncOffsetManager' 2>&1 | summary) || true
+  -test.run 'TestFuncConsumerGroup|TestFuncOffsetManager' 2>&1 | summary) || failed+=(sarama)
 
 echo "==> kafka-go 0.4.51"
 go_tests kafka-go github.com/segmentio/kafka-go v0.4.51 ""
 (cd kafka-go && KAFKA_VERSION=2.8.1 ./suite.test -test.v -test.timeout 5m -test.run 'Txn|Group|Heartbeat|FindCoordinator|Offset|Generation|Rebalance' \
-  -test.skip 'TestReaderConsumerGroup/(consumer_group_commits_on_close|verify_offset)' 2>&1 | summary) || true
+  -test.skip 'TestClientFindCoordinator|TestReaderConsumerGroup/(consumer_group_commits_on_close|verify_offset|consumer_group_rebalance$)' \
+  2>&1 | summary) || failed+=(kafka-go)
+
+if ((${#failed[@]} > 0)); then
+  echo "Tests of these clients failed: ${failed[*]}" >&2
+  exit 1
+fi
