@@ -11,8 +11,9 @@ const POSTGRES = {
   openTransactions: (database: string) =>
     `select query from pg_stat_activity where datname = '${database}' and backend_type = 'client backend' and xact_start is not null
       or datname = '${database}' and state like 'idle in transaction%'`,
+  // Sequelize sets client_min_messages when it connects, and behind PgBouncer that reaches any of the server's connections.
   settings: `select current_user || ' ' || string_agg(name || '=' || setting, ' ' order by name) as settings from pg_settings
-    where setting is distinct from reset_val and name not like 'transaction%' or name = 'search_path'`,
+    where setting is distinct from reset_val and name !~ '^(transaction|client_min_messages)' or name = 'search_path'`,
 };
 
 const MARIADB = {
