@@ -30,7 +30,8 @@ export class DatabaseServer implements AsyncDisposable {
     const server = new DatabaseServer("postgres", await freePort());
     const bin = join(POSTGRES, String(Math.max(...readdirSync(POSTGRES).map(Number))), "bin");
     server.#run(`${bin}/initdb`, ["-D", ".", "-U", "root", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"]);
-    return await server.start([`${bin}/postgres`, "-D", ".", "-h", "127.0.0.1", "-p", String(server.port), "-k", ""]);
+    // PgBouncer keeps its connections to every database that a check has used, which takes more than the default of 100.
+    return await server.start([`${bin}/postgres`, "-D", ".", "-N", "300", "-h", "127.0.0.1", "-p", String(server.port), "-k", ""]);
   }
 
   static async mariadb(): Promise<DatabaseServer> {
