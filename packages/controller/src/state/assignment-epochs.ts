@@ -11,13 +11,13 @@ interface Acquisition {
  * Knows since which member epoch a consumer has held each of its partitions without a break: Kafka's assignment epoch (KIP-1251).
  *
  * The records do not store these epochs. Every controller derives them from the changes that it replays, so they survive an election. A
- * checkpoint has only the last record of a member, and all of its partitions then count as acquired in that record's epoch. That can only
- * reject a commit that was valid, and never accept a stale one.
+ * checkpoint has only the last record of a member. Its partitions then count as held since the member's previous epoch, so that a commit
+ * that was in flight during the last rebalance does not fail, which would abort its transaction.
  */
 export class AssignmentEpochs {
   /**
-   * The partitions that a member got before its current epoch. The key is the member's record, so that undoing a change also brings back
-   * the epochs.
+   * The partitions that a member got before its current epoch, oldest first. The key is the member's record, so that undoing a change also
+   * brings back the epochs.
    */
   readonly #earlier = new WeakMap<pb.GroupMemberRecord, readonly Acquisition[]>();
 
@@ -27,11 +27,20 @@ export class AssignmentEpochs {
     return this.#earlier.get(member)?.find(({ topics }) => includes(topics, partition))?.epoch ?? member.generation;
   }
 
-  /** Called when the record `after` replaces the record `before` of the same member. */
-  carryOver(before: pb.GroupMemberRecord, after: pb.GroupMemberRecord): void {
+  /** Called when a member gets the record `after`.
+   * @param before the record that it replaces; null if the member is new or comes from a checkpoint */
+  applyChange(before: pb.GroupMemberRecord | null, after: pb.GroupMemberRecord): void {
     if (this.#earlier.has(after)) return;
+    this.#earlier.set(after, before?.consumer ? this.#carriedOver(before, after) : sincePreviousEpoch(after));
+  }
+
+  #carriedOver(before: pb.GroupMemberRecord, after: pb.GroupMemberRecord): Acquisition[] {
     const known = [...(this.#earlier.get(before) ?? []), { epoch: before.generation, topics: heldBy(before) }];
-    const remaining = PartitionSet.of(heldBy(after));
+    // A partition that was being revoked and is assigned again is a new acquisition: the consumer restarts from the committed offset.
+    const wasRevoking = PartitionSet.of(before.consumer?.revoking ?? []);
+    const remaining = PartitionSet.of(after.consumer?.assigned ?? [])
+      .filter((topic, partition) => !wasRevoking.has(topic, partition))
+      .addAll(PartitionSet.of(after.consumer?.revoking ?? []));
     const earlier: Acquisition[] = [];
     // The oldest acquisition comes first, and takes its partitions out of `remaining`.
     for (const { epoch, topics } of known) {
@@ -40,8 +49,14 @@ export class AssignmentEpochs {
       for (const [topic, partition] of kept) remaining.delete(topic, partition);
       if (kept.size > 0) earlier.push({ epoch, topics: kept.toTopics() });
     }
-    if (earlier.length > 0) this.#earlier.set(after, earlier);
+    return earlier;
   }
+}
+
+function sincePreviousEpoch(member: pb.GroupMemberRecord): Acquisition[] {
+  // A member that is still in its first epoch has the previous epoch 0.
+  const epoch = member.consumer?.previousEpoch ?? 0;
+  return epoch === 0 ? [] : [{ epoch, topics: heldBy(member) }];
 }
 
 /** A member holds a partition until it confirms that it has revoked it. */

@@ -93,7 +93,7 @@ export class Groups {
     this.#memberCount += (after ? 1 : 0) - (before ? 1 : 0);
     // Only members of a group with the consumer protocol (KIP-848) have the field `consumer`, which lists their partitions.
     if (before?.consumer || after?.consumer) group.holdings.applyChange(before, after);
-    if (before?.consumer && after?.consumer) this.assignmentEpochs.carryOver(before, after);
+    if (after?.consumer) this.assignmentEpochs.applyChange(before, after);
   }
 
   changeEvent({ value: { group: id }, before, after }: FactChange<pb.GroupEventRecord>): void {

@@ -2,6 +2,7 @@ import { errorName, kafka, pb, uuidFromBytes } from "@ottla/protocol";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { RetryLaterError } from "../../commands/context.ts";
+import { decodeFact, encodeFact } from "../../state/facts.ts";
 import { expireOffsets } from "../expire-offsets.ts";
 import { completeJoin } from "../rebalance.ts";
 import { reassignAfterTopicChange } from "./assign.ts";
@@ -301,7 +302,53 @@ describe.each(["plain", "transactional"])("a %s commit with an earlier member ep
     b.beat({ memberEpoch: -1 });
     expect(a.epoch).toBe(first);
     expect(a.beat(subscribe("t", "u"))).toBe("t-0 t-1 t-2 t-3 u-0");
-    expect(["t-0", "t-3", "u-0"].map((held) => commit(rig, a, first, held))).toEqual(["NONE", "NONE", "STALE_MEMBER_EPOCH"]);
+    expect(["t-3", "u-0"].map((held) => commit(rig, a, first, held))).toEqual(["NONE", "STALE_MEMBER_EPOCH"]);
+  });
+
+  test("is rejected for a partition that the member has revoked, even if it got the partition back immediately", () => {
+    const rig = new Rig(2);
+    const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
+    a.beat();
+    const first = a.epoch;
+    b.beat();
+    const kept = a.beat();
+    const revoked = kept === "t-0" ? "t-1" : "t-0";
+    b.beat({ memberEpoch: -1 });
+    // The consumer now reads the revoked partition again from the committed offset.
+    expect(a.beat()).toBe("t-0 t-1");
+    expect([kept, revoked].map((held) => commit(rig, a, first, held))).toEqual(["NONE", "STALE_MEMBER_EPOCH"]);
+  });
+
+  test("is accepted from the previous epoch by a controller that has started from a checkpoint, also after further rebalances", () => {
+    const rig = new Rig(1);
+    const a = new Member(rig, "a");
+    a.beat();
+    for (const total of [2, 3]) {
+      rig.grow(total);
+      a.beat();
+    }
+    const { state } = rig.decisions;
+    const [fact] = [...state.facts().values()].filter((each) => each.case === "groupMember");
+    if (!fact) throw new Error("the group has no member");
+    const encoded = encodeFact(fact);
+    rig.decisions.entry((entry) => entry.write({ case: "removeGroupMember", value: { group: "g", memberId: "a" } }));
+    state.restore(decodeFact(encoded), encoded);
+
+    expect([1, 2, 3].map((epoch) => commit(rig, a, epoch, "t-0"))).toEqual(["STALE_MEMBER_EPOCH", "NONE", "NONE"]);
+    rig.grow(4);
+    a.beat();
+    expect(["t-0", "t-3"].map((held) => commit(rig, a, 2, held))).toEqual(["NONE", "STALE_MEMBER_EPOCH"]);
+  });
+
+  test("stays rejected for a newly acquired partition after the removal of the member was undone", () => {
+    const rig = new Rig(1);
+    const a = new Member(rig, "a");
+    a.beat();
+    rig.grow(2);
+    a.beat();
+    const removal = rig.decisions.entry((entry) => entry.write({ case: "removeGroupMember", value: { group: "g", memberId: "a" } }));
+    rig.decisions.state.undo(removal.changes);
+    expect(commit(rig, a, 1, "t-1")).toBe("STALE_MEMBER_EPOCH");
   });
 
   test("is rejected after the member has joined again", () => {

@@ -1371,7 +1371,7 @@ export const GroupMemberRecord: MessageType<GroupMemberRecord> = messageType<Gro
 export interface ConsumerState {
   rack: string;
   subscription: Subscription | undefined;
-  /** Still accepted, for commits and heartbeats that were sent before the answer with the new epoch arrived. */
+  /** The member's epoch before its current one, or 0. Heartbeats and commits may still carry it, if they were sent before the change. */
   previousEpoch: number;
   /** What it should hold in the group's epoch. */
   target: TopicPartitions[];
