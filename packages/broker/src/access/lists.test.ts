@@ -181,3 +181,13 @@ test("a fetch session returns records only while the client has the right to rea
   const next = await rig.kafkaClient.ask(fetch, 12, { ...wanted, sessionId: first.sessionId, sessionEpoch: 1, topics: [] });
   expect(next.responses[0]?.partitions[0]?.errorCode).toBe(refused);
 });
+
+test("a denied AlterPartitionReassignments request gets the error for each partition, where Java's admin client looks for it", async () => {
+  const { kafkaClient } = await guarded();
+  const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, replicas: [1] }] }];
+  const errorCode = errors.CLUSTER_AUTHORIZATION_FAILED.code;
+  expect(await kafkaClient.ask(kafka.apis.alterPartitionReassignments, 1, { timeoutMs: 1000, topics })).toMatchObject({
+    errorCode,
+    responses: [{ name: "orders", partitions: [{ partitionIndex: 0, errorCode }] }],
+  });
+});

@@ -6,7 +6,7 @@ import { reassignmentError } from "../../../../operations/cluster/invalid-calls.
 import { withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
-import { noError, ResponseErrors } from "../response-errors.ts";
+import { type ErrorFields, noError, ResponseErrors } from "../response-errors.ts";
 import { PartitionResults } from "./partition-results.ts";
 
 export const alterPartitionReassignments = defineApi<kafka.AlterPartitionReassignmentsRequest, kafka.AlterPartitionReassignmentsResponse>({
@@ -24,14 +24,14 @@ async function handle(
   const responseErrors = new ResponseErrors(broker, kafka.apis.alterPartitionReassignments, version);
   const refusal = clusterAuthorizationError(components, context, requiredRights.reassignPartitions);
   const { allowReplicationFactorChange } = body;
-  if (refusal !== null) return { ...responseErrors.fromError(refusal), allowReplicationFactorChange, responses: [] };
+  if (refusal !== null) return rejection(body, responseErrors.fromError(refusal));
   // The controllers do not check the replication factor, so this broker must know their latest assignments.
   if (!allowReplicationFactorChange && !(await components.controllerLink.waitUntilCaughtUp())) {
     const error = new ProtocolError(
       "REQUEST_TIMED_OUT",
       "Cannot check the replication factors, because no controller has responded: retry",
     );
-    return { ...responseErrors.fromError(error), allowReplicationFactorChange, responses: [] };
+    return rejection(body, responseErrors.fromError(error));
   }
   const results = new PartitionResults(broker, responseErrors);
   const partitions = withoutStackTracesIfMany(partitionCount, () => validReassignments(broker, body, results));
@@ -40,13 +40,25 @@ async function handle(
     // A `rate` of 0 means that copying to the new replicas is not throttled by this call.
     if (partitions.length > 0) results.add((await operations.call("reassignPartitions", timedContext, { partitions, rate: 0 })).partitions);
   } catch (error) {
-    return { ...responseErrors.fromCaught(error), allowReplicationFactorChange, responses: [] };
+    return rejection(body, responseErrors.fromCaught(error));
   }
   const responses = [...results.byTopic()].map(([name, ofTopic]) => ({
     name,
     partitions: ofTopic.map(({ partition: partitionIndex, errorCode, errorMessage }) => ({ partitionIndex, errorCode, errorMessage })),
   }));
   return { ...noError, allowReplicationFactorChange, responses };
+}
+
+/** Rejects the whole request. The response lists each partition, or Java's admin client reports missing results instead of the error. */
+function rejection(
+  { topics, allowReplicationFactorChange }: kafka.AlterPartitionReassignmentsRequest,
+  error: ErrorFields,
+): kafka.AlterPartitionReassignmentsResponse {
+  const responses = topics.map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: error.errorCode, errorMessage: null })),
+  }));
+  return { ...error, allowReplicationFactorChange, responses };
 }
 
 /**
