@@ -105,7 +105,7 @@ function entityOf(options: ToolOptions): { readonly type: "topics" | "brokers" |
   const type = options.required("entity-type");
   if (type !== "topics" && type !== "brokers" && type !== "users")
     throw new UsageError(
-      `--entity-type ${type} is not supported; expected topics, brokers or users. For the other types use \`ottla quota\` or \`ottla group config\``,
+      `--entity-type ${type} is not supported; expected topics, brokers or users. For quotas use \`ottla quota\`, for groups \`ottla group config\`, and for broker-loggers use Apache Kafka's own kafka-configs.sh`,
     );
   if (type !== "brokers" && options.has("alter") && !options.has("entity-name"))
     throw new UsageError("--entity-name must be specified with --alter");

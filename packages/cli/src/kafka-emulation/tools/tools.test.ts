@@ -199,6 +199,7 @@ test.each([
   [["rpk", "topic", "produce", "mugs", "-f", "%k %v\\n"], /--format is not supported .*ottla produce/],
   [["rpk", "topic", "consume", "mugs", "-o", "-5"], /--offset -5 is not supported.*start or end/],
   [["kafka-configs", "--bootstrap-server", "x:1", "--alter", "--entity-type", "brokers", "--add-config", "a=1"], /--entity-default/],
+  [["kafka-configs", "--bootstrap-server", "x:1", "--describe", "--entity-type", "broker-loggers"], /use Apache Kafka's own kafka-configs/],
   [["kafka-share-groups.sh", "--list"], /use ottla group/],
   [["kafka-console-share-consumer", "--topic", "jobs"], /use ottla consume/],
   [["kafka-acls", "--authorizer-properties", "zookeeper.connect=zoo:2181", "--list"], /use --bootstrap-server HOST:PORT/],
