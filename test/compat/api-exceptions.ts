@@ -23,6 +23,11 @@ export const apiExceptions: readonly ApiException[] = [
     reason: "Kafka 4.0 dropped that version. Ottla keeps it for old clients.",
   },
   {
+    apis: ["AddPartitionsToTxn"],
+    difference: "Versions 4 and 5 need the producer's permissions. Kafka requires `ClusterAction` for them.",
+    reason: "Kafka means them for its brokers, but @platformatic/kafka sends them too.",
+  },
+  {
     apis: ["CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"],
     difference: "Fail with `DELEGATION_TOKEN_AUTH_DISABLED`, or for an anonymous client with `DELEGATION_TOKEN_REQUEST_NOT_ALLOWED`.",
     reason: "Ottla has no delegation tokens, like Kafka without `delegation.token.secret.key`. Use SCRAM or OAUTHBEARER.",

@@ -191,3 +191,19 @@ test("a denied AlterPartitionReassignments request gets the error for each parti
     responses: [{ name: "orders", partitions: [{ partitionIndex: 0, errorCode }] }],
   });
 });
+
+test("AddPartitionsToTxn 5, which @platformatic/kafka sends, needs the producer's permissions and none on the cluster", async () => {
+  const rig = await guarded();
+  const add = async (): Promise<number | undefined> => {
+    // The topic has no such partition, so an authorized request ends without the controllers.
+    const topics = [{ name: "orders", partitions: [99] }];
+    const transactions = [{ transactionalId: "tx", producerId: 7, producerEpoch: 0, verifyOnly: false, topics }];
+    const { resultsByTransaction } = await rig.kafkaClient.ask(kafka.apis.addPartitionsToTxn, 5, { transactions });
+    return resultsByTransaction[0]?.topicResults[0]?.resultsByPartition[0]?.partitionErrorCode;
+  };
+  expect(await add()).toBe(errors.TRANSACTIONAL_ID_AUTHORIZATION_FAILED.code);
+  await allow(rig, "transactionalId", "tx", "write");
+  expect(await add()).toBe(refused);
+  await allow(rig, "topic", "orders", "write");
+  expect(await add()).toBe(errors.UNKNOWN_TOPIC_OR_PARTITION.code);
+});

@@ -1,16 +1,17 @@
-import { type Requirement, requiredRights } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, kafka, type pb } from "@ottla/protocol";
-import { authorizationError, clusterAuthorizationError, requireRight } from "../../../../access/checks.ts";
+import { authorizationError, requireRight } from "../../../../access/checks.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
-/** From this version on, only Kafka's brokers send AddPartitionsToTxn, with the transactions of several producers (KIP-890). */
-const FIRST_VERSION_FOR_BROKERS = 4;
-/** These versions need the permission of a broker, in addition to the producer's permissions. */
-const BROKER_RIGHTS: Requirement = { cluster: "clusterAction" };
+/**
+ * From this version on, a request can name several transactions (KIP-890). Kafka means these versions for its brokers, and requires
+ * ClusterAction. Ottla requires the producer's permissions instead, because @platformatic/kafka sends the highest version that is listed.
+ */
+const FIRST_WITH_SEVERAL_TRANSACTIONS = 4;
 
 /** The partitions that a request names for one producer. With `verifyOnly` it only asks whether they are in the open transaction. */
 interface Addition extends pb.TransactionalProducer {
@@ -28,11 +29,10 @@ export const addPartitionsToTxn = defineApi({
   api: kafka.apis.addPartitionsToTxn,
   versions: [0, 5],
   async handle(broker, request) {
-    const { components, metrics } = broker;
     const { version, body } = request;
     // All transactions of the request share one deadline.
-    const context = transactionContext(components, request.context);
-    if (version < FIRST_VERSION_FOR_BROKERS) {
+    const context = transactionContext(broker.components, request.context);
+    if (version < FIRST_WITH_SEVERAL_TRANSACTIONS) {
       checkItemCount("AddPartitionsToTxn", body.topics, ({ partitions }) => partitions);
       return { resultsByTopic: await addPartitions(broker, { ...request, context }, { ...body, verifyOnly: false }) };
     }
@@ -42,8 +42,6 @@ export const addPartitionsToTxn = defineApi({
       body.transactions.flatMap(({ topics }) => topics),
       ({ partitions }) => partitions,
     );
-    const refusal = clusterAuthorizationError(components, context, BROKER_RIGHTS);
-    if (refusal !== null) return { errorCode: countErrorAndGetCode(metrics, "AddPartitionsToTxn", version, refusal.error) };
     const resultsByTransaction = [];
     for (const addition of body.transactions) {
       const topicResults = await addPartitions(broker, { ...request, context }, addition);
