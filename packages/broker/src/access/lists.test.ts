@@ -207,3 +207,14 @@ test("AddPartitionsToTxn 5, which @platformatic/kafka sends, needs the producer'
   await allow(rig, "topic", "orders", "write");
   expect(await add()).toBe(errors.UNKNOWN_TOPIC_OR_PARTITION.code);
 });
+
+test("AddPartitionsToTxn 5 is answered for 1,000 unauthorized transactions, and closes the connection for one more", async () => {
+  const { kafkaClient } = await guarded();
+  const transaction = { transactionalId: "tx", producerId: 7, producerEpoch: 0, verifyOnly: true };
+  const add = (length: number) => {
+    const transactions = Array.from({ length }, () => ({ ...transaction, topics: [{ name: "orders", partitions: [0] }] }));
+    return kafkaClient.ask(kafka.apis.addPartitionsToTxn, 5, { transactions });
+  };
+  expect((await add(1_000)).resultsByTransaction).toHaveLength(1_000);
+  await expect(add(1_001)).rejects.toThrow("closed the connection");
+});

@@ -12,6 +12,8 @@ import { transactionContext, transactionError } from "./transaction-error.ts";
  * ClusterAction. Ottla requires the producer's permissions instead, because @platformatic/kafka sends the highest version that is listed.
  */
 const FIRST_WITH_SEVERAL_TRANSACTIONS = 4;
+/** Each transaction costs its own authorization and its own request to the controllers. A producer names only one. */
+const TRANSACTIONS_MAX = 1_000;
 
 /** The partitions that a request names for one producer. With `verifyOnly` it only asks whether they are in the open transaction. */
 interface Addition extends pb.TransactionalProducer {
@@ -36,7 +38,7 @@ export const addPartitionsToTxn = defineApi({
       checkItemCount("AddPartitionsToTxn", body.topics, ({ partitions }) => partitions);
       return { resultsByTopic: await addPartitions(broker, { ...request, context }, { ...body, verifyOnly: false }) };
     }
-    checkItemCount("AddPartitionsToTxn", body.transactions, ({ topics }) => topics);
+    checkItemCount("AddPartitionsToTxn", body.transactions, () => [], TRANSACTIONS_MAX);
     checkItemCount(
       "AddPartitionsToTxn",
       body.transactions.flatMap(({ topics }) => topics),
