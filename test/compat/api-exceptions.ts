@@ -54,11 +54,6 @@ export const apiExceptions: readonly ApiException[] = [
     reason: "Only Kafka's brokers ask for a share coordinator.",
   },
   {
-    apis: ["AddPartitionsToTxn"],
-    difference: "Versions 4 and 5 need the producer's permissions as well as `ClusterAction` on the cluster.",
-    reason: "Only Kafka's brokers send these versions. Ottla treats them like the producer's own request.",
-  },
-  {
     apis: ["TxnOffsetCommit"],
     difference: "Version 6 returns `ILLEGAL_GENERATION` instead of `GROUP_ID_NOT_FOUND` for a member of a group that does not exist.",
     reason: "Clients abort the transaction after either error.",
