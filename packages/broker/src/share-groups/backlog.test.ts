@@ -17,7 +17,7 @@ function withBacklog(): Deliveries {
   return deliveries;
 }
 
-test("a new leader delivers each record of the backlog once, without holding them all", () => {
+test("a new leader delivers each record of the backlog once, without loading all of them into memory", () => {
   const { end = 0, blocks = new Map<number, never[]>() } = withBacklog().takeChanges(BLOCK) ?? {};
   const restored = new Deliveries(end, { runs: [...blocks.values()].flat(), now: { monotonicMs: 0, wallMs: 1e12 }, keyOf: () => null });
   expect([restored.size, restored.hasDueBacklog]).toEqual([1, false]);

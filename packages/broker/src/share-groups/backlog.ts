@@ -16,11 +16,12 @@ export function isBacklogRun({ notBeforeMs }: UnfinishedRun): boolean {
 }
 
 /**
- * Unfinished records that are kept as ranges of offsets: the rest of each large batch that the broker cannot open. Perhaps no member can
- * read them either, and as single records they would fill the partition's limit and keep out all later ones.
+ * The records of large batches that the broker cannot open, beyond the first {@link UNOPENED_WINDOW} of each batch. They are kept as ranges
+ * of offsets, because perhaps no member can read them either. If each had its own state, they would use up the partition's limit of
+ * unfinished records, and the group would get no later records.
  */
 export class Backlog {
-  /** Ascending, and none is empty. */
+  /** In ascending order of offsets. No range is empty. */
   #ranges: Range[] = [];
 
   /** The first offset; Infinity if there is none. */
@@ -45,7 +46,8 @@ export class Backlog {
   }
 
   /**
-   * Removes and returns the next offsets of a range whose preceding record is finished, which shows that the group gets on with that batch.
+   * Removes and returns the next offsets of the first range that is due. A range is due once the record just before it is finished, because
+   * that shows that the group is making progress in that batch.
    */
   takeDue(unfinished: ReadonlyMap<number, unknown>): number[] {
     const range = this.#firstDue(unfinished);

@@ -20,7 +20,10 @@ export class BatchCache {
   readonly #maxBytes: number;
   #bytes = 0;
 
-  /** @param maxBytes does not count the largest batch, which would push out all others, and then be decompressed again for every fetch */
+  /**
+   * @param maxBytes the limit for all batches except the largest. If a huge batch counted, it would evict all others and then itself, and
+   *   be decompressed again for every fetch.
+   */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }

@@ -7,7 +7,7 @@ import type { ShareRecordReader } from "./record-reading.ts";
 /** Limit on the bytes read from the log for one batch of dead letters. */
 const READ_BYTES = 1024 * 1024;
 
-/** Kafka's texts for the header that says why a record was given up. */
+/** Kafka's texts for the header that says why a record was dead-lettered. */
 const REJECTED = "Offset rejected by client.";
 const FAILED_TOO_OFTEN = "Offset delivery count exceeded the threshold.";
 const CORRUPT = "The record batch is corrupt.";
@@ -15,7 +15,7 @@ const CORRUPT = "The record batch is corrupt.";
 /** The most headers that are copied from the original. A dead letter adds six, and must not exceed the limit itself. */
 const COPIED_HEADERS_MAX = limits.recordHeaders - 6;
 
-/** The content of a record that a share group has given up, because it was rejected or reached the delivery limit. */
+/** The content of a dead record, which may be copied into its dead letter. */
 interface Original {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
@@ -25,8 +25,8 @@ interface Original {
 const NO_CONTENT: Original = { key: null, value: null, headers: [] };
 
 /**
- * Reads the records that a group has given up, to copy them into dead letters. Records that cannot be read, or that compaction or retention
- * has removed meanwhile, are missing from `originals`. `count` is how many of `dead` fit into one read.
+ * Reads dead records from the log, to copy them into dead letters. Records that cannot be read, or that compaction or retention has removed
+ * meanwhile, are missing from `originals`. `count` is how many of `dead` fit into one read.
  */
 export async function readOriginals(
   reader: ShareRecordReader,

@@ -65,14 +65,14 @@ async function deadLetters(rig: KafkaRig, topicId: Awaited<ReturnType<typeof rej
 
 const origin = { topic: "orders", partition: "0", group: "workers", "delivery.count": "1", message: "Offset rejected by client." };
 
-/** What the controllers know of unfinished records. */
+/** How many runs of dead records the last write to the controllers lists as unfinished. */
 function unfinished({ controller }: KafkaRig): number {
   const last = controller.commands.findLast(({ command }) => command.case === "writeShareProgress")?.command;
   const blocks = last?.case === "writeShareProgress" ? (last.value.changes[0]?.blocks ?? []) : [];
   return blocks.flatMap(({ deliveries }) => deliveries).filter((deliveries) => deliveries >= 1_000_000).length;
 }
 
-test("rejected records leave headers in the dead-letter topic that say where they are", async () => {
+test("a rejected record gets a dead letter whose headers name its topic, partition and offset", async () => {
   const { rig, deadTopicId } = await rejecting();
   expect(unfinished(rig)).toBe(1);
   await rig.host.clock.advance(500);
@@ -83,13 +83,13 @@ test("rejected records leave headers in the dead-letter topic that say where the
   expect(unfinished(rig)).toBe(0);
 });
 
-test("they are copied if the group says so, also where rules decide who may write", async () => {
+test("with copy.record.enable, a dead letter has the record's value, also on a cluster with ACLs", async () => {
   const { rig, deadTopicId } = await rejecting({ copies: true, authorizer: true });
   await rig.host.clock.advance(500);
   expect((await deadLetters(rig, deadTopicId)).map(({ value }) => value)).toEqual(["xxxxx0", "xxxxx0"]);
 });
 
-test("a topic whose schema validation rejects the copies gets their headers", { tags: "slow" }, async () => {
+test("if schema validation rejects the copied records, the dead letters have only headers", { tags: "slow" }, async () => {
   const { rig, deadTopicId } = await rejecting({ copies: true, configs: { ...ALLOWED, "confluent.value.schema.validation": "true" } });
   await rig.host.clock.advance(500);
   expect(await deadLetters(rig, deadTopicId)).toEqual([
@@ -101,14 +101,14 @@ test("a topic whose schema validation rejects the copies gets their headers", { 
 test.each([
   ["a topic that does not allow it", { configs: {} }],
   ["a topic whose name does not begin as it must", { topic: "payments" }],
-])("nothing is written into %s, and the group goes on", { tags: "slow" }, async (_, options) => {
+])("no dead letter is written to %s, and the dead records are finished", { tags: "slow" }, async (_, options) => {
   const { rig, deadTopicId } = await rejecting(options);
   await rig.host.clock.advance(500);
   expect(await deadLetters(rig, deadTopicId)).toEqual([]);
   expect(unfinished(rig)).toBe(0);
 });
 
-test("a topic that cannot be written holds records up for half a minute, not for ever", { tags: "slow" }, async () => {
+test("if the dead-letter topic is missing, dead records are dropped after half a minute of retries", { tags: "slow" }, async () => {
   const { rig } = await rejecting({ isMissing: true });
   await rig.host.clock.advance(20_000);
   expect(unfinished(rig)).toBe(1);
@@ -116,7 +116,7 @@ test("a topic that cannot be written holds records up for half a minute, not for
   expect(unfinished(rig)).toBe(0);
 });
 
-test("whoever gives a group its dead-letter topic must have the right to write there", async () => {
+test("setting a group's dead-letter topic requires permission to write to that topic", async () => {
   const { controller, host, kafkaClient } = await kafkaRig({ config: { authorizerClassName: "acl" } });
   const allow = async (resourceType: number, resource: string, operation: number): Promise<void> => {
     const acl = { resourceType, resource, operation, prefixed: false, principal: "User:*", host: "*", deny: false };
@@ -133,11 +133,11 @@ test("whoever gives a group its dead-letter topic must have the right to write t
   await allow(resourceTypes.group, "workers", accessOperations.alterConfigs);
   expect(await alter()).toBe("TOPIC_AUTHORIZATION_FAILED");
   await allow(resourceTypes.topic, "dlq.payments", accessOperations.write);
-  // The test's controller takes no settings.
+  // The request has passed authorization. It fails only because the test's controller does not support changes of settings.
   expect(await alter()).toBe("UNSUPPORTED_VERSION");
 });
 
-test("a missing topic is created if the cluster says so", async () => {
+test("a missing dead-letter topic is created if the cluster enables automatic creation", async () => {
   const { rig } = await rejecting({ isMissing: true, creates: true });
   await rig.host.clock.advance(5_000);
   const created = rig.broker.inspect().image.topicByName("dlq.orders");

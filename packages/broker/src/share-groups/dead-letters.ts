@@ -35,8 +35,8 @@ export interface DeadLetterComponents {
 }
 
 /**
- * Writes records to the dead-letter topic of their share group (KIP-1191) once the group has given them up: they were rejected, or reached
- * the delivery limit. Once its dead letter is written, a record is marked as finished and is never delivered again.
+ * Writes each {@link DeadRecord} to the dead-letter topic of its share group (KIP-1191). Once its dead letter is written, a record is
+ * marked as finished and is never delivered again.
  */
 export class DeadLetters {
   readonly #components: DeadLetterComponents;
@@ -68,7 +68,7 @@ export class DeadLetters {
   async #collect(from: SharePartition, onFinished: () => void): Promise<void> {
     let failures = 0;
     while (from.isOpen && !this.#closed.signal.aborted) {
-      // The records that the group has given up and that still need a dead letter.
+      // The dead records that still need a dead letter.
       const dead = from.deadRecords(RECORDS_MAX);
       if (dead.length === 0) return;
       // After a successful write, the written records are finished. If writing fails for good, all of `dead` are finished, without dead
@@ -104,7 +104,7 @@ export class DeadLetters {
     const topic = deadLetterTopic(config, image, name);
     const { maxMessageBytes } = effectiveSettings(config, image, topic);
     const copiesContent = settings.errorsDeadletterqueueCopyRecordEnable;
-    // `count` is how many of `dead` this call goes on with: the originals are fetched in a single read, which may not cover all of them.
+    // `count` is how many of `dead` this call handles: the originals are fetched in a single read, which may not cover all of them.
     const { originals, count } = copiesContent
       ? await readOriginals(recordReader, this.#components, from, dead)
       : { originals: null, count: dead.length };
@@ -146,7 +146,8 @@ export class DeadLetters {
     const leader = topic.partitions[partition]?.leader ?? -1;
     if (leader < 0) throw new ProtocolError("LEADER_NOT_AVAILABLE", `Partition ${partition} of "${topic.name}" has no leader`);
     const partitions = [{ topicId: topic.idBytes, partition, records }];
-    // The leader is silent while the batch crosses the links to its followers, and a retry would write the letters twice.
+    // The leader responds only once its followers have the batch, which takes long on a slow link. So the timeout grows with the size of
+    // the batch: a retry after a timeout would write the dead letters twice.
     const timeoutMs = TIMEOUT_MS + Math.ceil(records.length / SLOWEST_BYTES_PER_MS);
     const request = pb.ProduceRequest.encode({ correlationId: 1, acks: -1, timeoutMs, partitions, transactionalId: "" });
     const answer = await this.#components.askBroker(

@@ -19,14 +19,14 @@ function restored(
   return new Deliveries(end, { runs: [...blocks.values()].flat(), now, keyOf: () => key });
 }
 
-/** As if the controllers had committed everything.
- * @returns whether a record has become free */
+/** Acts as if the controllers had committed all changes.
+ * @returns whether a record has become available */
 function commit(group: Deliveries): boolean {
   group.takeChanges(1024);
   return group.onChangesCommitted();
 }
 
-test("each record goes to one member, and comes again to another one when it is given back", () => {
+test("a record is delivered to one member at a time, and to another member after it is released", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0), record(1), record(2)], 3);
   expect(offsets(group.acquire("ann", 2, 10, limits))).toEqual([0, 1]);
@@ -36,7 +36,7 @@ test("each record goes to one member, and comes again to another one when it is 
   expect(group.acquire("bob", 5, 10, limits)).toEqual([{ offset: 0, deliveries: 2 }]);
 });
 
-test("a member that has lost a record does not have it any more, also when it has taken it again", () => {
+test("a delivery that was released no longer counts as held, even if the same member acquires the record again", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0)], 1);
   const first = group.acquire("ann", 1, 10, limits);
@@ -46,7 +46,7 @@ test("a member that has lost a record does not have it any more, also when it ha
   expect([...first, ...second].map((taken) => group.isHeld(taken))).toEqual([false, true]);
 });
 
-test("a record that is never done is given up, and holds up no others", () => {
+test("a record that is always released is dropped at the delivery limit, and does not block other records", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0), record(1)], 2);
   for (const deliveries of [1, 2, 3]) {
@@ -57,7 +57,7 @@ test("a record that is never done is given up, and holds up no others", () => {
   expect(group.givenUpCount).toBe(2);
 });
 
-test("with the order of keys, a record waits until the earlier ones of its key are finished, retries included", () => {
+test("with key order, a record waits until the earlier records of its key are finished, including their retries", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, 7), record(1, 8), record(2, 7), record(3)], 4);
   expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([0, 1, 3]);
@@ -70,7 +70,7 @@ test("with the order of keys, a record waits until the earlier ones of its key a
   expect(offsets(group.acquire("bob", 9, 10, limits))).toEqual([2]);
 });
 
-describe("the next record of a key waits for the controllers", () => {
+describe("the next record of a key waits until the controllers have committed that the previous record is finished", () => {
   const once = { ...limits, deliveries: 1 };
 
   test.each<[string, (group: Deliveries) => unknown]>([
@@ -78,7 +78,7 @@ describe("the next record of a key waits for the controllers", () => {
     ["is rejected", (group) => group.reject(0, 0, once)],
     ["has lost its last lock", (group) => group.unlock(() => true, once)],
     ["was removed from the log", (group) => [group.releaseUntouched(0, 0), group.finishRemovedBelow(1)]],
-  ])("when the one before %s", (_, end) => {
+  ])("when the previous record %s", (_, end) => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
     group.acquire("ann", 9, 10, once);
@@ -88,7 +88,7 @@ describe("the next record of a key waits for the controllers", () => {
     expect(offsets(group.acquire("ann", 9, 10, once))).toEqual([1]);
   });
 
-  test("also if it is found later, and a change that was under way does not count", () => {
+  test("even if the next record is scanned later; the commit of an earlier write does not unblock it", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 8)], 2);
     group.acquire("ann", 9, 10, limits);
@@ -101,7 +101,7 @@ describe("the next record of a key waits for the controllers", () => {
     expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
   });
 
-  test("until a change that has failed is repeated", () => {
+  test("when the write fails, and is committed only on a retry", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
     group.acquire("ann", 9, 10, limits);
@@ -111,7 +111,7 @@ describe("the next record of a key waits for the controllers", () => {
     expect([group.availableCount, group.hasBlockedKeys, commit(group), group.availableCount]).toEqual([0, true, true, 1]);
   });
 
-  test("and is not given out if it was removed meanwhile", () => {
+  test("and is not delivered if it was removed from the log meanwhile", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7), record(2, 7)], 3);
     group.acquire("ann", 9, 10, limits);
@@ -123,7 +123,7 @@ describe("the next record of a key waits for the controllers", () => {
   });
 });
 
-test("a record that was sent for later comes at its time, and counts for no limit until then", () => {
+test("a delayed record is delivered at its time, and until then neither holds a lock nor blocks its key", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, 7, 1_000), record(1, 7)], 2);
   expect(offsets(group.acquire("ann", 9, 10, { taken: 1, deliveries: 3, hasDeadLetterTopic: false }))).toEqual([1]);
@@ -134,7 +134,7 @@ test("a record that was sent for later comes at its time, and counts for no limi
   expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([0]);
 });
 
-test("a member loses its records when its lock ends, unless it has renewed that", () => {
+test("a member loses a record when its lock expires, but keeps a record whose lock it has renewed", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0), record(1)], 2);
   group.acquire("ann", 2, 10, limits);
@@ -143,7 +143,7 @@ test("a member loses its records when its lock ends, unless it has renewed that"
   expect([group.firstNotHeld("ann", 0, 0), group.firstNotHeld("ann", 1, 1)]).toEqual([0, null]);
 });
 
-describe("what the controllers keep", () => {
+describe("the progress that the controllers store", () => {
   const LAST = 200;
   /** In this log every third offset is that of a marker. */
   const isRecord = (offset: number): boolean => offset % 3 !== 1;
@@ -179,7 +179,7 @@ describe("what the controllers keep", () => {
     }
   }
 
-  test.each([1, 2, 3, 4, 5])("a new leader forgets no record and repeats none that is done (seed %i)", (seed) => {
+  test.each([1, 2, 3, 4, 5])("a new leader delivers every record except those stored as finished (seed %i)", (seed) => {
     const random = new SeededRandom(seed);
     const kept = new Kept();
     let group = new Deliveries(0);
@@ -206,7 +206,7 @@ describe("what the controllers keep", () => {
         mine.delete(any);
       } else if (action === 4) kept.write(group);
       else if (random.below(10) === 0) {
-        // The leader dies: what was not written is given out again.
+        // The leader dies: records that were not yet stored as finished are delivered again.
         for (const offset of done) if (kept.has(offset)) done.delete(offset);
         group = kept.read();
         for (const offset of held.values()) offset.clear();
@@ -236,7 +236,7 @@ describe("with a dead-letter topic", () => {
   const rejected = { offset: 0, deliveries: 1, isRejected: true };
   const failed = { offset: 1, deliveries: 2, isRejected: false };
 
-  test("what was given up is finished only once it is there, and comes to nobody", () => {
+  test("a dead record is not delivered again, and is finished only once it is dead-lettered", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0), record(1)], 2);
     group.acquire("ann", 2, 10, withDeadLetters);
@@ -251,7 +251,7 @@ describe("with a dead-letter topic", () => {
     expect([group.start, group.hasDead]).toEqual([2, false]);
   });
 
-  test("the next leader of the partition knows what was given up", () => {
+  test("the partition's next leader restores the dead records, and does not deliver them", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0), record(1)], 2);
     group.acquire("ann", 2, 10, { ...withDeadLetters, deliveries: 1 });
@@ -263,7 +263,7 @@ describe("with a dead-letter topic", () => {
     expect(next.deadRecords(10)).toEqual([rejected, { ...failed, deliveries: 1 }]);
   });
 
-  test("records of a key wait until the one before them is there", () => {
+  test("the next record of a key waits until the dead record before it is dead-lettered", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
     group.acquire("ann", 1, 10, withDeadLetters);
@@ -275,7 +275,7 @@ describe("with a dead-letter topic", () => {
   });
 });
 
-test("records that were removed from the log do not wait for their time any more", () => {
+test("a record that is removed from the log stops waiting for its delivery time or its retry", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, null, 5_000), record(1), record(2, null, 5_000)], 3);
   group.acquire("ann", 1, 10, limits);
@@ -286,7 +286,7 @@ test("records that were removed from the log do not wait for their time any more
   expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
 });
 
-test("the change after a large backlog was removed is small, and names the records that members still have", () => {
+test("after a million offsets are removed from the log, the report to the controllers is small and lists the locked records", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0)], 1);
   group.acquire("ann", 1, 10, limits);
@@ -300,7 +300,7 @@ test("the change after a large backlog was removed is small, and names the recor
   expect(changes?.blocks.get(0)).toMatchObject([{ offset: 0, length: 1 }]);
 });
 
-test("a new leader lets a restored pause end only in the turn of its record", () => {
+test("with key order, a record whose restored retry pause ends still waits for the earlier record of its key", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, 7, 1_000), record(1, 7)], 2);
   group.acquire("ann", 9, 10, limits);
@@ -314,7 +314,7 @@ test("a new leader lets a restored pause end only in the turn of its record", ()
   expect(next.acquire("bob", 9, 10, limits)).toEqual([{ offset: 1, deliveries: 2 }]);
 });
 
-test("a new leader whose clock is an hour behind waits no longer than the pause is long", () => {
+test("a new leader whose clock is an hour behind does not prolong a retry pause beyond its length", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0)], 1);
   group.acquire("ann", 1, 10, limits);

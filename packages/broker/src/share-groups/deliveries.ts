@@ -39,7 +39,7 @@ export interface Pause {
   readonly pauseMs: number;
 }
 
-/** What a leader needs to continue from the stored records. */
+/** What a leader needs to restore the unfinished records that the controllers have stored. */
 export interface Restoring {
   readonly runs: Iterable<UnfinishedRun>;
   readonly now: Moment;
@@ -62,7 +62,7 @@ export interface DeliveryLimits {
   readonly taken: number;
   /** Limit on the delivery count of a record. */
   readonly deliveries: number;
-  /** If true, a record that is given up (rejected, or at the delivery limit) stays unfinished until it is in the dead-letter topic. */
+  /** If true, a dead record stays unfinished until it is in the dead-letter topic. If false, it is finished immediately. */
   readonly hasDeadLetterTopic: boolean;
 }
 
@@ -77,7 +77,11 @@ export interface DroppedRecords {
   count: number;
 }
 
-/** A record that was given up and is not yet in the dead-letter topic. */
+/**
+ * A dead record that is not yet in the dead-letter topic. A record is *dead* once a member has rejected it, it has reached the delivery
+ * limit, or its batch has proved corrupt. A dead record is not delivered again. The group dead-letters it, or drops it if the group has no
+ * dead-letter topic.
+ */
 export interface DeadRecord extends AcquiredRecord {
   readonly isRejected: boolean;
 }
@@ -93,7 +97,7 @@ export class Deliveries {
   readonly #backlog = new Backlog();
   /** Records that are available for delivery, in the order in which they became available. */
   #available = new Set<Unfinished>();
-  /** Records that would be available, but cannot be read at present, or may be locked by an earlier leader. */
+  /** Records that are withheld from members, because they cannot be read at present, or a member may hold a lock from an earlier leader. */
   readonly #setAside = new Set<Unfinished>();
   readonly #locked = new Set<Unfinished>();
   /** Records that wait for the delivery time that their producer has set, on the wall clock. */
@@ -109,16 +113,19 @@ export class Deliveries {
   /** Finished records that still block their queues in `#order`. {@link takeChanges} moves them from `unreported` to `reported`, and
    * {@link onChangesCommitted} then removes them. */
   readonly #finished = { unreported: new Array<Unfinished>(), reported: new Array<Unfinished>() };
-  /** Records that were given up and are not yet in the dead-letter topic. */
+  /** Dead records that are not yet in the dead-letter topic. */
   readonly #dead = new Map<Unfinished, NonNullable<DeadReason>>();
   /** The changes that have not been reported to the controllers yet. */
   readonly #unreported: UnreportedChanges;
   #next: number;
-  /** How many records were given up, because a member rejected them or they reached the delivery limit. */
+  /** How many records have become dead, whether they were then dead-lettered or dropped. */
   givenUpCount = 0;
   /** How many redeliveries there have been. */
   redeliveryCount = 0;
-  /** How many records were removed from the log before they were finished. For those that the group had not seen, every offset counts. */
+  /**
+   * How many records were removed from the log before they were finished. Where the group had not scanned the log yet, each offset counts
+   * as one record.
+   */
   removedCount = 0;
   /** The records that have reached the delivery limit without a dead-letter topic; null if there are none. */
   dropped: DroppedRecords | null = null;
@@ -162,7 +169,7 @@ export class Deliveries {
     return this.#available.size;
   }
 
-  /** Adds the next records of the log. Offsets in the gaps between them, such as control batches and aborted records, count as finished.
+  /** Adds the next records of the log. The offsets between them, such as those of control batches and aborted records, count as finished.
    * @param until the offset after the last one that was scanned */
   addScanned(records: Iterable<FoundRecord>, until: number): void {
     // While these records were being read, `finishRemovedBelow` may have moved `#next` past some or all of them. Those are skipped.
@@ -192,7 +199,7 @@ export class Deliveries {
 
   /**
    * Finishes records that retention or an administrator has removed from the log. Locked records stay until their member acknowledges them,
-   * and records that were given up still get their dead letter.
+   * and dead records still get their dead letter.
    */
   finishRemovedBelow(start: number): void {
     const isRemoved = ({ offset }: Unfinished): boolean => offset < start;
@@ -235,7 +242,7 @@ export class Deliveries {
     return this.#scheduled.size + this.#paused.size;
   }
 
-  /** How many of those wait for a retry. */
+  /** How many records wait for a retry. */
   get pausedCount(): number {
     return this.#paused.size;
   }
@@ -264,7 +271,7 @@ export class Deliveries {
   }
 
   /**
-   * Gives a member back the locks that it got from an earlier leader. The delivery goes on, so its count does not rise.
+   * Gives a member back the locks that it got from an earlier leader. The same delivery continues, so its count does not rise.
    * The limit of locked records does not apply, because newer records may have used it up before the member reached this leader.
    * @param mayDisplace whether a claim with a higher delivery count takes the lock from another member. That is right during the
    *   handover, when the other member can only have reclaimed a lock that had expired without its knowledge.
@@ -298,8 +305,9 @@ export class Deliveries {
   }
 
   /**
-   * Makes a record the first of its key, unless another one is in progress. A delayed record joins its queue when it is due, so an earlier
-   * leader may have had another order than the offsets give.
+   * Moves a reclaimed record to the front of its key's queue, unless another record of that key is locked, or is finished and still blocks
+   * the key. The move is needed because a delayed record joins its queue only when it is due, so an earlier leader may have delivered the
+   * records of a key out of offset order.
    */
   #takeTurnOfKey(record: Unfinished): boolean {
     if (record.key === null) return true;
@@ -365,12 +373,12 @@ export class Deliveries {
     for (const record of this.#lockedIn(first, last)) this.#finish(record);
   }
 
-  /** Gives up locked records that their member has rejected. */
+  /** Marks locked records as dead, because their member has rejected them or their batch is corrupt. */
   reject(first: number, last: number, limits: DeliveryLimits): void {
     for (const record of this.#lockedIn(first, last)) this.#giveUp(record, limits, "rejected");
   }
 
-  /** Records that were given up and are to be written into the dead-letter topic, ascending. */
+  /** Up to `max` dead records that have yet to be written to the dead-letter topic, in ascending order of offsets. */
   deadRecords(max: number): DeadRecord[] {
     const dead: DeadRecord[] = [];
     for (const [{ offset, deliveries }, reason] of this.#dead) {
@@ -384,7 +392,7 @@ export class Deliveries {
     return this.#dead.size > 0;
   }
 
-  /** Finishes records that were given up: they are in the dead-letter topic, or cannot be written there. */
+  /** Finishes dead records. Call this once they are in the dead-letter topic, or cannot be written there. */
   finishDead(offsets: Iterable<number>): void {
     for (const offset of offsets) {
       const record = this.#unfinished.get(offset);
@@ -392,7 +400,7 @@ export class Deliveries {
     }
   }
 
-  /** Releases locked records for another delivery, or gives them up if they have reached the delivery limit.
+  /** Releases locked records for another delivery, or marks them as dead if they have reached the delivery limit.
    * @param isUntouched true if the member has not begun to process them, so that this delivery is not counted */
   release(first: number, last: number, limits: DeliveryLimits, pause: Pause | null = null, isUntouched = false): void {
     for (const record of this.#lockedIn(first, last)) {
@@ -480,8 +488,7 @@ export class Deliveries {
   onChangesCommitted(): boolean {
     const before = this.#available.size;
     for (const record of this.#finished.reported.splice(0)) {
-      // `remove` returns the record that has become the first of the key. It becomes available unless it is finished too, paused or given
-      // up.
+      // `remove` returns the record that has become the first of the key. It becomes available unless it is finished too, paused or dead.
       const following = record.key === null ? null : this.#order.remove(record.key, record);
       if (following === null || !this.#unfinished.has(following.offset)) continue;
       if (following.pause === null && !this.#dead.has(following)) this.#available.add(following);
@@ -508,7 +515,8 @@ export class Deliveries {
       const { notBeforeMs, pause } = record;
       const pausedUntilMs = pause?.pausedUntilMs ?? 0;
       const pauseMs = pause?.pauseMs ?? 0;
-      // A delivery is stored when it ends. So a leader change uses up no attempt, and the next leader can tell which ones are in progress.
+      // The stored count includes only deliveries that have ended. So a leader change uses up no delivery attempt, and the next leader can
+      // tell that a member which reclaims a lock with a higher count is still processing the record.
       const deliveries = encodeDeliveries(record.deliveries - (record.member === null ? 0 : 1), this.#dead.get(record) ?? null);
       const last = runs.at(-1);
       const isAlike =
@@ -530,7 +538,7 @@ export class Deliveries {
       }
       const { deliveries, reason } = decodeDeliveries(run.deliveries);
       const notBeforeMs = run.notBeforeMs > now.wallMs ? run.notBeforeMs : 0;
-      // If the clocks of the former leader and this one disagree, a pause of seconds must not become one of hours.
+      // If the clocks of the previous leader and this one disagree, a pause of seconds must not become one of hours.
       const pauseLeftMs = Math.min(run.pausedUntilMs - now.wallMs, run.pauseMs);
       const pause = pauseLeftMs > 0 ? { pausedUntilMs: Math.ceil(now.wallMs + pauseLeftMs), pauseMs: run.pauseMs } : null;
       for (let offset = run.offset; offset < run.offset + run.length; offset++) {
@@ -548,7 +556,7 @@ export class Deliveries {
 
   #add(record: Unfinished): void {
     this.#unfinished.set(record.offset, record);
-    // A record that was given up or is paused cannot be delivered, but it blocks its key.
+    // A record that is dead or paused cannot be delivered, but it blocks its key.
     if (this.#dead.has(record) || record.pause !== null) {
       if (record.key !== null) this.#order.add(record.key, record);
       return;

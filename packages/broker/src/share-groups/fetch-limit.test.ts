@@ -37,7 +37,7 @@ test("a record on its last attempt does not join a fetch that has records of ano
   expect(group.acquire("ann", 500, 10, limits, 0)).toEqual([{ offset: 0, deliveries: 2 }]);
 });
 
-test.each([1, 2, 3, 4, 5, 6, 7, 8])("only the records that crash their consumer are given up (seed %i)", (seed) => {
+test.each([1, 2, 3, 4, 5, 6, 7, 8])("only the records that crash their consumer reach the delivery limit (seed %i)", (seed) => {
   const random = new SeededRandom(seed);
   const limits = { taken: 2_000, deliveries: 2 + random.below(9), hasDeadLetterTopic: true };
   const group = groupWith(300);

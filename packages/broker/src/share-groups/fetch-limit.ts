@@ -1,7 +1,7 @@
 // A record that crashes its consumer costs every record of the same fetch a delivery attempt. So fetches shrink as the delivery count
-// rises, and the last attempt of a record depends on no other. The thresholds are those of Kafka (KAFKA-17541).
+// rises, and a record is fetched alone for its last attempt. The thresholds are those of Kafka (KAFKA-17541).
 
-/** The most deliveries of a record that count as usual: half of the limit, and at least two, but never the last one. */
+/** The highest delivery count at which fetches keep their full size: half of the limit and at least two, but always below the limit. */
 function usualDeliveries(deliveryLimit: number): number {
   return Math.min(deliveryLimit - 1, Math.max(2, Math.ceil(deliveryLimit / 2)));
 }

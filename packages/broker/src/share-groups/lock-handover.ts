@@ -1,9 +1,13 @@
-/** How long a new leader waits for a member that is dead, or does not fetch from the partition and so has not noticed the change. */
+/**
+ * How long a new leader waits for a member that does not reclaim its locks. The member may have crashed, or may not have noticed the leader
+ * change because it does not fetch from the partition.
+ */
 const WAIT_MS = 5_000;
 
 /**
  * The time after a leader change in which the members of a share group reclaim the locks that earlier leaders gave them. The new leader
- * cannot know which records were locked, so until every member has reported it delivers none that was in the log before its election.
+ * cannot know which records were locked, so it withholds all records from before its election until every member has reported its locks, or
+ * the wait has timed out.
  */
 export class LockHandover {
   /** The log end at the start of this leader's epoch. No earlier leader can have delivered a record at or beyond it. */

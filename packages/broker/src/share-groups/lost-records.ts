@@ -2,7 +2,7 @@ import { BoundedMap, type Clock, type Logger } from "@ottla/host";
 import { ClientWarnings } from "../client-warnings.ts";
 import type { SharePartition } from "./share-partition.ts";
 
-/** Limit on the pairs of group and topic that have counts. Beyond it, the oldest pair is dropped. */
+/** Limit on the pairs of group and topic that have counts. Beyond it, the oldest pair is forgotten. */
 const MAX_COUNTS = 10_000;
 const WARN_EVERY_MS = 60_000;
 
@@ -10,14 +10,14 @@ const WARN_EVERY_MS = 60_000;
 export interface LostCounts {
   readonly group: string;
   readonly topic: string;
-  /** Retention or an administrator deleted them before the group had finished them. */
+  /** Records that retention or an administrator deleted before the group had finished them. */
   removed: number;
-  /** They reached the delivery limit, and the group has no dead-letter topic. */
+  /** Records that reached the delivery limit while the group had no dead-letter topic. */
   dropped: number;
 }
 
 /**
- * Counts and logs the records of this broker's partitions that a share group will never process, although no worker has decided so. The
+ * Counts and logs the records of this broker's partitions that a share group will never process, although no worker has rejected them. The
  * counts outlast the share partitions, which are evicted when their group has no members: the very case in which most records are lost.
  */
 export class LostRecords {
@@ -34,7 +34,10 @@ export class LostRecords {
     return this.#counts.values();
   }
 
-  /** Starts to count for a share partition that was just loaded. A counter must be seen at 0 for its first increase to be noticed. */
+  /**
+   * Starts to count for a share partition that was just loaded. A monitoring system notices the first increase of a counter only if it has
+   * seen the counter at 0.
+   */
   watch(share: SharePartition): void {
     this.#countsOf(share);
     this.collect(share);

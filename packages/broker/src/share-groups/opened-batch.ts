@@ -74,8 +74,8 @@ export class DecompressedBatch {
   }
 
   /**
-   * Builds a batch with the records at these offsets. It stops before a record that would bring their headers above the number that a
-   * member decodes for a single record.
+   * Builds a batch with the records at these offsets. It stops before a record that would bring the total number of headers above
+   * MAX_DECODED_HEADERS, so that the member need not decode more headers for a whole fetch than for one record.
    * @param offsets ascending
    * @param headersBefore how many headers the member gets from earlier batches; if none, the first record is selected in any case
    */

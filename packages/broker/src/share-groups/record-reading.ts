@@ -102,7 +102,7 @@ export class ShareRecordReader {
       const from = acquired[at]?.offset ?? 0;
       const batch = from < partition.startOffset ? null : (this.#cache.get(partition, from) ?? (await readAt(from).catch(orRemoteError)));
       if (batch instanceof Error) {
-        // The records read so far do not wait for the object store.
+        // Return the records that were read so far, instead of making them wait for the object store.
         if (at > 0) break;
         throw batch;
       }

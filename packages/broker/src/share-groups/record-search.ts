@@ -6,12 +6,12 @@ import type { ShareSource, ShareComponents } from "./share-components.ts";
 import type { UnopenedBatch } from "./unopened-batch.ts";
 
 /**
- * Limit on the unfinished records (read from the log, but not yet accepted or given up) of a group in one partition. At the limit the log
- * is not scanned further. Usually it is reached only when many records wait for their delivery time.
+ * Limit on the unfinished records (read from the log, but not yet accepted, dead-lettered or dropped) of a group in one partition. At the
+ * limit the log is not scanned further. Usually it is reached only when many records wait for their delivery time.
  */
 const UNFINISHED_MAX = 100_000;
 const WARN_EVERY_MS = 600_000;
-/** Without a codec, every batch of a partition may be unopened. */
+/** Limits the errors in the log: if the broker lacks a compression codec, it may be unable to open any batch of a partition. */
 const REPORT_UNOPENED_EVERY_MS = 10_000;
 
 /** Scans a partition's log for the records that a share group has not seen yet, and adds them to the group's {@link Deliveries}. */
@@ -26,7 +26,7 @@ export class RecordSearch {
   /** The log start offset that {@link forgetRemoved} saw last. */
   #logStart = 0;
   #warnedMs = -Infinity;
-  /** The base offset of the last unopened batch that was logged, and when one that is not corrupt was. */
+  /** The base offset of the last unopened batch that was logged, and the time at which an unopened but intact batch was last logged. */
   #reportedOffset = -1;
   #reportedMs = -Infinity;
 
@@ -88,7 +88,7 @@ export class RecordSearch {
       requireOpen();
       this.#takeDueBacklog();
       const { availableCount, firstUnseenOffset } = this.#deliveries;
-      // Even if records are available: those that no worker can read become available again and again.
+      // Warn even if records are available, because records that no worker can read become available again and again.
       if (this.#isFull) return this.#warnOfLimit();
       if (availableCount === 0 && this.#source.isolation === "read_committed")
         this.#source.partition.leader?.requireBeforeInDoubt(firstUnseenOffset);
@@ -97,7 +97,7 @@ export class RecordSearch {
       try {
         await this.#runningScan;
       } catch (error) {
-        // The records found so far do not wait for the object store, or for a repair.
+        // Deliver the records that were found so far, instead of making them wait for the object store or for a repair of the log.
         const isUnreadable = isRemoteError(error) || (error instanceof ProtocolError && error.error === "KAFKA_STORAGE_ERROR");
         if (isUnreadable && this.#deliveries.availableCount > 0) return;
         throw error;
@@ -195,7 +195,7 @@ export class RecordSearch {
   /** The offset at which a scan stops. Throws if this broker does not lead the partition. */
   #readableEnd(): number {
     const { partition, isolation } = this.#source;
-    // The argument -1 skips the check of a client's leader epoch. The leader's `startOffset` is the log end at the start of its epoch.
+    // The leader's `startOffset` is the log end at the start of its epoch.
     const { startOffset: epochStartOffset } = partition.requireLeader();
     // A new leader's high watermark may be outdated until it reaches the start of the epoch. A group at or beyond that high watermark stays
     // where it is.

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Schedule } from "./schedule.ts";
 
-test("items come in the order of their times, also when the clock jumps by decades", () => {
+test("items become due in the order of their times, even if the clock jumps by decades", () => {
   const schedule = new Schedule<string>();
   const farMs = 1e15;
   schedule.add("second", 1_000);
@@ -13,7 +13,7 @@ test("items come in the order of their times, also when the clock jumps by decad
   expect(schedule.takeDue(2 * farMs)).toEqual(["last"]);
 });
 
-test("more items than a function takes arguments come at the same time", { tags: "slow" }, () => {
+test("a million items that are due at the same time are all returned, without a stack overflow", { tags: "slow" }, () => {
   const schedule = new Schedule<number>();
   for (let item = 0; item < 1_000_000; item++) schedule.add(item, 500);
   expect(schedule.takeDue(500).length).toBe(1_000_000);

@@ -7,7 +7,10 @@ import type { UnfinishedLimit } from "./unfinished-limit.ts";
 /** The components of the broker that share groups use. */
 export interface ShareComponents extends Components<"clock" | "codecs" | "config" | "image" | "controllerLink" | "logger"> {
   readonly records: ShareRecordReader;
-  /** The scans that wait for a download. One that began again each time would never end if the cache cannot hold its records. */
+  /**
+   * The scans for keys that wait for a download from the object store, by partition and group. The next fetch resumes such a scan. If it
+   * started over instead, a scan of more records than the cache of downloads holds would never end.
+   */
   readonly keyScans: Map<string, KeyScan>;
   readonly unfinishedLimit: UnfinishedLimit;
 }
@@ -21,9 +24,9 @@ export interface ShareSource {
 }
 
 export interface KeyScan {
-  /** Identifies the records whose keys are wanted. */
+  /** Identifies the records whose keys are wanted. A scan is resumed only for the same records. */
   readonly goal: string;
   readonly keys: Map<number, number | null>;
-  /** The first offset that was not scanned. A scan may pass the end of its run, and so cover the next runs too. */
+  /** The first offset that was not scanned. A read may pass the end of one run of unfinished records, and so cover the next runs too. */
   at: number;
 }

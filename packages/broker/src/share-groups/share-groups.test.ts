@@ -23,7 +23,7 @@ test(
     // A group looks ahead by 256 KiB.
     expect(Math.max(...sizes())).toBeLessThanOrEqual(8);
 
-    // The members say nothing more: their locks end after half a minute, and the groups are idle after a whole one.
+    // The members send no more requests. Their locks expire after half a minute, and the groups are evicted after a minute.
     await host.clock.advance(61_000);
     expect(sizes()).toEqual([]);
     expect(await take("group-0")).toMatchObject([{ firstOffset: 0, deliveries: 2 }]);

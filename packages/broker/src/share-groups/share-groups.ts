@@ -14,14 +14,14 @@ import { UnfinishedLimit } from "./unfinished-limit.ts";
 
 /** How often each share partition is checked for records that are due and for expired locks. */
 const TICK_MS = 100;
-/** A share partition from which no member has fetched for this long is dropped from memory. */
+/** A share partition from which no member has fetched for this long is evicted from memory. */
 const EVICT_AFTER_MS = 60_000;
 const OPEN_TIMEOUT_MS = 10_000;
 /** A live member fetches at least this often. If no member of a group has fetched for longer, the group may have been empty meanwhile. */
 const FETCH_GAP_MAX_MS = 15_000;
 /** The pause before a failed write is retried. */
 const RETRY_MS = 100;
-/** A group that stops fetching leaves its scan behind. */
+/** Limit on the interrupted scans for keys. A limit is needed because nothing removes the scan of a group that stops fetching. */
 const MAX_KEY_SCANS = 1000;
 
 interface FetchingMember {
@@ -95,8 +95,8 @@ export class ShareGroups {
   }
 
   /**
-   * Call this with each fetch of a member. It watches the connection, so that the member's records are released at once when its process
-   * dies.
+   * Call this with each fetch of a member. It watches the connection, so that the member's records are released immediately when its
+   * process dies.
    * @returns a signal that aborts when the member leaves
    */
   noteFetch(connection: AbortSignal, group: string, member: string): AbortSignal {
@@ -171,7 +171,8 @@ export class ShareGroups {
       for (const { topicId, partition: index, startOffset } of progress.partitions) {
         const partition = byKey.get(keyOf("", uuidFromBytes(topicId), index));
         if (!partition?.leader || startOffset < 0 || startOffset >= partition.startOffset || this.#closed) continue;
-        // Opening it would make copied progress the group's own, which the mirror no longer updates.
+        // Skip mirror topics. Opening the share partition would write the group's progress, and the mirror would then stop updating that
+        // progress from the source cluster.
         if (isMirror(partition.settings)) continue;
         const share = await this.open(group, partition);
         share.finishRemoved();
@@ -184,8 +185,8 @@ export class ShareGroups {
   }
 
   /**
-   * Records that are locked or available count toward the limit too. A healthy broker may have many of them, so they are reported only
-   * while the limit blocks a group.
+   * How much of the broker's limit of unfinished records is used. Locked and available records count toward that limit too, but a healthy
+   * broker may have many of them, so they are included only while the limit blocks a group.
    */
   get usage(): BoundUsage {
     const { count, max } = this.#components.unfinishedLimit;
@@ -252,12 +253,11 @@ export class ShareGroups {
         // Records released by an expired lock are written too, so that delivery counts survive a change of the leader.
         if (share.isOpen && share.isBusy && share.tick(nowMs, wallMs)) this.writeSoon(share);
         this.lostRecords.collect(share);
-        // "Dead" records are those that the group has given up. They go to the dead-letter topic.
         if (share.hasDead) this.#deadLetters.startWriting(share, () => this.writeSoon(share));
         if (share.isOpen) share.closeIfDeleted(nowMs, EVICT_AFTER_MS);
         if (share.isOpen && share.idleMs(nowMs) < EVICT_AFTER_MS) continue;
         if (share.isOpen && share.hasUnreportedChanges) {
-          // The controllers have not confirmed all changes. Write before dropping the share partition, or the next fetch would load a state
+          // The controllers have not confirmed all changes. Write before evicting the share partition, or the next fetch would load a state
           // without them.
           this.writeSoon(share);
           continue;

@@ -6,7 +6,7 @@ import { KafkaClient, kafkaRig } from "../clients/kafka/apis/kafka-client.test.k
 import { DownloadPendingError } from "../partition/reading/download-errors.ts";
 import { ShareRecordReader } from "./record-reading.ts";
 
-test("records that were removed from the log while a group had no leader count as finished", async () => {
+test("unfinished records that were deleted before the leader loaded the group's progress count as finished", async () => {
   const { controller, kafkaClient, topicId } = await kafkaRig({ batches: 10 });
   const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 5 }] }];
   await kafkaClient.ask(kafka.apis.deleteRecords, 1, { topics, timeoutMs: 1000 });
@@ -41,7 +41,7 @@ const acceptanceOf = (topicId: Uuid, memberId: string, epoch: number, type = 1) 
   return { groupId: "workers", memberId, shareSessionEpoch: epoch, isRenewAck: type === 4, topics };
 };
 
-test("records that are removed from the log hold up no others, and whoever has one may say that it is done", { tags: "slow" }, async () => {
+test("deleted records do not block others, and a member can still accept a deleted record that it holds", { tags: "slow" }, async () => {
   const { controller, kafkaClient, topicId } = await kafkaRig({ batches: 10 });
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
   controller.shareProgress = {
@@ -79,7 +79,7 @@ test("a request that releases a record and accepts it too is rejected, and the m
   expect(await acknowledge(RENEW, ACCEPT)).toEqual([]);
 });
 
-test("a record that took a long time comes to nobody else while the controllers hear that it is done", async () => {
+test("a record whose lock was renewed is not redelivered while its acceptance is being written to the controllers", async () => {
   const rig = await kafkaRig({ batches: 3 });
   const { controller, host, kafkaClient, topicId } = rig;
   await kafkaClient.ask(kafka.apis.shareFetch, 1, fetchOf(topicId, "one", 3));
@@ -102,7 +102,7 @@ test("a record that took a long time comes to nobody else while the controllers 
 test.each([
   ["true", 0],
   ["false", 1],
-])("with share.renew.acknowledge.enable=%s, others get %i records of a member that asks to keep all", async (enable, count) => {
+])("with share.renew.acknowledge.enable=%s, another member gets %i records of a member that renews its locks", async (enable, count) => {
   const rig = await kafkaRig({ batches: 1 });
   const { controller, host, kafkaClient, topicId } = rig;
   controller.commit({ case: "config", value: groupConfigRecord("workers", "share.renew.acknowledge.enable", enable) });
@@ -125,7 +125,7 @@ test.each([
 test.each([
   [METADATA_VERSION_WITH_SHARE_GROUPS, 0],
   [METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS, 1],
-])("at metadata.version %i the controllers have %i retry pauses when the release is confirmed", async (level, count) => {
+])("at metadata.version %i, the controllers have stored %i retry pauses by the time a release is confirmed", async (level, count) => {
   const rig = await kafkaRig({ batches: 1 });
   const { controller, kafkaClient, topicId } = rig;
   controller.commit({ case: "feature", value: { name: "metadata.version", level } });
@@ -147,7 +147,7 @@ test.each([
   expect(written.at(-1)?.blocks.map(({ pausedUntilMs }) => pausedUntilMs.length)).toEqual([count]);
 });
 
-test("a fetch that needs a download waits for it, also while another fetch looks for the same records", async () => {
+test("a fetch that needs a download waits for it, even while another fetch scans for the same records", async () => {
   const { broker, host, kafkaClient, topicId } = await kafkaRig({ batches: 1 });
   const download = new DownloadPendingError("orders", 0, { ended: new Promise(() => {}), startedMs: 0 });
   const scan = vi.spyOn(ShareRecordReader.prototype, "find").mockRejectedValue(download);
@@ -155,7 +155,7 @@ test("a fetch that needs a download waits for it, also while another fetch looks
   await kafkaClient.ask(kafka.apis.shareFetch, 1, fetchOf(topicId, "one", 1));
   const [partition] = broker.inspect().shareGroups.all();
   assert(partition !== undefined);
-  // A fetch tries again at once while this is true. Two that do so in turns would block the event loop for ever.
+  // A fetch retries immediately while `mayHaveRecords` is true. Two fetches that did so in turns would block the event loop for ever.
   const mayHaveRecords = [partition.mayHaveRecords];
   scan.mockImplementation(async () => {
     mayHaveRecords.push(partition.mayHaveRecords);

@@ -37,11 +37,11 @@ export interface FetchRoom {
   readonly maxBytes: number;
   /** The limit for the batches as they are sent, which may be compressed. */
   readonly maxSentBytes: number;
-  /** How many records it has acquired from other partitions. */
+  /** How many records the fetch has acquired from other partitions. */
   readonly fetchedBefore: number;
 }
 
-/** The numbers by which the controllers recognize a write that is late or comes from a former leader. */
+/** The numbers by which the controllers recognize a write that is late or comes from a previous leader. */
 interface WriteFence {
   readonly leaderEpoch: number;
   /** How many times an administrator has reset the group's offsets. */
@@ -49,7 +49,7 @@ interface WriteFence {
   /**
    * The sequence number of this leader's last write. The first write after a group was created or reset has the number 1. If the
    * controllers have no write of the group yet and get a higher number, that write belongs to a deleted group of the same name, and they
-   * refuse it.
+   * reject it.
    */
   write: number;
 }
@@ -57,7 +57,7 @@ interface WriteFence {
 /**
  * The state of one share group in one partition that this broker leads: which member holds which records, and which records are finished
  * (never delivered again). Locks are in memory only, and members reclaim them from the next leader. The controllers store what is
- * finished, and refuse writes from a former leader.
+ * finished, and reject writes from a previous leader.
  */
 export class SharePartition implements WaitingFetch {
   readonly group: string;
@@ -152,13 +152,13 @@ export class SharePartition implements WaitingFetch {
   }
 
   /**
-   * Whether this broker still leads the partition in the same epoch, and {@link close} was not called. A refused write also calls `close`.
+   * Whether this broker still leads the partition in the same epoch, and {@link close} was not called. A rejected write also calls `close`.
    */
   get isOpen(): boolean {
     return this.#closed === null && this.partition.leaderEpoch === this.#fence.leaderEpoch;
   }
 
-  /** @throws ProtocolError NOT_LEADER_OR_FOLLOWER, or why the controllers have refused a write */
+  /** @throws ProtocolError NOT_LEADER_OR_FOLLOWER, or why the controllers have rejected a write */
   requireOpen(): void {
     if (this.#closed !== null) throw this.#closed;
     const { leaderEpoch } = this.#fence;
@@ -207,7 +207,7 @@ export class SharePartition implements WaitingFetch {
 
   /**
    * Counts for metrics and descriptions of the group: locked records (`taken`), records that wait for their delivery time or a retry,
-   * redeliveries (`repeated`), and records that were rejected or reached the delivery limit (`givenUp`). The controllers do not store them.
+   * redeliveries (`repeated`), and dead records (`givenUp`). The controllers do not store them.
    */
   get activity(): pb.ShareActivity {
     const { lockedCount, delayedCount, redeliveryCount, givenUpCount } = this.#deliveries;
@@ -256,7 +256,8 @@ export class SharePartition implements WaitingFetch {
     const { downloadsEnded } = this.partition;
     try {
       await this.#search.findUntil(wanted, () => this.requireOpen());
-      // Not before the scan: concurrent fetches would keep each other from waiting, and block the event loop.
+      // Clear this only after the scan has succeeded. If it were cleared before, concurrent fetches would each see that there may be
+      // records, retry without waiting, and block the event loop.
       this.#awaitedDownload = null;
     } catch (error) {
       if (!(error instanceof DownloadPendingError)) throw error;
@@ -264,7 +265,10 @@ export class SharePartition implements WaitingFetch {
     }
   }
 
-  /** During a handover the scan passes withheld records to reach new ones, but it does not read a whole backlog into memory for that. */
+  /**
+   * Whether the scan must wait for the end of the lock handover. The scan reads past the withheld records to reach newer records, but stops
+   * once as many are withheld as the group may lock, so that it does not read the group's whole lag into memory.
+   */
   get #isScanHeldUp(): boolean {
     return this.#handover !== null && this.#deliveries.setAsideCount >= this.#limits().taken;
   }
@@ -359,7 +363,7 @@ export class SharePartition implements WaitingFetch {
 
   #finishGone(offset: number): void {
     this.#deliveries.finish(offset, offset);
-    // Otherwise compaction has replaced the record with a later one, which the group gets instead.
+    // Only a record below the log start is lost. Above it, compaction has replaced the record with a later one, which the group gets.
     if (offset < this.partition.startOffset) this.#deliveries.removedCount++;
   }
 
@@ -527,7 +531,7 @@ export class SharePartition implements WaitingFetch {
     return this.#deliveries.hasChanges;
   }
 
-  /** Records that were given up (rejected, or at the delivery limit) and must be written to the group's dead-letter topic. */
+  /** Up to `max` dead records that have yet to be written to the group's dead-letter topic. */
   deadRecords(max: number): DeadRecord[] {
     return this.#deliveries.deadRecords(max);
   }
@@ -536,7 +540,7 @@ export class SharePartition implements WaitingFetch {
     return this.#deliveries.hasDead;
   }
 
-  /** Finishes records that were given up. */
+  /** Finishes dead records. Call this once they are in the dead-letter topic, or cannot be written there. */
   finishDead(dead: readonly DeadRecord[]): void {
     this.#deliveries.finishDead(dead.map(({ offset }) => offset));
     this.wakeNext();

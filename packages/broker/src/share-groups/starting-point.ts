@@ -61,7 +61,10 @@ function survivingEnd(partition: Partition, progress: pb.ShareProgressRecord): n
   return Math.min(progress.end, endOffset < 0 ? log.endOffset : endOffset);
 }
 
-/** If the log lacks the epoch of the progress, the two histories may part before `end`, and nothing shows where. */
+/**
+ * Logs an error if an unclean election has left the log without the leader epoch of the stored progress. The log may then diverge before
+ * `end` from the log that the group has read, and the broker cannot tell at which offset.
+ */
 function reportLostEpoch({ logger }: ShareComponents, partition: Partition, progress: pb.ShareProgressRecord, end: number): void {
   const { epoch } = shareProgressOrigin(progress);
   const { completeSinceEpoch = 0 } = partition.requireLeader().record;

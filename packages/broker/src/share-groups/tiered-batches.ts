@@ -7,14 +7,15 @@ import type { ShareRecordReader } from "./record-reading.ts";
 /**
  * Reads the batches of one share partition's acquired records, with at most one download from the object store at a time.
  *
- * The cache of downloads keeps an extent for seconds until its reader comes back, and other downloads wait for that room. A consumer comes
- * back to the same offset, but the next fetch of a share group may get other records. So this class comes back for each download itself.
+ * The cache of downloads keeps downloaded bytes for several seconds until they are read, and other downloads wait for that space. A
+ * consumer fetches the same offset again and so frees the space, but the next fetch of a share group may get other records. So this class
+ * reads each download itself as soon as it arrives.
  */
 export class TieredBatches {
   readonly #reader: ShareRecordReader;
   readonly #partition: Partition;
   readonly #onDownloadEnded: () => void;
-  /** Concurrent fetches would each start a download before any of them has set `#pending`. */
+  /** Runs one read at a time. Otherwise concurrent fetches would each start a download before any of them has set `#pending`. */
   readonly #turns = new Limiter(1);
   #pending: DownloadPendingError | null = null;
 

@@ -1,4 +1,4 @@
-/** At the limit a share partition may still hold this many records, however many share partitions there are. */
+/** When the broker's limit is reached, a share partition may still hold this many records, however many share partitions there are. */
 const LEAST_RESERVE = 100;
 /** The part of the limit that the reserves of all share partitions add up to. */
 const RESERVED_PART = 1 / 4;

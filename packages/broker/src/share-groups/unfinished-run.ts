@@ -5,7 +5,7 @@
 export interface UnfinishedRun {
   readonly offset: number;
   readonly length: number;
-  /** Their delivery count, and whether they were given up: see {@link encodeDeliveries}. */
+  /** Their delivery count, and whether they are dead: see {@link encodeDeliveries}. */
   readonly deliveries: number;
   /** The earliest time of delivery, on the wall clock; 0 if there is none. */
   readonly notBeforeMs: number;
@@ -23,7 +23,7 @@ const REJECTED = 2_000_000;
 /** Why a record waits to be written to the dead-letter topic; null while members may still acquire it. */
 export type DeadReason = "failed too often" | "rejected" | null;
 
-/** Packs a record's delivery count and the reason why it was given up into the one number that the controllers store. */
+/** Packs a record's delivery count and the reason why it is dead, if it is, into the one number that the controllers store. */
 export function encodeDeliveries(deliveries: number, reason: DeadReason): number {
   return deliveries + (reason === null ? 0 : reason === "rejected" ? REJECTED : FAILED_TOO_OFTEN);
 }

@@ -51,7 +51,7 @@ async function groupBehind(...stored: Uint8Array[]) {
   return { rig, fetch, deadLetters, logged, warned };
 }
 
-test("a corrupt batch is given up with an error and dead letters, and the records around it are delivered", async () => {
+test("the records of a corrupt batch are dead-lettered with an error in the log, and the records around it are delivered", async () => {
   const { fetch, deadLetters, logged } = await groupBehind(plain(), corruptBatch({ timestamp, count: 2 }), plain());
   expect((await fetch()).ranges).toEqual([
     [0, 0],
@@ -146,14 +146,14 @@ test("a batch of very many records that cannot be opened does not keep out the r
   expect((await fetch()).ranges).toEqual([[1000, 1099]]);
 });
 
-test("a group whose unreadable records keep out later ones says so in its description", { tags: "slow" }, async () => {
+test("when unreadable records block a group from later records, its description gives the reason", { tags: "slow" }, async () => {
   const unreadable = rawBatch(oversizedBatch(timestamp).subarray(BATCH_HEADER_BYTES), { timestamp, count: 20_000_000 });
   const { rig, fetch, warned } = await groupBehind(unreadable, plain());
   await fetch();
   const [share] = rig.broker.inspect().shareGroups.all();
   assert(share !== undefined);
   expect(share.activity.blockedReason).toBeFalsy();
-  // What a worker does with records that it cannot read.
+  // A worker releases records that it cannot read with a pause, and without counting the delivery.
   const release = { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 60_000, untouched: true, deliveries: undefined };
   for (;;) {
     const acquired = await rig.host.clock.run(

@@ -4,14 +4,15 @@ import type { FoundRecord } from "./deliveries.ts";
 import type { Selection } from "./opened-batch.ts";
 
 /**
- * The most offsets of a corrupt batch that are given up one by one, with a dead letter each. The rest are skipped: its header may claim
- * billions.
+ * The most offsets of a corrupt batch that are treated as dead records, with a dead letter each. The rest are skipped, because the header
+ * of the batch may claim billions.
  */
 const CORRUPT_OFFSETS_MAX = 1000;
 
 /**
  * A batch of the log whose records this broker cannot read. Unless it is corrupt, members get it as it is stored: they may have the codec
- * that the broker lacks, or a higher limit. Its keys and delivery times are unknown, so its records wait for neither.
+ * that the broker lacks, or a higher limit. Its keys and delivery times are unknown, so its records are delivered without regard to key
+ * order or delivery time.
  */
 export class UnopenedBatch {
   readonly header: BatchHeader;

@@ -1,4 +1,7 @@
-/** Beyond this many new blocks it is cheaper to go through the unfinished records. A gap in a mirror may span millions. */
+/**
+ * If the end offset advances by more blocks than this, only the blocks with unfinished records are reported, not every block in between. A
+ * mirror topic may skip enough offsets to fill millions of blocks.
+ */
 const MAX_VISITED_BLOCKS = 1_000;
 
 /**
@@ -63,7 +66,7 @@ export class UnreportedChanges {
     const before = this.#end;
     for (const offset of this.#offsets) this.#end = Math.max(this.#end, offset + 1);
     const blocks = new Set([...this.#offsets, ...this.#blockOffsets].map((offset) => Math.floor(offset / blockSize)));
-    // Unfinished records between the former end and the new one must be reported too, or they would count as finished.
+    // Unfinished records between the previous end and the new one must be reported too, or they would count as finished.
     const length = this.#end - before;
     const whole = length > 0 ? [{ offset: before, length }] : [];
     for (const run of length > MAX_VISITED_BLOCKS * blockSize ? unfinishedIn(before, this.#end) : whole)
