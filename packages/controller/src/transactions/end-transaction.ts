@@ -20,9 +20,10 @@ export function endTransaction(context: Context, command: pb.EndTransactionComma
   const { producer, commit, raiseEpoch, expectedNumber } = command;
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot end a transaction: the request names no producer");
   const existing = entry.state.transactions.get(producer.transactionalId);
-  // The request may carry the producer's former epoch: an earlier reply was lost, or the cluster has aborted the transaction, for instance
-  // on a timeout. Accept it as a repetition if it asks for the outcome that was already decided. It must also have `raiseEpoch`, because
-  // only then does the producer take its new epoch from the reply. `transactionOf` fences all other requests with the former epoch.
+  // The request may carry the producer's previous epoch: an earlier reply was lost, or the cluster has aborted the transaction, for
+  // instance on a timeout. Accept it as a repetition if it asks for the outcome that was already decided. It must also have `raiseEpoch`,
+  // because only then does the producer take its new epoch from the reply. `transactionOf` fences all other requests with the previous
+  // epoch.
   const sameOutcome: readonly pb.TransactionState[] = commit ? [COMMITTING, COMMITTED] : [ABORTING, ABORTED];
   const isRepeated = raiseEpoch && existing && isFormerIdentity(existing, producer) && sameOutcome.includes(existing.state);
   const record = isRepeated ? existing : transactionOf(context, producer);
@@ -34,9 +35,9 @@ export function endTransaction(context: Context, command: pb.EndTransactionComma
     if (isEnding(ended)) context.endingTransactions.addWaitingBroker(record.producerId, context.nodeId);
     return replyFor(ended);
   }
-  // No transaction is open. If every end raises the epoch, a request in the current epoch cannot mean the previous transaction, whose
-  // outcome is recorded. It means a transaction that only the producer knows of: none of its batches has arrived, or a restore from a
-  // backup has lost it.
+  // No transaction is open. With `raiseEpoch`, every commit or abort raises the epoch, so a request in the current epoch cannot mean the
+  // previous transaction, whose outcome is recorded. It means a transaction that only the producer knows of: none of its batches has
+  // arrived, or a restore from a backup has lost it.
   if (raiseEpoch && !isRepeated) {
     if (!commit) return abortEmptyTransaction(context, record);
     throw new ProtocolError(

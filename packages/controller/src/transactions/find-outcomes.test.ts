@@ -282,7 +282,8 @@ test("whatever a producer does, a transaction is never reported with the opposit
         check();
         rig.confirm(producer);
         expect(outcome(rig, producer, number - 1)).toBe(each === "commit" ? COMMITTED : ABORTED);
-        // No real classic client goes on in the raised epoch. If one did, its commits might count as aborts, but never the reverse.
+        // No real client with transactions v1 continues in the raised epoch. If a client did, its commits might be reported as aborts, but
+        // its aborts never as commits.
         if (each === "fence" && !raiseEpoch) begun = begun.filter(({ opposite }) => opposite === COMMITTED);
       }
       if (typeof next === "string") throw new Error(next);

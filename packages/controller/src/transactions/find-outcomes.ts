@@ -60,8 +60,9 @@ export function findOutcomes({ entry }: Context, { topicId, partition, transacti
 
 /**
  * Whether to report an unproven transaction as unknown, and so leave the decision to the partition's leader. From metadata.version 16 on,
- * the leader can tell from `completeSinceEpoch` whether its log may have lost a marker. Below that it cannot, and every failover could put
- * a live transaction in doubt. So the transaction is then reported only if the cluster's events show an unclean election of the partition.
+ * the leader can tell from `completeSinceEpoch` whether its log may have lost a marker. At lower versions it cannot, and every failover
+ * could put a live transaction in doubt. So at those versions the transaction is reported as unknown only if the cluster's events show an
+ * unclean election of the partition.
  */
 function isLeftToLeader(state: State, topicId: Uint8Array, partition: number): boolean {
   const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
@@ -90,9 +91,9 @@ function areNumbersInLogs(record: pb.TransactionRecord | undefined): boolean {
 function wasCommitted(record: pb.TransactionRecord, latest: NumberedTransaction, open: pb.OpenTransaction): boolean | undefined {
   const ended = endedTransactions(record, latest).filter((each) => isSameEpoch(each, open));
   if (open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER) return ended.find(({ number }) => number === open.lastEnded + 1)?.committed;
-  // Without a number, the log's open transaction can be any ended transaction of its epoch. It is not the ongoing one, or the caller would
-  // have found the partition there. So the outcomes of all those transactions must be known and equal. For an earlier epoch, the record
-  // can show that only if the epoch had a single transaction.
+  // Without a number, the log's open transaction can be any ended transaction of its epoch. It is not the ongoing transaction, or the
+  // caller would have found the partition among that transaction's partitions. So the outcomes of all those transactions must be known and
+  // equal. For an earlier epoch, the record can show that only if the epoch had a single transaction.
   const endedInLatestEpoch = record.state === ONGOING ? latest.number - 1 : latest.number;
   const candidates = isSameEpoch(latest, open) ? endedInLatestEpoch : 1;
   const committed = ended[0]?.committed;

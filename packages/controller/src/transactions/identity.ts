@@ -2,7 +2,9 @@ import type { pb } from "@ottla/protocol";
 import { unusedProducerId } from "../cluster/clock-counters.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 
-/** The highest epoch that a producer gets. Epochs are int16, and the transaction marker that fences the producer needs one more. */
+/**
+ * The highest epoch that a producer gets. Epochs are int16, and the transaction marker that fences the producer needs the epoch above it.
+ */
 const MAX_EPOCH = 32_766;
 
 /** The id and epoch with which a transactional producer writes. */

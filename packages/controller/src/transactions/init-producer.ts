@@ -25,7 +25,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
     evictIdleId(entry, transactionalId, config.transactionalIdMaxCount);
   // A producer that starts again after an error sends the id and epoch that it has had until now (`former`, KIP-360).
   if (existing && former) {
-    // If the last initialization has replaced exactly this id and epoch, the request is a retry of it, and gets the same answer.
+    // If the last initialization has replaced exactly this id and epoch, the request is a retry of it, and gets the same response.
     const isRetry = isFormerIdentity(existing, former) && existing.state === pb.TransactionState.NO_TRANSACTION;
     if (isRetry) return { ending: false, ...identityOf(existing) };
     if (former.producerId !== existing.producerId || former.producerEpoch !== existing.producerEpoch)
@@ -63,7 +63,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
 }
 
 /** Evicts the transactional id that has been idle longest, because some applications use a new id each time.
- * @throws ProtocolError POLICY_VIOLATION when all are in use */
+ * @throws ProtocolError POLICY_VIOLATION if every id has an open or ending transaction */
 function evictIdleId(entry: PendingEntry, transactionalId: string, maxCount: number): void {
   let longestIdle: pb.TransactionRecord | null = null;
   for (const record of entry.state.transactions.all())

@@ -7,7 +7,7 @@ const LEASES_MAX = 100_000;
  * numbers cannot detect a late TxnOffsetCommit, because it goes to the group's coordinator, over a connection that does not see
  * transactions begin and end.
  *
- * Leases are kept only in the active controller's memory. Forgetting one is safe, and costs its producer one retry.
+ * Leases are kept only in the active controller's memory. Forgetting a lease is safe, and costs its producer one retry.
  */
 export class OffsetLeases {
   readonly #leases = new BoundedMap<string, number>(LEASES_MAX);
