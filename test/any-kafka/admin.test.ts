@@ -49,7 +49,7 @@ test("settings of a topic are described as they were changed", async () => {
   await expect(admin.alterConfigs([{ resource, set: { nonsense: "1" } }])).rejects.toMatchObject({ error: "INVALID_CONFIG" });
 });
 
-test("settings of a broker and of a group", async () => {
+test("a broker's settings can be changed and described, and so can a group's from Kafka 4.0 on", async () => {
   const broker = (await admin.describeCluster()).nodes[0]?.nodeId ?? -1;
   const name = "log.cleaner.backoff.ms";
   await admin.alterConfigs([{ resource: { broker }, set: { [name]: "14000" } }]);
@@ -148,7 +148,7 @@ test("the cluster is described with its brokers, quorum, features and log direct
   expect(replicas.some(({ sizeBytes, logEndOffset }) => sizeBytes > 0 && logEndOffset === -1)).toBe(true);
 });
 
-test("health and traffic are made from what Kafka tells", async () => {
+test("describeHealth and describeTraffic work with the information that Kafka provides", async () => {
   const topic = await newTopic();
   await ottla.producer().send(topic, { value: "x" });
   const [health, traffic] = await Promise.all([admin.describeHealth(), admin.describeTraffic()]);

@@ -50,7 +50,7 @@ async function pageOf(program: Program): Promise<string> {
 }
 
 describe.concurrent("examples", () => {
-  test("collect-logs, and feed-warehouse", async ({ expect }) => {
+  test("collect-logs sends the lines of a file, and feed-warehouse stores them", async ({ expect }) => {
     await using _ = await borrow(/^logs$/);
     const log = join(directory, "app.log");
     await writeFile(log, "one\ntwo\n");
@@ -61,7 +61,7 @@ describe.concurrent("examples", () => {
     await loader.printed(/Storing logs-\d+ up to offset 2/); // the collector has put a marker at offset 0
   });
 
-  test("track-activity", async () => {
+  test("track-activity prints yearly counts and an alert", async () => {
     await using _ = await borrow(/^strikes$/, "strike-counts", "strike-alerts");
     await using counter = await start("track-activity/count.ts");
     await using watcher = await start("track-activity/alert.ts");
@@ -75,14 +75,14 @@ describe.concurrent("examples", () => {
     await stop(counter, watcher);
   });
 
-  test("earthquake-swarms", async () => {
+  test("earthquake-swarms prints a swarm", async () => {
     await using _ = await borrow(/^(earthquakes$|earthquake-swarms|swarms$)/, "earthquake-swarms");
     await using program = await start("earthquake-swarms/main.ts");
     await program.printed(/: \d+ in [\d.]+ hours/);
     await stop(program);
   });
 
-  test("flight-delays", async ({ expect }) => {
+  test("flight-delays serves a page with delays by state", async ({ expect }) => {
     await using _ = await borrow(/^(airports$|flights$|delays$|flight-delays-)/, "flight-delays");
     await using program = await start("flight-delays/dashboard.ts", "0");
     await expect.poll(() => pageOf(program)).toContain("<tr><td>CA<td>");
@@ -90,7 +90,7 @@ describe.concurrent("examples", () => {
   });
 
   // These have a topic "orders" each, so they run one after the other.
-  test("sales-per-minute, sales-dashboard and take-payments", async ({ expect }) => {
+  test("sales-per-minute, sales-dashboard and take-payments each process their orders", async ({ expect }) => {
     {
       await using _ = await borrow(/^(orders$|customers$|sales-)/, "sales");
       await using program = await start("sales-per-minute/main.ts");

@@ -21,7 +21,7 @@ async function valuesOf(topic: string): Promise<string[]> {
   return values;
 }
 
-test("a request that arrives during the next transaction does not double that one's results", async () => {
+test("a TxnOffsetCommit that arrives late, during the next transaction, does not duplicate that transaction's results", async () => {
   const [input, output, group] = [await createTopic("late-in"), await createTopic("late-out"), uniqueName("late")];
   let late: InterceptedRequest | null = null;
   let isSecond = false;
@@ -57,7 +57,7 @@ test.each([
   ["leader", "cooperative-sticky"],
   ["follower", "cooperative-sticky"],
   ["follower", "range"],
-] as const)("the %s of a group with %s may die right after a commit that a late request has met", async (role, assignor) => {
+] as const)("no offset is lost if the %s of a group with %s dies right after a late TxnOffsetCommit", async (role, assignor) => {
   const [topic, other, group] = [await createTopic("dies"), await createTopic("other"), uniqueName("dies")];
   const options = { group, groupProtocol: "classic", assignor } as const;
   await using leader = direct.consumer({ ...options, topics: [other] });
@@ -82,7 +82,7 @@ test.each([
   }
 });
 
-test("a request that times out while its retry waits for replicas does not cost the transaction its offsets", async ({ skip }) => {
+test("a transaction keeps its offsets if a request times out while its retry waits for replicas", async ({ skip }) => {
   skip(!hasOwnBrokers, NO_OWN_BROKERS);
   const [topic, group] = [await createTopic("overlap"), uniqueName("overlap")];
   await direct.producer().sendAll(topic, [{ value: "a" }, { value: "b" }]);

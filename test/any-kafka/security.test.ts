@@ -194,7 +194,7 @@ test("a producer that exceeds its quota is slowed down, and says so", async () =
   expect(warnings).toEqual(["a broker throttles this client, which exceeds its quota"]);
 });
 
-test("a user without permissions on the cluster is told so, and the client goes on working", async () => {
+test("a user without permissions on the cluster gets an error that says so, and the client keeps working", async () => {
   await using owner = new Ottla({ bootstrap: at.PLAINTEXT });
   expect((await owner.admin().listUsers()).map(({ name }) => name)).toEqual([ann.user, bob.user]);
   await owner

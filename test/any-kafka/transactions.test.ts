@@ -55,7 +55,7 @@ test.each(["open", "idle"])("a new instance fences one that is %s, and is not di
   await expectValues(topic, ["first", "second", "third"]);
 });
 
-test("a timeout above the brokers' limit is named", async () => {
+test("a transaction timeout above the brokers' limit is rejected with an error that says so", async () => {
   await using producer = ottla.producer({ transactionalId: uniqueName("txn"), transactionTimeoutMs: 86_400_000 });
   await expect(producer.transaction(() => {})).rejects.toThrow("transaction.max.timeout.ms");
 });

@@ -7,7 +7,7 @@ import { libraries, Scene } from "./both.ts";
 
 const SUPER_USER = "ottla-test";
 
-test("ACLs are created, described and deleted by those who may", async () => {
+test("a user with the permission can create, describe and delete ACLs", async () => {
   await using cluster = await startCluster({ users: { guest: { read: ["news"] } } });
   const resource = { resourceType: 2, resourceName: "orders", resourcePatternType: 4 };
   const entry = { principal: "User:ann", host: "*", operation: 3, permissionType: 3 };

@@ -156,7 +156,7 @@ test.concurrent("commitOffsetsIfNecessary commits at the threshold or what it is
   ]);
 });
 
-test.concurrent("isStale tells of a seek, and isRunning of a stop", async () => {
+test.concurrent("isStale returns true after a seek, and isRunning returns false after a stop", async () => {
   const result = await onBoth(async (scene) => {
     const topic = await scene.topic("t", { records: 3 });
     const consumer = await subscriber(scene, topic);

@@ -135,7 +135,7 @@ test.concurrent("pauses of topics and partitions combine", async () => {
   });
 });
 
-test.concurrent("pause in eachMessage ends the batch, and its result resumes", async () => {
+test.concurrent("pause in eachMessage ends the batch, and the function that it returns resumes the partition", async () => {
   const result = await onBoth(async (scene) => {
     const topic = await scene.topic("t", { records: 3 });
     const consumer = await subscriber(scene, topic);

@@ -23,7 +23,7 @@ test.concurrent("an error code has Kafka's standard message", async () => {
   expect(messages).toContain("This server does not host this topic-partition");
 });
 
-test.concurrent("detail names the topic, and a broker says that a topic already exists", () =>
+test.concurrent("an error's detail names the missing topic, and creating an existing topic fails with Kafka's text", () =>
   onOttla(async (scene) => {
     const producer = await scene.producer({ allowAutoTopicCreation: false });
     await expect(sendValue(producer, "absent")).rejects.toMatchObject({ detail: expect.stringContaining('"absent"') });

@@ -122,7 +122,7 @@ test.concurrent("a call with an invalid part stores nothing", async () => {
   expect(result).toMatchObject([INVALID, INVALID, INVALID, INVALID, [{ baseOffset: "0" }], true, false]);
 });
 
-test.concurrent("what kafkajs drops or hangs on is rejected by name, and other calls go on", () =>
+test.concurrent("invalid input that kafkajs drops or hangs on gets a clear error, and other calls succeed", () =>
   onOttla(async (scene) => {
     const [topic, producer] = await Promise.all([scene.topic("t"), scene.producer()]);
     const rejected = async (options: object, text: string) => {
@@ -163,7 +163,7 @@ test("a missing topic is created by default", async () => {
   expect(result).toMatchObject([{ topicName: "new", baseOffset: "0" }]);
 });
 
-test.concurrent("a deleted topic stops no other, and works when it is created again", (context) =>
+test.concurrent("a deleted topic does not block sends to other topics, and works again once it is recreated", (context) =>
   onOttla(async (scene) => {
     const [topic, producer] = await Promise.all([scene.topic("t"), scene.producer({ allowAutoTopicCreation: false, idempotent: true })]);
     await sendValue(producer, topic);
@@ -204,21 +204,24 @@ const keys = fc.oneof(
 const partitionsWith = (leaders: number[]) =>
   leaders.map((leader, partitionId) => ({ partitionId, leader, partitionErrorCode: 0, replicas: [], isr: [] }));
 
-test.each(["DefaultPartitioner", "JavaCompatiblePartitioner", "LegacyPartitioner"] as const)("%s chooses like that of kafkajs", (name) => {
-  const [ours, theirs] = [libraries.ottla.Partitioners[name](), libraries.kafkajs.Partitioners[name]()];
-  const agrees = fc.property(keys, fc.integer({ min: 1, max: 100 }), (key, count) => {
-    const call = { topic: "t", partitionMetadata: partitionsWith(Array<number>(count).fill(1)), message: { key, value: null } };
-    return ours(call) === theirs(call);
-  });
-  fc.assert(agrees, { numRuns: 2_000 });
-  const keyless = { topic: "t", partitionMetadata: partitionsWith([1, -1, 0]), message: { value: null } };
-  for (const choose of [ours, theirs])
-    expect(
-      numbers(4)
-        .map(() => `${choose(keyless)}`)
-        .toSorted(),
-    ).toEqual(["0", "0", "2", "2"]);
-});
+test.each(["DefaultPartitioner", "JavaCompatiblePartitioner", "LegacyPartitioner"] as const)(
+  "%s chooses the same partitions as in kafkajs",
+  (name) => {
+    const [ours, theirs] = [libraries.ottla.Partitioners[name](), libraries.kafkajs.Partitioners[name]()];
+    const agrees = fc.property(keys, fc.integer({ min: 1, max: 100 }), (key, count) => {
+      const call = { topic: "t", partitionMetadata: partitionsWith(Array<number>(count).fill(1)), message: { key, value: null } };
+      return ours(call) === theirs(call);
+    });
+    fc.assert(agrees, { numRuns: 2_000 });
+    const keyless = { topic: "t", partitionMetadata: partitionsWith([1, -1, 0]), message: { value: null } };
+    for (const choose of [ours, theirs])
+      expect(
+        numbers(4)
+          .map(() => `${choose(keyless)}`)
+          .toSorted(),
+      ).toEqual(["0", "0", "2", "2"]);
+  },
+);
 
 test.concurrent("by default, keys reach the same partitions", async () => {
   const messages = fc.sample(keys, 200).map((key, at) => ({ key, value: `${at}` }));

@@ -71,7 +71,7 @@ describe.concurrent.each(Object.entries(libraries))("%s", (name, { Kafka }) => {
     expect(await withProducer(config)).toHaveLength(1);
   });
 
-  test.each(["prices", "secret"])("the forbidden topic %s stops no other", async (topic) => {
+  test.each(["prices", "secret"])("the forbidden topic %s does not block other topics", async (topic) => {
     await withProducer(login(), async (producer) => {
       const error = await failureOf(sendValue(producer, topic));
       expect(error.cause ?? error).toMatchObject({ type: "TOPIC_AUTHORIZATION_FAILED", code: 29, retriable: false });

@@ -40,7 +40,7 @@ test.concurrent("messages and offsets count after a commit, and not after an abo
   expect(result).toEqual(["2", "commit", "outside"]);
 });
 
-test.concurrent("a transaction needs an id, is the only one, and is unusable after its end", async () => {
+test.concurrent("a transaction requires a transactional id, cannot overlap another, and is unusable after its end", async () => {
   const result = await onBoth(async (scene) => {
     const [topic, producer, plain] = await Promise.all([scene.topic("t"), producerOf(scene), scene.producer()]);
     const transaction = await producer.transaction();

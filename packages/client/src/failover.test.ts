@@ -33,7 +33,7 @@ describe("when a leader fails, a producer continues without an error and writes 
     ["is killed", "kill" as const, 300, 500],
     ["is killed and took the controller with it", "kill" as const, 1_500, 2_000],
     ["is suspended", "freeze" as const, 3_000, 4_000],
-  ])("and it %s: the gap is little longer than the election", { tags: "slow" }, async (_, how, electedMs, limitMs) => {
+  ])("if the leader %s, sends pause little longer than the election takes", { tags: "slow" }, async (_, how, electedMs, limitMs) => {
     await using cluster = await FakeCluster.start(three);
     cluster.addTopic("t");
     const { gapMs, sent } = await cluster.run(sendFor(cluster, 8_000, () => cluster[how](1, electedMs, 2)));
@@ -42,7 +42,7 @@ describe("when a leader fails, a producer continues without an error and writes 
     expect(gapMs).toBeLessThanOrEqual(limitMs);
   });
 
-  test("and its connection breaks before another leader is elected: reconnecting to the suspended process delays nobody", async () => {
+  test("if the connection breaks before another leader is elected, reconnecting to the suspended process delays no send", async () => {
     await using cluster = await FakeCluster.start(three);
     cluster.addTopic("t");
     const freeze = (): void => {
@@ -55,7 +55,7 @@ describe("when a leader fails, a producer continues without an error and writes 
     expect(gapMs).toBeLessThanOrEqual(3_100);
   });
 
-  test("and records that it had not acknowledged are already at its successor", async () => {
+  test("if the new leader already has records that the failed leader had not acknowledged", async () => {
     await using cluster = await FakeCluster.start(three);
     cluster.addTopic("t");
     const { sent } = await cluster.run(
@@ -158,7 +158,7 @@ describe("when a broker is cut off from the others but not from clients, clients
     expect(cluster.calls.filter((name) => name === "createTopics").length).toBeLessThanOrEqual(3);
   });
 
-  test("one after the other, until one answers that can be reached again and has current metadata", async () => {
+  test("and keep trying brokers until a broker with current metadata becomes reachable again", async () => {
     await using cluster = await FakeCluster.start(three);
     cluster.addTopic("t");
     const { clock } = cluster;
@@ -266,7 +266,7 @@ describe("a bootstrap list", () => {
   });
 });
 
-test("requests to a broker that takes none from clients like this one fail at once, and say so", async () => {
+test("requests to a broker that does not support this client fail immediately, with the broker's reason", async () => {
   await using cluster = await FakeCluster.start({ brokers: 2 });
   const [partition] = cluster.addTopic("t").partitions;
   const other = cluster.brokers.get(2);
@@ -282,7 +282,7 @@ test("requests to a broker that takes none from clients like this one fail at on
   await expect(cluster.run(ends, 1000)).rejects.toThrow("broker 2 runs an earlier release");
 });
 
-test("the error that a broker answered is reported, not that other brokers cannot be reached", async () => {
+test("a call reports the error in a broker's response, not that other brokers are unreachable", async () => {
   await using cluster = await FakeCluster.start(three);
   for (const node of [1, 3]) cluster.host.network.setFault({ refused: true }, `broker${node}`);
   cluster.onCall = () => "COORDINATOR_NOT_AVAILABLE";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { FakeCluster } from "./testing/fake-cluster.test.kit.ts";
 
-test("the first mistakes of a kafkajs user get an error that shows our form", async () => {
+test("typical mistakes of a kafkajs user get an error that shows how to write the call with Ottla", async () => {
   await using cluster = await FakeCluster.start();
   const client = (options: object) => () => cluster.client(options);
   expect(client({ brokers: ["broker1:9093"] })).toThrow(/kafkajs; use bootstrap/);

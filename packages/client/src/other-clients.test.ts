@@ -57,7 +57,7 @@ test("records for a partition that does not exist are refused after one metadata
   expect(metadataRequests() - before).toBe(1);
 });
 
-test("a topic that another client has deleted and created again is the new one", async () => {
+test("after another client has recreated a topic, this client uses the new topic", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const client = await sender(cluster);
@@ -68,7 +68,7 @@ test("a topic that another client has deleted and created again is the new one",
   expect(cluster.clock.monotonicMs()).toBeLessThan(1_000);
 });
 
-test("calls that come together ask for the topic once", async () => {
+test("concurrent calls share one metadata request for their topic", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const client = await sender(cluster);

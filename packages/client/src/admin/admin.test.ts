@@ -53,7 +53,7 @@ test("with ifNotExists a topic that exists is described as it is, and the others
   expect(error).toMatchObject({ error: "TOPIC_ALREADY_EXISTS" });
 });
 
-test("a topic that the controllers do not know is missing at once; one that only this broker may not know yet is waited for", async () => {
+test("an unknown topic is an error immediately, but the client waits for it if the broker's metadata may be outdated", async () => {
   await using cluster = await FakeCluster.start();
   const admin = cluster.client().admin();
   const listLateOffsets = () => cluster.run(admin.listOffsets([{ topic: "late", partition: 0, at: "latest" }]));
@@ -64,7 +64,7 @@ test("a topic that the controllers do not know is missing at once; one that only
   expect(await listLateOffsets()).toMatchObject([{ offset: 0 }]);
 });
 
-test("offsets are listed at the beginning, the end, a time and the newest time, from whoever leads", async () => {
+test("listOffsets gets the earliest, latest, timestamp and max-timestamp offsets from each partition's leader", async () => {
   await using cluster = await FakeCluster.start({ brokers: 2 });
   cluster.addTopic("t", 2);
   const client = cluster.client();
@@ -204,7 +204,7 @@ test.each([
   expect(() => cluster.client(options)).toThrow(message);
 });
 
-test("a closed client says so", async () => {
+test("a closed client rejects calls with an error that says it is closed", async () => {
   await using cluster = await FakeCluster.start();
   const client = cluster.client();
   const admin = client.admin();

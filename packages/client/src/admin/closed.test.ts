@@ -8,7 +8,7 @@ test.each<[string, (admin: Admin) => Promise<unknown>]>([
   ["listOffsets", (admin) => admin.listOffsets([{ ...where, at: "latest" }])],
   ["commitGroupOffsets", (admin) => admin.commitGroupOffsets("g", [{ ...where, offset: 0 }])],
   ["fetchGroupOffsets", (admin) => admin.fetchGroupOffsets("g", [where])],
-])("%s ends with the client, before, during and after its close", async (_, call) => {
+])("%s fails with ClosedError if it is called before, during or after the client's close", async (_, call) => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const client = cluster.client();

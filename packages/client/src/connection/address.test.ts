@@ -19,7 +19,7 @@ test.each<[string, unknown, string]>([
   ["a listener of Kafka", "PLAINTEXT://kafka:9092", 'it must be host:port; leave out "PLAINTEXT://"'],
   ["a secured listener of Kafka", "SASL_SSL://kafka:9092", 'leave out "SASL_SSL://", and set tls: true, user and password'],
   ["a colon and a port", ":9093", 'Cannot use bootstrap entry ":9093": it is a port without a host; give "localhost:9093"'],
-])("a client whose bootstrap is %s says what to give", (_, bootstrap, message) => {
+])("if bootstrap is %s, the error says what to pass instead", (_, bootstrap, message) => {
   const make = (): Ottla => new Ottla({ bootstrap: bootstrap as string });
   expect(make).toThrow(OptionError);
   expect(make).toThrow(message);

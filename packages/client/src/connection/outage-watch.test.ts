@@ -39,7 +39,7 @@ test("a client whose broker comes up within the first seconds logs no error", as
   expect(errors).toEqual([]);
 });
 
-test("a client whose cluster disappears says so once, and once that it is back, each time", async () => {
+test("a client logs once when its cluster becomes unreachable and once when it returns, for each outage", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const messages: string[] = [];

@@ -10,7 +10,7 @@ function answer(topicId: Uint8Array, leader: number, leaderEpoch: number): pb.To
   return [pb.TopicMetadata.create({ name: "t", topicId, partitions: [partition] })];
 }
 
-test("a broker that is behind does not bring back a topic that was deleted and created again", () => {
+test("outdated metadata from a broker does not replace a recreated topic with the deleted one", () => {
   const topics = new Topics(silentLogger);
   topics.apply(answer(first, 1, 7), false, 0);
   topics.apply(answer(second, 2, 0), false, 1);

@@ -4,7 +4,7 @@ import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
 
 describe("a consumer", () => {
-  test("get to their end though many others wait for records, each by itself", { tags: "slow" }, async () => {
+  test("reads a partition's backlog promptly while many idle partitions wait in separate fetches", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 7);
     const consumer = cluster.client().consumer({ assign: ["t"], offsetReset: "earliest", maxPartitionBytes: 200 });
@@ -34,7 +34,7 @@ describe("a consumer", () => {
     expect(await read(cluster, consumer, 2)).toEqual(["a", "b"]);
   });
 
-  test("a topic beside one of its partitions stands for the others, also for those that are added later", async () => {
+  test("that is assigned a topic and one of its partitions also reads the other and added partitions", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     await fill(cluster, "t", ["a", "b"], { partition: 0 });

@@ -107,7 +107,7 @@ describe("a group", () => {
     expect(await committed(cluster)).toEqual([10]);
   });
 
-  test("without a commit and with offsetReset none is an error", async () => {
+  test("without a committed offset fails with OFFSET_OUT_OF_RANGE if offsetReset is none", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const consumer = cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "none" });

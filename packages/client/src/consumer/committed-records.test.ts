@@ -71,7 +71,7 @@ test("the lag of a partition that ends with a transaction is 0 once all its reco
   expect(cluster.groups.get("g")?.[0]?.offset).toBe(topic.partitions[0]?.endOffset);
 });
 
-test("readers move on over offsets that compaction has emptied, also at the end they were given", async () => {
+test("consumers skip offsets that compaction has removed, even just before their end offset", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   await fill(cluster, "t", numbers(6), { batchBytes: 1 });
@@ -86,7 +86,7 @@ test("readers move on over offsets that compaction has emptied, also at the end 
   expect((await cluster.run(consumer.lag())).total).toBe(0);
 });
 
-test("a reader begins where an open transaction leaves the group, once that is decided", async () => {
+test("a consumer waits for an open transaction with its group's offsets, and then starts at those offsets", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   await fill(cluster, "t", numbers(5));
@@ -110,7 +110,7 @@ test("a reader begins where an open transaction leaves the group, once that is d
 });
 
 test(
-  "that a group waits for a transaction is logged at once and then every minute, however many partitions wait",
+  "a group's wait for a transaction is logged immediately and then once a minute, however many partitions wait",
   { tags: "slow" },
   async () => {
     await using cluster = await FakeCluster.start();

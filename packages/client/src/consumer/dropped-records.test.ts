@@ -17,7 +17,7 @@ const read = (label: string) =>
   }) as Partition;
 const beginAndSend = () => ({ beganAt: ++transactionClock.now, firstSentAt: ++transactionClock.now }) as OffsetTransaction;
 
-describe.each([0, 1_000, 1_001, 3_000])("a partition moves, and %i others after it", (count) => {
+describe.each([0, 1_000, 1_001, 3_000])("when a partition moves to another member, followed by %i other partitions", (count) => {
   function moves() {
     const error = vi.fn<() => void>();
     const dropped = new DroppedRecords("g", { ...silentLogger, error });
@@ -27,7 +27,7 @@ describe.each([0, 1_000, 1_001, 3_000])("a partition moves, and %i others after 
     return { dropped, transaction, error };
   }
 
-  test("the transaction that has its results fails, and the next one commits", () => {
+  test("the transaction with results from that partition fails, and the next transaction commits", () => {
     const { dropped, transaction, error } = moves();
     expect(() => dropped.check(transaction)).toThrow("Cannot commit t-0");
     dropped.check(beginAndSend());

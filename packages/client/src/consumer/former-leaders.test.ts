@@ -14,7 +14,7 @@ async function overtaken(leaderEpoch: number): Promise<FakeCluster> {
   return cluster;
 }
 
-describe("while a former leader does not know yet that it was succeeded", () => {
+describe("while a previous leader does not yet know that it was replaced", () => {
   test.each([
     ["earliest", "with the epoch of its last record", 1],
     ["latest", "with the epoch of its last record", 1],
@@ -27,7 +27,7 @@ describe("while a former leader does not know yet that it was succeeded", () => 
     expect(await read(cluster, consumer, 10)).toEqual(numbers(10, 20));
   });
 
-  test("a member of a group does so too, and reads to the end that there is", async () => {
+  test("a group member with until: end begins at the committed offset, and reads to the new leader's end", async () => {
     await using cluster = await overtaken(1);
     const consumer = cluster.client().consumer({ topics: ["t"], group: "g", offsetReset: "earliest", until: "end" });
     expect(await read(cluster, consumer)).toEqual(numbers(10, 20));

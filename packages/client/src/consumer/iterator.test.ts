@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
 
-test("calls of next that do not wait for each other get one record each, in order", async () => {
+test("concurrent calls of next get one record each, in order", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t", 2);
   const consumer = cluster.client().consumer({ assign: ["t"], offsetReset: "earliest", count: 40 });

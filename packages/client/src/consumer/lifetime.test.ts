@@ -82,8 +82,8 @@ describe("a topic", () => {
   });
 });
 
-describe("the end of a consumer", () => {
-  test("comes with close, with the client's close and with its signal, and leaves nothing running", async () => {
+describe("a consumer", () => {
+  test("ends on close, on the client's close and on its signal, and leaves nothing running", async () => {
     const ways: ((consumer: Consumer<ConsumerRecord>, client: { close(): Promise<void> }, controller: AbortController) => unknown)[] = [
       (consumer) => consumer.close(),
       (_, client) => client.close(),
@@ -107,7 +107,7 @@ describe("the end of a consumer", () => {
     }
   });
 
-  test("comes at once when its signal aborted before reading began", async () => {
+  test("ends immediately if its signal aborted before reading began", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(4));
@@ -121,7 +121,7 @@ describe("the end of a consumer", () => {
   test.each<[string, (consumer: Consumer<ConsumerRecord>) => Promise<void>]>([
     ["run", (consumer) => consumer.run({ eachRecord: () => {} })],
     ["runExactlyOnce", (consumer) => consumer.runExactlyOnce({ eachRecord: () => {} })],
-  ])("comes with an error in the log when the program did not wait for %s", async (_, run) => {
+  ])("logs an error if it is closed early because the application did not await %s", async (_, run) => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const errors: string[] = [];
@@ -136,7 +136,7 @@ describe("the end of a consumer", () => {
     ]);
   });
 
-  test("run stops when its signal aborts, and another run continues", async () => {
+  test("stops run when the run's signal aborts, and continues with the next run", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(4));

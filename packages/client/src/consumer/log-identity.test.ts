@@ -71,24 +71,27 @@ test.each([
   expect(await afterPause({ batches: [] }, values)).toBe(expected);
 });
 
-test("it fails if the other records may also come from an unclean election", async () => {
+test("a consumer fails if it cannot tell whether its topic was recreated or had an unclean election", async () => {
   await using server = await ScriptedKafka.start();
   const afterPause = await consuming(server);
   expect(await afterPause({ batches: [], leaderEpoch: 1 }, "xyz")).toMatch(/^ab .*created again, or an unclean election/);
 });
 
-test.each([{}, { start: 2 }, { leaderEpoch: 1 }])("it reads nothing twice from the same log after the change %j", async (change) => {
-  await using server = await ScriptedKafka.start();
-  const afterPause = await consuming(server);
-  expect(await afterPause(change, "cd")).toBe("abcd");
-  expect(server.logged).toEqual([]);
-});
+test.each([{}, { start: 2 }, { leaderEpoch: 1 }])(
+  "a consumer reads no record twice if the log is still the same after the change %j",
+  async (change) => {
+    await using server = await ScriptedKafka.start();
+    const afterPause = await consuming(server);
+    expect(await afterPause(change, "cd")).toBe("abcd");
+    expect(server.logged).toEqual([]);
+  },
+);
 
 test.each([
   { timeMs: 899, change: "recreated" },
   { timeMs: 1_000, change: null },
   { timeMs: 1_001, change: "recreated" },
-])("a batch that is cut differently, with the time $timeMs where the known one has 900 to 1000: $change", ({ timeMs, change }) => {
+])("if a refetched batch has other bounds and time $timeMs instead of 900 to 1000, the change is $change", ({ timeMs, change }) => {
   const identity = new LogIdentity();
   identity.batch = {
     ...readBatchHeader(emptyBatch({ baseOffset: 0, lastOffset: 4, leaderEpoch: 0 })),

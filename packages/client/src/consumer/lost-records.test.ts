@@ -15,7 +15,7 @@ describe("when the cluster has lost records that were read", () => {
   test.each([
     ["a shorter log", ["new 20", "new 21"]],
     ["a log that has grown beyond them", numbers(20).map((n) => `new ${n}`)],
-  ])("a consumer goes on where the logs part, in %s", async (_, values) => {
+  ])("a consumer continues at the offset where the logs diverge, in %s", async (_, values) => {
     await using cluster = await filled();
     const consumer = cluster.client().consumer({ assign: ["t"], offsetReset: "earliest" });
     expect(await read(cluster, consumer, 30)).toEqual(numbers(30));
@@ -24,7 +24,7 @@ describe("when the cluster has lost records that were read", () => {
     expect(await read(cluster, consumer, values.length)).toEqual(values);
   });
 
-  test.each([{}, { until: "end" }] as const)("the next consumer of a group does so too, with %o", async (options) => {
+  test.each([{}, { until: "end" }] as const)("a group's next consumer with %o starts where the logs diverge", async (options) => {
     await using cluster = await filled();
     const open = () => cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "earliest", ...options });
     const first = open();
@@ -35,7 +35,7 @@ describe("when the cluster has lost records that were read", () => {
     expect(await read(cluster, open(), 2)).toEqual(["a", "b"]);
   });
 
-  test("a consumer goes on from its group's offset if the log lacks the epoch of that offset", async () => {
+  test("a consumer continues from its group's offset if the log lacks the epoch of that offset", async () => {
     await using cluster = await filled();
     const open = () => cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "earliest", until: "end" });
     const first = open();
@@ -47,7 +47,7 @@ describe("when the cluster has lost records that were read", () => {
     expect(await read(cluster, open(), 2)).toEqual(["a", "b"]);
   });
 
-  test("what was processed exactly once and is still there is not processed again", async () => {
+  test("records that runExactlyOnce has processed and that are still in the log are not processed again", async () => {
     await using cluster = await filled();
     cluster.addTopic("results");
     const run = async () => {
@@ -72,7 +72,7 @@ describe("when the cluster has lost records that were read", () => {
     expect(await read(cluster, consumer, 12)).toEqual([...numbers(10, 10), "a", "b"]);
   });
 
-  test("it is an error when offsetReset is none, and a seek goes on", async () => {
+  test("a consumer with offsetReset none fails, and continues after a seek", async () => {
     await using cluster = await filled();
     const consumer = cluster.client().consumer({ assign: [{ topic: "t", offset: 0 }], offsetReset: "none" });
     await read(cluster, consumer, 30);
@@ -105,12 +105,12 @@ describe.each([5, 10, 15])("when a second unclean election takes back the %i rec
     expect(await read(cluster, await afterElections(cluster, "earliest"), 15)).toEqual(numbers(15, 20));
   });
 
-  test("it is an error when offsetReset is none", async () => {
+  test("a consumer with offsetReset none fails", async () => {
     await using cluster = await filled();
     await expect(read(cluster, await afterElections(cluster, "none"), 1)).rejects.toThrow("has lost records that were already read");
   });
 
-  test("the partition no longer has their history", async () => {
+  test("hasHistory is false for the records that were taken back, and true for those before them", async () => {
     await using cluster = await filled();
     await afterElections(cluster, "earliest");
     const admin = cluster.client().admin();

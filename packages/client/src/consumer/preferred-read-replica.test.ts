@@ -17,7 +17,7 @@ async function withReplicaInRack(): Promise<{ cluster: FakeCluster; asked: numbe
   return { cluster, asked };
 }
 
-test("a consumer with a rack reads from the replica there to which the leader sends it; others read from the leader", async () => {
+test("a consumer with a rack reads from the replica that the leader names in that rack; others read from the leader", async () => {
   const { cluster, asked } = await withReplicaInRack();
   await using _ = cluster;
   const options = { assign: ["t"], offsetReset: "earliest", until: "end" } as const;
@@ -30,7 +30,7 @@ test("a consumer with a rack reads from the replica there to which the leader se
 });
 
 test.each(["OFFSET_OUT_OF_RANGE", "NOT_LEADER_OR_FOLLOWER", "KAFKA_STORAGE_ERROR", "FENCED_LEADER_EPOCH"] as const)(
-  "when the replica answers %s, the consumer reads on at the leader, without a gap and without starting over",
+  "when the replica responds with %s, the consumer continues at the leader, and neither skips nor repeats records",
   async (error) => {
     const { cluster, asked } = await withReplicaInRack();
     await using _ = cluster;
@@ -54,7 +54,7 @@ test("a replica that lags does not make the consumer read records again", async 
   expect(await read(cluster, consumer, 10)).toEqual(numbers(10, 10));
 });
 
-test("when the broker of the replica dies, the consumer reads on at the leader", async () => {
+test("when the replica's broker dies, the consumer continues at the leader", async () => {
   const { cluster, asked } = await withReplicaInRack();
   await using _ = cluster;
   const consumer = cluster.client().consumer({ assign: ["t"], offsetReset: "earliest", rack: "b" });

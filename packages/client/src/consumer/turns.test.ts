@@ -31,7 +31,7 @@ test.each(Object.entries(READERS))("a slow %s reads all partitions in turn, and 
     expect(seen.filter(({ partition }) => partition === number).map(({ value }) => String(value))).toEqual(numbers(40));
 });
 
-test("backlogs that fill the buffer leave a turn to a quiet partition, and are read whole", async () => {
+test("partitions whose backlogs fill the buffer do not starve a quiet partition, and are read completely", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t", 4);
   for (const partition of [0, 1, 2]) await fill(cluster, "t", numbers(300), { partition, batchBytes: 1_000 });
@@ -110,7 +110,7 @@ test.each([
   expect(mostWaiting).toBe(2);
 });
 
-test("a concurrent run makes tasks of only a part of a large batch at a time", async () => {
+test("a run with concurrency queues only part of a large batch at a time", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t", 1);
   await fill(cluster, "t", numbers(1_200));

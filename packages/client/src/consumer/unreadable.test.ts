@@ -33,7 +33,7 @@ describe("an offset that is not in the log", () => {
   test.each([
     ["earliest", 4, "10"],
     ["latest", 31, "30"],
-  ] as const)("goes to the %s when offsetReset says so", async (offsetReset, offset, first) => {
+  ] as const)("makes the consumer continue at the %s if offsetReset says so", async (offsetReset, offset, first) => {
     await using cluster = await trimmed();
     const consumer = cluster.client().consumer({ assign: [{ topic: "t", offset }], offsetReset });
     if (offsetReset === "latest") {
@@ -111,7 +111,7 @@ describe("a log that cannot be read", () => {
     expect(last).toBeGreaterThan(before);
   });
 
-  test("logs a warning at once, and is read on each time it recovers within seconds", async () => {
+  test("causes a warning immediately, and reading continues each time the log recovers within seconds", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const warnings: unknown[] = [];

@@ -10,7 +10,7 @@ async function brokerAt(roundTripMs: number): Promise<ScriptedKafka> {
   return server;
 }
 
-test.each([600, 1_500, 2_500])("a login at a round trip of %i ms is not given up while its steps advance", async (roundTripMs) => {
+test.each([600, 1_500, 2_500])("a login at a round trip of %i ms does not time out while its steps advance", async (roundTripMs) => {
   await using server = await brokerAt(roundTripMs);
   await server.run(server.client(LOGIN).connect({ silenceMs: 5_000 }));
   expect(server.logged).toEqual([]);

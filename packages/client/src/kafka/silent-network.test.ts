@@ -46,7 +46,7 @@ function coordinateAt(server: ScriptedKafka, nodeId: number, port: number): void
   server.on(kafka.apis.offsetFetch, () => ({ errorCode: 0, topics: [], groups: [{ groupId: "billing", errorCode: 0, topics: [] }] }));
 }
 
-test("callers that give up before their requests time out find the successor of a silent coordinator", async () => {
+test("callers that stop waiting before their requests time out still find the successor of a silent coordinator", async () => {
   await using server = await ScriptedKafka.start();
   const { clock } = server.host;
   await server.listenAlsoAt(9094);

@@ -9,19 +9,19 @@ test.each([
   [[NO_TOPIC_ID, FIRST, NO_TOPIC_ID], 1],
   [[FIRST, NO_TOPIC_ID, FIRST], 1],
   [[FIRST, NO_TOPIC_ID, SECOND], 2],
-])("a topic that brokers report with the ids %j is %i topics", (reported, count) => {
+])("the ids %j, reported in turn for one topic name, count as %i distinct topics", (reported, count) => {
   const ids = new TopicIds();
   expect(new Set(reported.map((id) => ids.note("orders", id).id)).size).toBe(count);
 });
 
-test("an id that was stored before the cluster had topic ids fits the topic of that name", () => {
+test("an id that was stored before the cluster had topic ids still matches the topic of that name", () => {
   const stored = uuidToText(new TopicIds().note("orders", NO_TOPIC_ID).id);
   expect(isSameTopicId("orders", stored, uuidToText(FIRST))).toBe(true);
   expect(isSameTopicId("other", stored, uuidToText(FIRST))).toBe(false);
   expect(isSameTopicId("orders", uuidToText(SECOND), uuidToText(FIRST))).toBe(false);
 });
 
-test("without topic ids, a topic whose leader epoch stays lower than before was created again", async () => {
+test("without topic ids, a topic counts as recreated if its leader epoch stays lower than before", async () => {
   await using server = await ScriptedKafka.start();
   let leaderEpoch = 3;
   server.on(kafka.apis.metadata, () => ({

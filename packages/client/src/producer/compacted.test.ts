@@ -36,7 +36,7 @@ test("records need no key any more once the topic is no longer compacted", async
   expect(await cluster.run(producer.send("t", { value: "2" }))).toMatchObject({ offset: 1 });
 });
 
-test("records that a broker refuses for good are not said to be worth another attempt", async () => {
+test("when a broker rejects a batch as invalid, the error advises sending only the valid records again", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   cluster.onProduce = () => ({ kind: "error", error: "INVALID_RECORD" });

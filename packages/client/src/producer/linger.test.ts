@@ -45,7 +45,7 @@ test.each([
   expect(requestsMs).toEqual(expected);
 });
 
-test("the records of one turn share a request", async () => {
+test("records that are sent in one turn of the event loop share a request", async () => {
   await using cluster = await FakeCluster.start();
   const { send, requestsMs } = await warmProducer(cluster, {}, 1);
   await cluster.run(Promise.all([0, 0, 1, 2].map(send)));

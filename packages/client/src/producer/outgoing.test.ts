@@ -13,7 +13,7 @@ test("a delay or a time in seconds is refused as deliverAt, because the record w
     );
 });
 
-test("a time that has passed is taken as deliverAt, and so is an early one under a clock that begins at 0", () => {
+test("deliverAt accepts a time in the past, and a small timestamp if the clock begins at 0", () => {
   for (const [deliverAt, nowMs] of [
     [0, NOW_MS],
     [NOW_MS - 365 * DAY_MS, NOW_MS],

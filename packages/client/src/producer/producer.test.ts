@@ -120,7 +120,7 @@ describe("a producer", () => {
     ]);
   });
 
-  test("takes null for no headers, and names what a codec lacks: programs without types give both", async () => {
+  test("accepts headers: null, and reports a codec without encode, as untyped callers may pass them", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const producer = cluster.client().producer();
@@ -338,7 +338,7 @@ describe("a producer", () => {
     expect(await cluster.values("t")).toEqual(["a"]);
   });
 
-  test("sendAll rejects once all have an outcome, with each of them", async () => {
+  test("rejects sendAll only once every record has an outcome, and lists the outcomes in the error", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     const producer = cluster.client().producer();

@@ -25,7 +25,7 @@ test("records for a partition that a topic no longer has after it was created ag
   expect(await cluster.values("t")).toEqual(["new"]);
 });
 
-test("a transaction begins in a topic that was created again since the last one, and fails if the former topic had records of it", async () => {
+test("a transaction works if its topic was recreated before it began, and fails if the topic is recreated between its sends", async () => {
   await using cluster = await FakeCluster.start();
   const createAgain = (): void => {
     cluster.topics.delete("t");

@@ -5,7 +5,7 @@ import { Acknowledger } from "./outcomes.ts";
 
 const topicId = "00000000000000000000000000000001" as Uuid;
 
-test("records that are told again, because another one was lost, do not wait for each other", async () => {
+test("when one lost lock fails a request, its acknowledgements are retried separately and in parallel", async () => {
   const answers: (() => void)[] = [];
   const call = (
     _: string,
@@ -28,7 +28,7 @@ test("records that are told again, because another one was lost, do not wait for
   expect((await Promise.all(told)).map((error) => error?.error ?? null)).toEqual(["INVALID_RECORD_STATE", null, null, null]);
 });
 
-test("records that are done count, also if the broker refuses a renewal that was sent with them", async () => {
+test("acceptances are sent again and succeed if the broker rejects a renewal in the same request", async () => {
   const { ACCEPT, RENEW } = pb.ShareOutcome_Kind;
   const sent: pb.ShareOutcome_Kind[][] = [];
   const call = (_: string, { value }: { readonly value: pb.ShareAcknowledgeCall }): Promise<pb.ShareAcknowledgeAnswer> => {

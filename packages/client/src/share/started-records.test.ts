@@ -12,7 +12,7 @@ const held = (offset: number): Startable => ({
   slot: NOT_STARTED,
 });
 
-test("the thread sees the records that are started and not confirmed", () => {
+test("another thread sees, through shared memory, the records that are started and not yet confirmed", () => {
   const worker = StartedRecords.withCapacity(2);
   const confirmed = held(1);
   for (const record of [confirmed, held(2 ** 40)]) worker.tryStart(record, 0);

@@ -71,7 +71,7 @@ test("the caller's deadline ends a request whose bytes still move, and the strea
   expect(stream.isOpen).toBe(true);
 });
 
-test("a broker that freezes in the middle of a response is given up after the timeout and two round trips", async () => {
+test("a request to a broker that freezes in the middle of a response fails after the timeout and two round trips", async () => {
   const { clock, stream, request, freeze } = await streamOver(linkProfiles.edge);
   clock.after(5_000, freeze);
   expect(await clock.run(request(8, 1_000_000))).toEqual({ outcome: "timed out", seconds: 7 });

@@ -15,7 +15,7 @@ async function sent(options: Partial<OttlaOptions>): Promise<(string | undefined
   return cluster.brokers.get(1)!.accepted.map(({ attributes }) => attributes["authorization"]);
 }
 
-test("each session says who the client is", async () => {
+test("each session sends the client's credentials", async () => {
   expect(new Set(await sent({ user: "jürgen", password: "a:b" }))).toEqual(
     new Set([`Basic ${Buffer.from("jürgen:a:b").toString("base64")}`]),
   );
@@ -54,7 +54,7 @@ test.each<[object, string]>([
   expect(make).not.toThrow("secret");
 });
 
-test("a password that travels unencrypted to another machine is worth a warning", async () => {
+test("sending a password unencrypted to another machine logs a warning", async () => {
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) };
   const [user, password] = ["alice", "secret"];
@@ -86,7 +86,7 @@ test("a wrong password is an error at once, not after the timeout", async () => 
   });
 });
 
-test("producers and consumers that run end with an error once no broker lets them in any more", async () => {
+test("running producers and consumers fail once every broker rejects their credentials", async () => {
   await using cluster = await FakeCluster.start({ brokers: 2 });
   cluster.addTopic("t");
   const client = cluster.client({ user, password, logger: silentLogger });
@@ -102,7 +102,7 @@ test("producers and consumers that run end with an error once no broker lets the
   expect(outcomes).toMatchObject(outcomes.map(() => ({ status: "rejected", reason: { error: "SASL_AUTHENTICATION_FAILED" } })));
 });
 
-test("one broker that refuses does not end what others still serve", async () => {
+test("the client connects if one broker rejects its credentials but another accepts them", async () => {
   await using cluster = await FakeCluster.start({ brokers: 2 });
   cluster.addTopic("t");
   const client = cluster.client({ bootstrap: ["broker1:9093", "broker2:9093"], user, password });

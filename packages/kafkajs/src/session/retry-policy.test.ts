@@ -2,13 +2,13 @@ import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MAX_TIMEOUT_MS, RetryPolicy } from "./retry-policy.ts";
 
-test("the waits double from 300 ms up to 30 s, and five of them make the deadline", () => {
+test("the retry backoff doubles from 300 ms up to 30 s, and the deadline is the sum of five backoffs", () => {
   const policy = new RetryPolicy({ factor: 0 });
   expect([0, 1, 6, 7, 5_000].map((retry) => policy.waitMs(retry))).toEqual([300, 600, 19_200, 30_000, 30_000]);
   expect(policy.totalMs).toBe(300 + 600 + 1_200 + 2_400 + 4_800);
 });
 
-test("requests are retried for as long as all waits take together", () => {
+test("requests are retried for as long as the sum of all backoffs", () => {
   const anyOptions = fc.record({
     retries: fc.integer({ min: 0, max: 300 }),
     initialRetryTime: fc.integer({ min: 1, max: 1_000 }),

@@ -16,7 +16,7 @@ test.each<[ErrorName, object]>([
   expect(translateError(new ProtocolError(name, "failed"), retry)).toMatchObject(expected);
 });
 
-test("only a producer has used up its retries on a missing topic", () => {
+test("a missing topic is reported as exhausted retries to a producer, and as a plain error to an admin", () => {
   const error = new ProtocolError("UNKNOWN_TOPIC_ID", "failed");
   const missing = { type: "UNKNOWN_TOPIC_OR_PARTITION", code: 3 };
   expect(translateError(error, retry, "admin")).toMatchObject(missing);

@@ -22,7 +22,7 @@ async function threeBrokers(): Promise<FakeCluster> {
   return cluster;
 }
 
-test("log directories are those of the brokers that are live", async () => {
+test("describeLogDirs lists the log directories of the live brokers", async () => {
   await using cluster = await threeBrokers();
   const described = await cluster.run(cluster.client().admin().describeLogDirs());
   expect(described).toMatchObject(
@@ -31,7 +31,7 @@ test("log directories are those of the brokers that are live", async () => {
   expect(cluster.clock.monotonicMs()).toBeLessThan(100);
 });
 
-test("a broker that has just died is left out of the log directories, unless it was lastBroker for", async () => {
+test("describeLogDirs leaves out a broker that has just died, but fails if the caller asked for that broker", async () => {
   await using cluster = await threeBrokers();
   cluster.host.network.setFault({ refused: true }, "broker3");
   const admin = cluster.client().admin();
@@ -41,7 +41,7 @@ test("a broker that has just died is left out of the log directories, unless it 
   );
 });
 
-test.each([undefined, [1]])("describing the log directories of %s ends with its time and with its signal", async (nodes) => {
+test.each([undefined, [1]])("describeLogDirs with nodes %s ends at its timeout, or when its signal aborts", async (nodes) => {
   await using cluster = await FakeCluster.start();
   cluster.onCall = () => "silent";
   const admin = cluster.client().admin();

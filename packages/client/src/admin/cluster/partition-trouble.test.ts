@@ -15,7 +15,7 @@ const healthy: PartitionDescription = {
   minInSync: 2,
 };
 
-test("the worst of a partition's troubles is named", () => {
+test("a partition with several problems is reported with the most severe one", () => {
   expect(troubleOf(healthy)).toBeNull();
   expect(troubleOf({ ...healthy, inSyncReplicas: [1, 2] })).toBe("under-replicated");
   expect(troubleOf({ ...healthy, inSyncReplicas: [1] })).toBe("below-min-isr");
@@ -26,7 +26,7 @@ test("a replica that is being added does not count as missing", () => {
   expect(troubleOf({ ...healthy, replicas: [1, 2, 3, 4], adding: [4] })).toBeNull();
 });
 
-test("partitions are counted by the worst of their troubles", () => {
+test("each partition is counted once, under its most severe problem", () => {
   const growing = { ...healthy, replicas: [1, 2, 3, 4], adding: [4] };
   const [small, offline] = [
     { ...healthy, inSyncReplicas: [1] },
@@ -38,7 +38,7 @@ test("partitions are counted by the worst of their troubles", () => {
   ]);
 });
 
-test("a leadership is away only while the preferred replica could take it", () => {
+test("a partition needs a preferred leader election only if its preferred replica is in sync and does not lead", () => {
   expect(needsPreferredElection(healthy)).toBe(false);
   expect(needsPreferredElection({ ...healthy, leader: 2 })).toBe(true);
   expect(needsPreferredElection({ ...healthy, leader: 2, inSyncReplicas: [2, 3] })).toBe(false);

@@ -2,7 +2,7 @@ import { errors } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { FakeCluster } from "../../testing/fake-cluster.test.kit.ts";
 
-test("where groups have no settings yet, the broker's version is the reason that is told", async () => {
+test("if the broker is too old to store group settings, the error says to upgrade", async () => {
   await using cluster = await FakeCluster.start();
   const refused = { type: 32, name: "g", errorCode: errors.INVALID_REQUEST.code };
   cluster.onAdminCall = ({ case: name }) =>

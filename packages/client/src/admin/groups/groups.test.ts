@@ -25,7 +25,7 @@ async function started(): Promise<{ cluster: FakeCluster; admin: Admin; [Symbol.
   return { cluster, admin: client.admin(), [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
 }
 
-test("the lag of a group is told in records and in time, with who reads each partition", async () => {
+test("a group's lag is reported in records and in time, with the member that reads each partition", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   const offsets = [0, 2].map((partition) => ({ topic: "t", partition, offset: partition === 0 ? 1 : 0 }));
@@ -41,7 +41,7 @@ test("the lag of a group is told in records and in time, with who reads each par
   expect(rows.slice(1).map(({ lagMs }) => lagMs)).toEqual([null, 0]);
 });
 
-test("records that were deleted before the group came to them are no lag", async () => {
+test("records that were deleted before the group read them do not count as lag", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   await cluster.run(admin.commitGroupOffsets("g", [{ topic: "t", partition: 0, offset: 0 }]));
@@ -50,7 +50,7 @@ test("records that were deleted before the group came to them are no lag", async
   expect([row?.committed, row?.end, row?.lag]).toEqual([0, 3, 1]);
 });
 
-test("a group that has read all but aborted records is not behind, and the others are, however many there are", async () => {
+test("when many groups are listed, a group with only aborted records left has no lag, and the other groups have lag", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   const producer = cluster.client().producer({ transactionalId: "p" });
@@ -83,7 +83,7 @@ test("a group that has read all but aborted records is not behind, and the other
   expect(requests).toBe(5);
 });
 
-test("a partition without a leader and a broker of an older version leave the rest of the lag known", async () => {
+test("lag is still reported for the other partitions if one has no leader and the broker runs an older version", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   const offsets = [0, 1].map((partition) => ({ topic: "t", partition, offset: 0 }));
@@ -98,7 +98,7 @@ test("a partition without a leader and a broker of an older version leave the re
   await expect(cluster.run(admin.groupHistory("g"))).rejects.toThrow("The broker runs an older version, which cannot report the history");
 });
 
-test("groups are described by the names of Kafka's tools, and one that is not there is named", async () => {
+test("groups are described in the terms of Kafka's tools, and the error for a missing group names it", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   expect(await cluster.run(admin.describeGroups(["g"]))).toMatchObject([
@@ -113,7 +113,7 @@ test("groups are described by the names of Kafka's tools, and one that is not th
   await expect(cluster.run(admin.describeGroups(["g", "nobody"]))).rejects.toThrow('Cannot describe group "nobody"');
 });
 
-test("a reset is planned without being done, shifts what is committed and stays within the log", async () => {
+test("planning an offset reset commits nothing; a shift starts at the committed offset and stays within the log", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   const first = { topic: "t", partition: 0 };

@@ -12,7 +12,7 @@ import { rangeAssignor } from "./classic/eager-assignors.ts";
 const values = (partition: number, count: number, from = 0): string[] => numbers(count, from).map((value) => `${partition}:${value}`);
 
 describe("the members of a group", () => {
-  test("share the partitions, and when one closes the others go on where it stopped", { tags: "slow" }, async () => {
+  test("share the partitions, and when one member closes, the others continue where it stopped", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start({ brokers: 2 });
     cluster.addTopic("t", 4);
     const one = member(cluster);
@@ -30,7 +30,7 @@ describe("the members of a group", () => {
     expect((await cluster.run(other.consumer.assignment())).length).toBe(4);
   });
 
-  test("hear of a new one at once, and only the partitions that move stop", { tags: "slow" }, async () => {
+  test("learn of a new member immediately, and stop reading only the partitions that move", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 3);
     const one = member(cluster);
@@ -43,7 +43,7 @@ describe("the members of a group", () => {
     expect(other.events).toEqual(["+ t-2"]);
   });
 
-  test("share partitions by tasks, and as ranges where the cluster does not know tasks", async () => {
+  test("of a stream application ask for the tasks assignor, and fall back to range if the cluster lacks it", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", ["value"]);
@@ -161,7 +161,7 @@ describe("the members of a group", () => {
     expect(committed(cluster)).toEqual([3, 3]);
   });
 
-  test("that could not be heard for longer than their session learn that they lost their partitions", { tags: "slow" }, async () => {
+  test("whose heartbeats did not arrive within the session timeout learn that they lost their partitions", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     const frozen = member(cluster);
@@ -177,7 +177,7 @@ describe("the members of a group", () => {
     expect((await cluster.run(other.consumer.assignment())).length).toBe(1);
   });
 
-  test("whose machine slept learn whether they are still members before they go on", async () => {
+  test("whose machine was suspended check that they are still members before they continue", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const { consumer } = member(cluster);
@@ -232,7 +232,7 @@ describe("the members of a group", () => {
     expect(other.events).toEqual(events);
   });
 
-  test("wait for the session of a killed process with their instance id, and say so", { tags: "slow" }, async () => {
+  test("wait until the session of a killed process with their instanceId expires, and log why", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     member(cluster, { instanceId: "a" });
@@ -248,7 +248,7 @@ describe("the members of a group", () => {
     ]);
   });
 
-  test("are refused after a minute when their instanceId belongs to a process that lives", { tags: "slow" }, async () => {
+  test("are rejected after a minute if a running process has their instanceId", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     member(cluster, { instanceId: "a" });
@@ -257,7 +257,7 @@ describe("the members of a group", () => {
     expect(await failure(cluster, consumer.assignment())).toMatchObject({ error: "UNRELEASED_INSTANCE_ID", group: "g" });
   });
 
-  test("say which topics do not exist, at once and every minute, and read them when they do", { tags: "slow" }, async () => {
+  test("log missing topics immediately and then every minute, and read them once they are created", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const errors: string[] = [];
@@ -314,7 +314,7 @@ describe("a member of a group", () => {
     expect(processed).toEqual(["0:7", "0:8", "0:9"]);
   });
 
-  test("commits with the present epoch when the group has moved on meanwhile", async () => {
+  test("commits with the current epoch if a rebalance has raised the epoch meanwhile", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(4));
@@ -342,7 +342,7 @@ describe("a member of a group", () => {
     expect(await cluster.run(iterator.next())).toMatchObject({ value: { offset: 0 } });
   });
 
-  test("that nobody reads lets others have its partitions, and joins again when it is read", { tags: "slow" }, async () => {
+  test("that no loop reads from releases its partitions, and rejoins when reading resumes", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(6));
@@ -363,7 +363,7 @@ describe("a member of a group", () => {
     expect(await read(cluster, unread, 1)).toEqual(["6"]);
   });
 
-  test("that the cluster refuses later on leaves nothing behind: it goes on where others have got to", async () => {
+  test("that is rejected while it runs loses its partitions, and later resumes at the group's committed offset", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(3));
@@ -385,7 +385,7 @@ describe("a member of a group", () => {
     expect(await read(cluster, refused, 1)).toEqual(["7"]);
   });
 
-  test("goes on with the other topics when one is deleted, and with a new one of the same name", async () => {
+  test("continues with its other topics when one is deleted, and reads that topic once it is recreated", async () => {
     await using cluster = await FakeCluster.start();
     for (const name of ["t", "other"]) cluster.addTopic(name);
     const errors: string[] = [];
@@ -408,7 +408,7 @@ describe("a member of a group", () => {
     expect(errors).toEqual([]);
   });
 
-  test("whose callback never ends says so", { tags: "slow" }, async () => {
+  test("whose callback never returns logs an error with the partition and offset", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(3));
@@ -520,7 +520,7 @@ describe("a member of a group", () => {
       "INVALID_REQUEST",
       'Cannot join group "g": as scripted; if the brokers run an older version, upgrade them, then run ottla feature upgrade',
     ],
-  ] as const)("that the cluster refuses with %s is told why, and may try again", async (error, message) => {
+  ] as const)("whose join is rejected with %s fails with the reason, and can join later", async (error, message) => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", ["x"]);
@@ -533,14 +533,14 @@ describe("a member of a group", () => {
     expect(await read(cluster, consumer, 1)).toEqual(["x"]);
   });
 
-  test("that reaches no broker says so in time", async () => {
+  test("that cannot reach any broker fails within its timeout", async () => {
     await using cluster = await FakeCluster.start();
     const client = cluster.client({ bootstrap: "broker5:9093", requestTimeoutMs: 2_000, logger: silentLogger });
     const error = await failure(cluster, client.consumer({ group: "g", topics: ["t"] }).run({ eachRecord: () => {} }));
     expect(error.message).toMatch(/^Cannot join group "g" within 2000 ms \(requestTimeoutMs\): Cannot connect to broker5:9093/);
   });
 
-  test("leaves when its client closes, and nothing of it goes on", async () => {
+  test("leaves the group when its client closes, and sends no further requests", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const client = cluster.client();

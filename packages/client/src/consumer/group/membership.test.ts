@@ -64,7 +64,7 @@ class Observer {
   }
 }
 
-test("there is one join and one leave at a time, each gets one end, and a fenced member joins only once its program knows", () => {
+test("joins and leaves never overlap, each ends once, and a fenced member rejoins only after the application is notified", () => {
   const property = fc.property(events, (drawn) => {
     const observer = new Observer();
     for (const event of drawn) if (observer.canHappen(event)) observer.step(event);
@@ -72,7 +72,7 @@ test("there is one join and one leave at a time, each gets one end, and a fenced
   fc.assert(property);
 });
 
-test("a closed member can commit without a join", () => {
+test("a commit after close does not make the member join again", () => {
   let state: Membership = { kind: "member" };
   for (const kind of ["close", "left"] as const) {
     ({ state } = stepMembership(state, { kind }));

@@ -9,8 +9,8 @@ import { committed, member, type TestMember } from "./group.test.kit.ts";
 const job = (cluster: FakeCluster, options: Partial<GroupConsumerOptions> & { workMs?: number } = {}): TestMember =>
   member(cluster, { until: "end", ...options });
 
-describe("a job that reads a group until the end", () => {
-  test("does not end before the others have processed what they hold", async () => {
+describe("a group member with until: end", () => {
+  test("does not end before the other members have processed their partitions", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     await fill(cluster, "t", numbers(20));
@@ -29,7 +29,7 @@ describe("a job that reads a group until the end", () => {
     );
   });
 
-  test("goes on with what another leaves that ends or dies first", { tags: "slow" }, async () => {
+  test("takes over the remaining records of a member that closes or dies first", { tags: "slow" }, async () => {
     for (const end of ["close", "die"]) {
       await using cluster = await FakeCluster.start();
       cluster.addTopic("t", 2);
@@ -60,7 +60,7 @@ describe("a job that reads a group until the end", () => {
     }
   });
 
-  test("ends without commits of its own when the program commits afterwards", async () => {
+  test("ends with autoCommit: false before anything is committed, and the application can commit afterwards", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     await fill(cluster, "t", numbers(5));
@@ -70,7 +70,7 @@ describe("a job that reads a group until the end", () => {
     expect(committed(cluster)).toEqual([5, 0]);
   });
 
-  test("ends when all records are committed one by one, with the end of a transaction and aborted records behind them", async () => {
+  test("ends once each record is committed, even if only markers and aborted records follow the last one", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     const producer = cluster.client().producer({ transactionalId: "p" });
@@ -94,7 +94,7 @@ describe("a job that reads a group until the end", () => {
     expect(committed(cluster)).toEqual([1, 1]);
   });
 
-  test("says so when all programs commit only after their last record, and so wait for each other", { tags: "slow" }, async () => {
+  test("fails with advice if all members wait for each other because they commit only at the end", { tags: "slow" }, async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t", 2);
     for (let partition = 0; partition < 2; partition++) await fill(cluster, "t", numbers(5), { partition });
@@ -105,7 +105,7 @@ describe("a job that reads a group until the end", () => {
     );
   });
 
-  test("waits for no topic that was deleted meanwhile", async () => {
+  test("does not wait for a topic that was deleted meanwhile", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     cluster.addTopic("other");
@@ -128,17 +128,20 @@ describe("a job that reads a group until the end", () => {
   });
 });
 
-test.each([{ assign: ["t"] }, { topics: ["t"] }])("records that arrive after the end stay for the next job (%o)", async (what) => {
-  await using cluster = await FakeCluster.start();
-  cluster.addTopic("t");
-  await fill(cluster, "t", numbers(5));
-  const next = () => cluster.client().consumer({ group: "g", until: "end", offsetReset: "earliest", ...what } as GroupConsumerOptions);
-  const first = next();
-  first.pause();
-  await cluster.run(first.assignment());
-  await fill(cluster, "t", numbers(5, 5));
-  first.resume();
-  expect(await read(cluster, first)).toEqual(numbers(5));
-  await cluster.run(first.close());
-  expect(await read(cluster, next())).toEqual(numbers(5, 5));
-});
+test.each([{ assign: ["t"] }, { topics: ["t"] }])(
+  "records that arrive after the end offset are left for the group's next run (%o)",
+  async (what) => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("t");
+    await fill(cluster, "t", numbers(5));
+    const next = () => cluster.client().consumer({ group: "g", until: "end", offsetReset: "earliest", ...what } as GroupConsumerOptions);
+    const first = next();
+    first.pause();
+    await cluster.run(first.assignment());
+    await fill(cluster, "t", numbers(5, 5));
+    first.resume();
+    expect(await read(cluster, first)).toEqual(numbers(5));
+    await cluster.run(first.close());
+    expect(await read(cluster, next())).toEqual(numbers(5, 5));
+  },
+);

@@ -15,7 +15,7 @@ async function newcomer(cluster: FakeCluster): Promise<string[]> {
   return said;
 }
 
-test("a member that gets no partitions says who has them", async () => {
+test("a member that gets no partitions logs which members have them", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   member(cluster);
@@ -28,7 +28,7 @@ test("a member that gets no partitions says who has them", async () => {
   ]);
 });
 
-test("a member that gets partitions says nothing", async () => {
+test("a member that gets partitions logs nothing about waiting", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t", 2);
   member(cluster);

@@ -43,7 +43,7 @@ test("results and offsets are committed together; after an error the next run be
   expect((await cluster.run(consumer.lag())).total).toBe(0);
 });
 
-test("whole batches, and functions that return what they send", async () => {
+test("runExactlyOnce accepts eachBatch, and callbacks that return the promise of their send", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("orders");
   cluster.addTopic("payments");
@@ -81,7 +81,7 @@ test("options with which records could be processed twice are refused", async ()
   expect(await failure(cluster, committing)).toMatchObject({ name: "OptionError", option: "offsets" });
 });
 
-test("it fails when no broker answers in time, as run does, and closes at once meanwhile", async () => {
+test("runExactlyOnce fails if no broker responds in time, and ends immediately if the client closes while it waits", async () => {
   await using cluster = await FakeCluster.start();
   const options = { bootstrap: "nowhere:9093", requestTimeoutMs: 10_000, logger: silentLogger };
   const nothing = { eachRecord: () => {} };
@@ -113,7 +113,7 @@ test("a second program that assigns itself the same partitions takes over, and e
   expect(await payments(cluster)).toEqual(["a", "b"]);
 });
 
-test("a process with the instance id of a killed one takes over at once, not when the session of that one ends", async () => {
+test("a process with the instanceId of a killed process takes over without waiting for the old session to expire", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("orders");
   cluster.addTopic("payments");
@@ -137,7 +137,7 @@ test("a process with the instance id of a killed one takes over at once, not whe
   expect(await payments(cluster)).toEqual(numbers(15));
 });
 
-test("a record that takes too long is tried three times, then it is an error", async () => {
+test("a record that takes too long is attempted three times, and then runExactlyOnce fails", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("orders");
   cluster.addTopic("payments");
@@ -156,7 +156,7 @@ test("a record that takes too long is tried three times, then it is an error", a
 });
 
 test.each(["lost", "silent"] as const)(
-  "after a commit without an answer (%s) it finds out where the group is",
+  "after a commit without a response (%s), runExactlyOnce continues and writes each result once",
   { tags: "slow" },
   async (fault) => {
     await using cluster = await FakeCluster.start();
@@ -174,7 +174,7 @@ test.each(["lost", "silent"] as const)(
   },
 );
 
-test("each record has its result once, although members come and go, are taken for dead, and brokers fail", { tags: "slow" }, async () => {
+test("each result is written once while members join, leave and are expelled, and brokers fail", { tags: "slow" }, async () => {
   const fault = fc.constantFrom("none", "none", "lost", "silent", "NOT_CONTROLLER", "expel", "join", "leave", "break");
   await fc.assert(
     fc.asyncProperty(fc.integer(), fc.array(fault, { minLength: 10, maxLength: 30 }), async (seed, faults) => {

@@ -34,7 +34,7 @@ describe("a callback that fails", () => {
     expect(committed(cluster)).toEqual([3]);
   });
 
-  test("every time ends run with its last error, and the record is delivered again", async () => {
+  test("on every attempt makes run fail with its last error, and the record is delivered again", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", numbers(5));
@@ -50,7 +50,7 @@ describe("a callback that fails", () => {
     expect(seen).toEqual([2, 3, 4]);
   });
 
-  test("every time puts the record into the dead-letter topic, with its headers and why it is there, and others go on", async () => {
+  test("on every attempt sends the record to the dead-letter topic with its headers and the reason, and run continues", async () => {
     await using cluster = await FakeCluster.start();
     for (const name of ["t", "failed"]) cluster.addTopic(name);
     const producer = cluster.client().producer();
@@ -102,7 +102,7 @@ describe("a callback that fails", () => {
   });
 });
 
-test("a record that just fits into its topic goes to the dead-letter topic without the text of the error, else run says which setting to raise", async () => {
+test("a dead letter that is too large is sent without the error text; if it is still too large, run names the setting to raise", async () => {
   await using cluster = await FakeCluster.start();
   for (const name of ["t", "failed"]) cluster.addTopic(name);
   await fill(cluster, "t", ["x".repeat(1_000)]);
@@ -123,7 +123,7 @@ test("a record that just fits into its topic goes to the dead-letter topic witho
 });
 
 test(
-  "a stuck record lets only some others overtake it with order key, so that few come again after a crash",
+  "with order key, only a limited number of records overtake a stuck record, so that few are repeated after a crash",
   { tags: "slow" },
   async () => {
     await using cluster = await FakeCluster.start();
@@ -180,7 +180,7 @@ test("batches of several partitions are processed at the same time, those of one
   expect([...seen.values()]).toEqual(Array.from({ length: 4 }, () => numbers(50).map(Number)));
 });
 
-test("a slow record does not hold up those with other keys, the commit stays before it, and what it overtook is finished at the end", async () => {
+test("a slow record does not block other keys, the committed offset stays before it, and close waits for its key's records", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const producer = cluster.client().producer();
@@ -233,7 +233,7 @@ test.each(["another member joins", "it closes"])("a paused consumer reports the 
 });
 
 test(
-  "records of one key are processed in order and once, while members come, or callbacks fail, and partitions are paused",
+  "records of one key are processed in order and once, while members join or callbacks fail, and partitions are paused",
   { tags: "slow" },
   async () => {
     const afterMs = fc.integer({ min: 1, max: 400 });
@@ -320,7 +320,7 @@ test.each([
 });
 
 test.each(["run", "runExactlyOnce"] as const)(
-  "%s waits for a query that is no Promise, and begins only when it is awaited",
+  "%s awaits a returned thenable, such as a query that starts only when it is awaited",
   async (method) => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");

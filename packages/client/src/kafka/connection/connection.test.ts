@@ -157,7 +157,7 @@ test.each([
   expect(server.saslMessages.join()).not.toContain("secret");
 });
 
-test("an old broker and a controller are named as such", async () => {
+test("connecting to a broker that is too old, or to a controller's listener, fails with an error that says which", async () => {
   await using server = await ScriptedKafka.start();
   const all = server.apiKeys;
   server.apiKeys = all.map((api) => ({ ...api, maxVersion: Math.min(api.maxVersion, 5) }));
@@ -166,7 +166,7 @@ test("an old broker and a controller are named as such", async () => {
   await expect(server.run(server.client().connect())).rejects.toThrow("kafka:9092 is the listener of a Kafka controller");
 });
 
-test("an address that has come to lead to another cluster is refused", async () => {
+test("an address that now leads to another cluster is rejected", async () => {
   await using server = await ScriptedKafka.start();
   const ottla = server.client();
   await server.run(ottla.connect());

@@ -21,7 +21,7 @@ test("a provider runs several steps, and renews its session on the same connecti
 });
 
 test.each([() => {}, () => Promise.reject(new Error("wrapped"))])(
-  "wrong credentials fail, whatever the provider makes of it",
+  "wrong credentials fail the login, however the provider handles the broker's error",
   async (handle) => {
     await using server = await ScriptedKafka.start();
     server.saslRefusals.push("Access denied");

@@ -81,7 +81,7 @@ test("a producer has one transaction at a time, and none within another", async 
   expect(await readAll(cluster)).toEqual(["a", "b", "c"]);
 });
 
-test("a producer whose id another instance uses is told so, and is closed for good", async () => {
+test("a producer is fenced when another instance uses its transactional id, and stays closed", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const [zombie, successor] = [transactional(cluster), transactional(cluster)];
@@ -104,7 +104,7 @@ test("a producer whose id another instance uses is told so, and is closed for go
   expect(await readAll(cluster)).toEqual(["successor", "goes on"]);
 });
 
-test.each(["before a record", "before the commit"])("a transaction that runs out of time %s is told so", async (when) => {
+test.each(["before a record", "before the commit"])("a transaction that times out %s fails with an error that says so", async (when) => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const producer = transactional(cluster, { transactionTimeoutMs: 1_000 });
@@ -120,7 +120,7 @@ test.each(["before a record", "before the commit"])("a transaction that runs out
   expect(await readAll(cluster)).toEqual(["again"]);
 });
 
-test("a commit without an answer may have succeeded or not, and the next transaction finds out", async () => {
+test("a commit without a response has an unknown outcome, which the next transaction resolves", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const producer = transactional(cluster, { deliveryTimeoutMs: 5_000 });
@@ -144,7 +144,7 @@ test("an empty transaction sends nothing to the cluster", async () => {
   expect(cluster.calls.filter((name) => name.includes("ransaction"))).toEqual([]);
 });
 
-test("records outside of a transaction are refused, and transactions without an id", async () => {
+test("a transactional producer rejects sends outside a transaction, and a transaction requires a transactionalId", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("t");
   const producer = transactional(cluster);
@@ -205,7 +205,7 @@ test("a signal aborts the transaction; closing the producer waits for it", async
   expect(await readAll(cluster)).toEqual(["last"]);
 });
 
-test("brokers of a version without transactions are named as the reason", async () => {
+test("if the brokers are too old for transactions, the error names their version as the reason", async () => {
   await using cluster = await FakeCluster.start();
   cluster.transactions.init = () => ({ producerId: 1, producerEpoch: 0, transactional: false });
   const error = await failure(

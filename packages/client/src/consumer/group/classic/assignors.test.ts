@@ -76,7 +76,7 @@ test("with equal subscriptions, the second cooperative round is complete and eve
   );
 });
 
-test("with different subscriptions, cooperative rounds come to rest with every partition assigned", () => {
+test("with different subscriptions, cooperative rounds converge with every partition assigned", () => {
   fc.assert(
     fc.property(groups(fc.subarray(TOPICS)), counts, (members, sizes) => {
       let assignment = assignGroup(sticky, members, sizes);
