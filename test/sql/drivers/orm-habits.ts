@@ -11,6 +11,7 @@ export const ORM_HABITS: Readonly<Record<string, (url: string, ottla: Ottla) => 
   "with MikroORM's shared manager, a send does not wait for the send of another transaction": sendsWithSharedManager,
   "MikroORM's entities that are changed or removed before a send are locked by it": sendsAfterChange,
   "a send locks 501 changed entities of MikroORM that have composite keys, a custom type and a schema": locksOtherMappings,
+  "a user who may delete but not update can remove an entity of MikroORM and send": removesWithoutUpdatePrivilege,
   "a send neither flushes MikroORM's unfinished entities nor locks unchanged ones": sendsBeforeEntityIsComplete,
   "a send in a lifecycle hook of MikroORM is part of the flush's transaction": sendsInHook,
   "a MikroORM without the internals that the adapter needs is rejected at the start": lacksInternals,
@@ -125,6 +126,21 @@ async function locksOtherMappings(url: string, ottla: Ottla): Promise<void> {
   });
 }
 
+async function removesWithoutUpdatePrivilege(url: string, ottla: Ottla): Promise<void> {
+  // MySQL lets such a user lock rows.
+  if (!isPostgres(url)) return;
+  await using shop = await mikroOrmShop(url, ottla);
+  const role = `${new URL(url).pathname.slice(1)}_remover`;
+  await shop.outside(`create role ${role}`);
+  await shop.outside(`grant select, insert, delete on orders, ottla_outbox to ${role}`);
+  await shop.em.fork().transactional(async (tx) => {
+    await tx.execute(`set local role ${role}`);
+    tx.remove(await tx.findOneOrFail(shop.orders, 1));
+    await shop.send(tx, "removed");
+  });
+  assert.deepEqual([await shop.sent(), await shop.unlocked()], [["removed"], [2, 3]]);
+}
+
 async function sendsBeforeEntityIsComplete(url: string, ottla: Ottla): Promise<void> {
   await using shop = await mikroOrmShop(url, ottla);
   for (const [at, transaction] of shop.transactions.entries())
@@ -159,7 +175,8 @@ async function sendsInHook(url: string, ottla: Ottla): Promise<void> {
 async function lacksInternals(url: string, ottla: Ottla): Promise<void> {
   await using shop = await mikroOrmShop(url, ottla);
   assert.throws(() => fromMikroOrm(Object.assign(shop.em.fork(), { getContext: undefined })), /lacks the field getContext/);
-  const entities = [{ prototype: {} }];
+  // MikroORM 5 and 6 keep the metadata in a plain object, and version 5 cannot iterate over it.
+  const entities = { getAll: () => ({ orders: { prototype: {} } }) };
   assert.throws(() => fromMikroOrm(Object.assign(shop.em.fork(), { getMetadata: () => entities })), /lacks the field __helper/);
 }
 

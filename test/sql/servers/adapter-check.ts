@@ -165,8 +165,11 @@ async function checkOutsiders(connected: Connected, send: (tx: unknown) => Promi
   await warningsOfRollback((tx) => outside(() => send(tx)));
 }
 
-/** Postgres ends the transaction that has waited first, and InnoDB the smaller one. */
-export async function deadlock({ database, query }: Connected, tx: unknown): Promise<void> {
+/**
+ * Postgres ends the transaction that has waited first, and InnoDB the smaller one.
+ * @param sibling starts right after the statement that will fail, without waiting for it
+ */
+export async function deadlock({ database, query }: Connected, tx: unknown, sibling?: () => Promise<unknown>): Promise<void> {
   const lock = (of: unknown, id: number): Promise<unknown> => query(of, `update locks set n = n + 1 where id = ${id}`);
   await lock(tx, 1);
   await new Promise<void>((resolve) => {
@@ -179,7 +182,7 @@ export async function deadlock({ database, query }: Connected, tx: unknown): Pro
       })
       .catch(() => {});
   });
-  await lock(tx, 2);
+  for (const result of await Promise.allSettled([lock(tx, 2), sibling?.()])) if (result.status === "rejected") throw result.reason;
 }
 
 async function loseConnection({ database, query }: Connected, tx: unknown): Promise<void> {

@@ -37,7 +37,9 @@ const HABITS = [
   [wrapsQueriesOfPg, ["postgres"]],
   [sendsAfterDeadlock, ["mysql"]],
   [losesDeadlock, SERVERS],
+  [writesBehindDeadlock, ["mysql"]],
   [swallowsDeadlock, ["mysql"]],
+  [outlastsPrismasTimeout, ["mysql"]],
   [rollsBackWithTheLibrary, ["mysql"]],
   [breaksTheRestore, ["mysql"]],
   [sendsWithOtherDatabase, ALL],
@@ -234,18 +236,37 @@ async function losesDeadlock(application: Application): Promise<void> {
   assert.deepEqual([calls, await count("accounts")], [4, 3]);
 }
 
-/** MySQL commits each statement that follows a deadlock, so a retry would repeat those statements. */
-async function swallowsDeadlock(application: Application): Promise<void> {
-  const { driver, consume, query, count } = application;
+/** A write is waiting on the connection when a deadlock ends the transaction. If it were committed, the retry would double it. */
+async function writesBehindDeadlock(application: Application): Promise<void> {
+  const { consume, query, count } = application;
   let calls = 0;
-  const consuming = consume(async (_, tx) => {
+  await consume(async (_, tx) => {
+    const write = (): Promise<unknown> => query(tx, "insert into accounts values (1)");
+    await (++calls === 1 ? deadlock(application, tx, write) : write());
+  });
+  assert.deepEqual([calls, await count("accounts")], [4, 3]);
+}
+
+/** The callback catches the error of a deadlock and writes on. The record is retried, and its write is stored once. */
+async function swallowsDeadlock(application: Application): Promise<void> {
+  const { consume, query, count } = application;
+  let calls = 0;
+  await consume(async (_, tx) => {
     if (++calls === 1) await deadlock(application, tx).catch(() => {});
     await query(tx, "insert into accounts values (1)");
   });
-  // Sequelize rejects the statements that follow a deadlock.
-  const isRetried = /sequelize|hand-written/.test(driver);
-  await (isRetried ? consuming : assert.rejects(consuming, /may be applied in part/));
-  assert.equal(await count("accounts"), isRetried ? 3 : calls);
+  assert.equal(await count("accounts"), 3);
+}
+
+/** A query runs far beyond our timeout. Prisma's own timeout must not return the connection before its session is restored. */
+async function outlastsPrismasTimeout({ driver, database, query, ottla }: Application): Promise<void> {
+  if (!driver.endsWith("prisma")) return;
+  const { executor } = database;
+  const { clock } = ottla.context.cluster.host;
+  let sleeping: Promise<unknown> = Promise.resolve();
+  const sleep = (tx: unknown): Promise<unknown> => (sleeping = query(tx, "select sleep(4) as slept"));
+  await assert.rejects(executor.locking(clock, 300, (tx, expired) => executor.runCallback(tx, sleep, expired)));
+  await sleeping.catch(() => {});
 }
 
 /** These libraries return the connection to the pool immediately, while the callback is still running. */

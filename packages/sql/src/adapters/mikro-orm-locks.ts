@@ -4,10 +4,11 @@
 // Flushing instead would harm the application: a flush fails in a lifecycle hook and for an entity that is not complete yet, and it forgets
 // the entities that are persisted while it runs.
 import { groupBy, splitBySize } from "@ottla/runtime";
-import type { Dialect } from "../sql/adapter.ts";
+import type { Dialect, Row, Value } from "../sql/adapter.ts";
 
 const ROWS_PER_STATEMENT = 500;
 
+type Execute = (sql: string, values: Value[]) => Promise<Row[]>;
 type Fields = Readonly<Record<string, unknown>>;
 
 interface Metadata {
@@ -35,6 +36,8 @@ export interface EntityTracker {
     getOriginalEntityData(entity: Entity): Fields | undefined;
   };
   getComparator(): { prepareEntity(entity: Entity): Fields; diffEntities(type: unknown, before: Fields, after: Fields): Fields };
+  /** Before MikroORM 7, `getAll` returns a plain object, whose keys are the names of the classes. */
+  getMetadata(): { getAll(): object };
   getMetadata(type: unknown): Metadata;
   createQueryBuilder(type: unknown, alias: string): QueryBuilder;
 }
@@ -44,28 +47,43 @@ export function changedEntities(em: EntityTracker, ignored: WeakSet<object>): En
   const unitOfWork = em.getUnitOfWork();
   const comparator = em.getComparator();
   const removed = unitOfWork.getRemoveStack();
+  const knowsClasses = em.getMetadata().getAll() instanceof Map;
   return [...new Set([...unitOfWork.getIdentityMap(), ...removed])].filter((entity) => {
     const before = unitOfWork.getOriginalEntityData(entity);
     if (before === undefined || ignored.has(entity)) return false;
     if (removed.has(entity)) return true;
     const metadata = em.getMetadata(entity.constructor);
     if (metadata.readonly === true) return false;
-    const changes = comparator.diffEntities(entity.constructor, before, comparator.prepareEntity(entity));
+    const type = knowsClasses ? entity.constructor : entity.constructor.name;
+    const changes = comparator.diffEntities(type, before, comparator.prepareEntity(entity));
     // The snapshot of a reference that is not loaded lacks the discriminator, which therefore looks changed.
     return Object.keys(changes).some((property) => property !== metadata.root.discriminatorColumn);
   });
 }
 
-export function* lockStatements(em: EntityTracker, dialect: Dialect, entities: Entity[]): Generator<string> {
+export async function lockRows(em: EntityTracker, dialect: Dialect, entities: Entity[], execute: Execute): Promise<void> {
+  const removed = em.getUnitOfWork().getRemoveStack();
   // This is the lock that an UPDATE takes. In Postgres, the FOR UPDATE of `em.lock` would also wait for transactions that refer to the row.
   const lock = dialect === "postgres" ? "for no key update of changed" : "for update";
-  for (const [type, ofType] of groupBy(entities, (entity) => entity.constructor)) {
+  // A flush writes the tables in a fixed order. Locking them in the order of loading would make transactions deadlock that otherwise do not.
+  const types = [...groupBy(entities, (entity) => entity.constructor)].toSorted(([a], [b]) => a.name.localeCompare(b.name, "en"));
+  for (const [type, ofType] of types) {
     const { primaryKeys } = em.getMetadata(type);
     for (const [schema, ofTable] of groupBy(ofType, (entity) => entity["__helper"].getSchema()))
       for (const part of splitBySize(ofTable, ROWS_PER_STATEMENT, () => 1)) {
         const keys = part.map((entity) => Object.fromEntries(primaryKeys.map((property) => [property, entity[property]])));
         const query = em.createQueryBuilder(type, "changed").withSchema(schema).select(primaryKeys).where({ $or: keys });
-        yield `${query.getFormattedQuery()} ${lock}`;
+        const select = query.getFormattedQuery();
+        const onlyDeletes = part.every((entity) => removed.has(entity));
+        if (dialect === "postgres" && onlyDeletes && !(await mayLock(select, execute))) continue;
+        await execute(`${select} ${lock}`, []);
       }
   }
+}
+
+/** In Postgres a row lock needs the UPDATE privilege, which an application that only deletes from the table may lack. */
+async function mayLock(select: string, execute: Execute): Promise<boolean> {
+  const table = / from (.+?) as "changed"/.exec(select)?.[1];
+  if (table === undefined) return true;
+  return (await execute("select 1 where has_any_column_privilege(?, 'update')", [table])).length > 0;
 }

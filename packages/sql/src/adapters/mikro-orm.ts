@@ -3,7 +3,7 @@ import { Database } from "../database.ts";
 import type { Adapter, Row, Value } from "../sql/adapter.ts";
 import { endedError, lend } from "../sql/lending.ts";
 import type { TableOptions } from "../sql/tables.ts";
-import { changedEntities, type EntityTracker, lockStatements } from "./mikro-orm-locks.ts";
+import { changedEntities, type EntityTracker, lockRows } from "./mikro-orm-locks.ts";
 import { requirePrivateFields, requireShape, serverDialect, splitAtPlaceholders } from "./shapes.ts";
 
 interface MikroOrmManager {
@@ -19,7 +19,12 @@ interface MikroOrmManager {
 interface Internals<Tx> {
   /** MikroORM marks this method as internal. It returns the fork of the caller's transaction or request. */
   getContext(validate: false): Tx;
-  getMetadata(): Iterable<{ readonly prototype?: object }>;
+  /** Before MikroORM 7, `getAll` returns a plain object. */
+  getMetadata(): { getAll(): Map<unknown, TypeMetadata> | Record<string, TypeMetadata> };
+}
+
+interface TypeMetadata {
+  readonly prototype?: object;
 }
 
 /** For an `EntityManager` of MikroORM on Postgres or MySQL. `tx` is a fork, which is flushed when the callback returns. */
@@ -32,7 +37,7 @@ export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: Table
     "fromMikroOrm",
     platform.getDefaultSchemaName() === "public" ? "postgres" : isMysql ? "mysql" : "this driver",
   );
-  const begun = new WeakMap<Tx, { readonly context: unknown; isCutOff: boolean }>();
+  const begun = new WeakMap<Tx, { readonly context: unknown; readonly lent: unknown; isCutOff: boolean }>();
   /** The entities whose rows we have locked. A savepoint has its own context, because its rollback releases its locks. */
   const lockedByContext = new WeakMap<object, WeakSet<object>>();
   const contextOf = (tx: Tx): object => {
@@ -50,8 +55,9 @@ export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: Table
         const tx = fork as Tx;
         const state = { context: tx.getTransactionContext(), isCutOff: false };
         if (state.context === undefined) throw new OptionError("database", "Cannot use fromMikroOrm with disableTransactions");
-        begun.set(tx, state);
-        tx.setTransactionContext(lend(state.context, () => state.isCutOff) as never);
+        const lent = lend(state.context, () => state.isCutOff);
+        begun.set(tx, Object.assign(state, { lent }));
+        tx.setTransactionContext(lent as never);
         return callback(tx);
       }),
     query: (tx, sql, values) => execute(tx, splitAtPlaceholders(sql).join("?"), values),
@@ -61,11 +67,11 @@ export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: Table
       const locked = lockedByContext.get(contextOf(tx)) ?? new WeakSet();
       lockedByContext.set(contextOf(tx), locked);
       const changed = changedEntities(tracker, locked);
-      for (const sql of lockStatements(tracker, dialect, changed)) await execute(tx, sql, []);
+      await lockRows(tracker, dialect, changed, (sql, values) => execute(tx, sql, values));
       for (const entity of changed) locked.add(entity);
     },
     isTransaction: (tx) => (tx.getTransactionContext() === undefined ? false : undefined),
-    releasedBy: ["commit", "rollback"],
+    hasBegunAnother: (tx) => tx.getTransactionContext() !== begun.get(tx)?.lent,
     flush: (tx) => tx.flush(),
     cutOff: (tx) => void Object.assign(begun.get(tx) ?? {}, { isCutOff: true }),
   };
@@ -76,7 +82,8 @@ export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: Table
 function requireInternals(em: Internals<unknown>): void {
   requirePrivateFields(em, "fromMikroOrm", ["getContext"]);
   // The metadata also lists types that are not entities, such as embeddables.
-  const prototypes = [...em.getMetadata()].flatMap(({ prototype }) => prototype ?? []);
+  const types = em.getMetadata().getAll();
+  const prototypes = (types instanceof Map ? [...types.values()] : Object.values(types)).flatMap(({ prototype }) => prototype ?? []);
   if (prototypes.length === 0) return;
   // The getter itself works only on an entity, so it is not called here.
   const hasHelper = prototypes.some((prototype) => "__helper" in prototype);

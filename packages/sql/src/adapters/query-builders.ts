@@ -53,7 +53,6 @@ export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql:
     // Unlike `await`, calling `then` starts the query immediately, so it runs before any later query of the application.
     query: async (tx, sql, values) => tx.raw(splitAtPlaceholders(sql).join("?"), values as never).then((result) => rowsOf(dialect, result)),
     isTransaction: (tx) => tx.isTransaction === true && isOpen(tx),
-    releasedBy: ["commit", "rollback"],
   };
   return new Database(adapter, options);
 }
@@ -135,6 +134,8 @@ function rowsOf(dialect: Dialect, result: unknown): Row[] {
   return dialect === "mysql" ? result[0] : result;
 }
 
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+
 interface PrismaTransaction {
   $queryRawUnsafe(sql: string, ...values: Value[]): PromiseLike<unknown>;
   $executeRawUnsafe(sql: string, ...values: Value[]): PromiseLike<unknown>;
@@ -150,9 +151,10 @@ export function fromPrisma<Tx extends PrismaTransaction>(
   watchTransactions(prisma, "$transaction");
   const adapter: Adapter<Tx> = {
     dialect,
-    // By default Prisma ends a transaction after 5 s. Our own timeout must come first, because on MySQL we have to restore the session's
-    // settings before the transaction ends.
-    transaction: (callback, timeoutMs) => prisma.$transaction(callback, { maxWait: timeoutMs, timeout: 10 * timeoutMs }),
+    // By default Prisma ends a transaction after 5 s. On MySQL it must never end one by itself, because it would return the connection to
+    // the pool before we have restored the session.
+    transaction: (callback, timeoutMs) =>
+      prisma.$transaction(callback, { maxWait: timeoutMs, timeout: dialect === "mysql" ? LONGEST_TIMER_MS : 10 * timeoutMs }),
     async query(tx, sql, values) {
       if (hasRows(sql)) return (await tx.$queryRawUnsafe(sql, ...values)) as Row[];
       await tx.$executeRawUnsafe(sql, ...values);

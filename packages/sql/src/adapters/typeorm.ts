@@ -81,7 +81,8 @@ function cutOff(queryRunner: { query(sql: string): Promise<unknown> }, ourValues
 }
 
 function propagationError(): OptionError {
-  const fix = "Pass its function for this data source: fromTypeOrm(dataSource, { runInTransaction })";
+  const fix =
+    "Register this data source with addTransactionalDataSource, and pass the function that begins its transactions: fromTypeOrm(dataSource, { runInTransaction })";
   return new OptionError(
     "runInTransaction",
     `Cannot begin a transaction that typeorm-transactional does not know, because your services would write outside it. ${fix}`,

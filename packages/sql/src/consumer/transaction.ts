@@ -37,6 +37,8 @@ export async function transact<Tx>(
   // The outcome is noted here and not read from the error, because a driver may replace our error by the error of its ROLLBACK.
   const verdict: { rejection?: Outcome; fatal?: SqlError; isWorkDone?: true } = {};
   const onRolledBack = async (tx: Tx, cause?: unknown): Promise<never> => {
+    // In MySQL a retry is safe, because `Syntax.guard` has kept the callback's later statements from being committed.
+    if (!failsAfterError && !isEmbedded) throw cause ?? new Error(`the callback for ${subject} has continued after a rollback`);
     verdict.fatal = brokenError(table, subject, nextOffset, cause);
     // The transaction has ended, so this open claim is committed immediately, like the callback's later statements. It then stops a
     // restarted consumer from repeating those statements.
@@ -54,11 +56,7 @@ export async function transact<Tx>(
         if (!isCausedByWrites(failure) && !isDenied(failure)) throw error;
       });
       // SQLite itself rolls back after some errors.
-      if (row !== undefined && row.claim !== claim && !isEmbedded) {
-        // So does MySQL after a deadlock. That is retried, even if the callback has replaced the error with one of its own.
-        if (!failsAfterError) throw error;
-        await onRolledBack(tx, error);
-      }
+      if (row !== undefined && row.claim !== claim && !isEmbedded) await onRolledBack(tx, error);
       if (!isTransient(error) && !(error instanceof SqlError)) verdict.rejection = { kind: "rejected", error };
       throw error;
     }
@@ -90,7 +88,7 @@ export async function transact<Tx>(
 
 function brokenError(table: string, subject: string, offset: number, cause?: unknown): SqlError {
   const why = `a callback has run on after a COMMIT or ROLLBACK of its transaction, so the records from offset ${offset} on may be applied in part`;
-  const fix = `Undo those writes, use savepoints in the callback and let it throw after a deadlock, and run: update ${table} set claim = null where claim like 'open %'`;
+  const fix = `Undo those writes, use savepoints in the callback, and run: update ${table} set claim = null where claim like 'open %'`;
   return new SqlError("INVALID_STATE", `Cannot continue ${subject}: ${why}. ${fix}`, { cause });
 }
 

@@ -29,11 +29,14 @@ export interface Adapter<Tx> {
    * @internal */
   lockChanges?(tx: Tx): Promise<void>;
   /**
-   * The methods of `tx` that can return its connection to the pool before the callback has ended. We restore the session before they run.
-   * If an adapter has no such list, we cannot be sure to restore the session in time, and so we do not change it.
+   * The methods of `tx` that can return its connection to the pool before the callback has ended; by default both. We restore the session
+   * before they run.
    * @internal
    */
-  readonly releasedBy?: readonly string[];
+  readonly releasedBy?: readonly ("commit" | "rollback")[];
+  /** True if the callback has begun another transaction on `tx`, so that the methods of `releasedBy` now end that one.
+   * @internal */
+  hasBegunAnother?(tx: Tx): boolean;
   /** Writes the changes that a unit of work has collected.
    * @internal */
   flush?(tx: Tx): Promise<void>;

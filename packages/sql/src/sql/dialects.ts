@@ -41,14 +41,22 @@ export interface Syntax {
   /** The beginnings of an UPDATE and a DELETE for rows that are listed by id. */
   updateByIds(table: string): string;
   deleteByIds(table: string): string;
-  /** Makes the server end a transaction that takes our locks if this process freezes or its machine is lost. Null without a server. */
-  readonly idleLimit: IdleLimit | null;
+  /** The settings for a transaction that takes our locks. Null without a server. */
+  readonly guard: Guard | null;
 }
 
-interface IdleLimit {
+interface Guard {
+  /** Makes the server end the transaction if it is idle for this long, because this process has frozen or its machine is lost. */
   set(timeoutMs: number): string;
-  /** For a limit that outlasts the transaction: the statement that restores the session, and the statement that closes its connection. */
-  readonly undo?: { readonly restore: string; readonly disconnect: string };
+  /** Only for settings that outlast the transaction. */
+  readonly undo?: Undo;
+}
+
+export interface Undo {
+  /** Restores the session. It would commit an open transaction. */
+  readonly restore: string;
+  /** Closes the connection on which it runs. */
+  readonly disconnect: string;
 }
 
 const BY_IDS = { updateByIds: (table: string) => `update ${table}`, deleteByIds: (table: string) => `delete from ${table}` };
@@ -85,7 +93,7 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     isEmbedded: false,
     ...BY_IDS,
     // The timeouts are not set in PGlite, where such a timeout blocks the whole process.
-    idleLimit: {
+    guard: {
       set: (timeoutMs) => `select set_config('idle_in_transaction_session_timeout', '${timeoutMs}', true) as idle,
           set_config('lock_timeout', coalesce(nullif(current_setting('lock_timeout'), '0'), '${timeoutMs}'), true) as locks
           where version() not ilike '%emscripten%'`,
@@ -114,10 +122,12 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     // Without the hint, MySQL would scan a small table, and so wait for the locked rows of every open transaction.
     updateByIds: (table) => `update ${table} force index (primary)`,
     deleteByIds: (table) => `delete ${table} from ${table} force index (primary)`,
-    // MySQL has no setting that ends with the transaction.
-    idleLimit: {
-      set: (timeoutMs) => `set @ottla_wait = @@wait_timeout, session wait_timeout = ${Math.ceil(timeoutMs / 1000)}`,
-      undo: { restore: "set session wait_timeout = @ottla_wait", disconnect: "kill connection_id()" },
+    // MySQL has no setting that ends with the transaction. Autocommit is turned off because a deadlock ends the transaction: the server
+    // would then commit each statement that was waiting behind the deadlock, and our retry would repeat those statements.
+    guard: {
+      set: (timeoutMs) =>
+        `set @ottla_autocommit = @@autocommit, @ottla_wait = @@wait_timeout, autocommit = 0, session wait_timeout = ${Math.ceil(timeoutMs / 1000)}`,
+      undo: { restore: "set autocommit = @ottla_autocommit, session wait_timeout = @ottla_wait", disconnect: "kill connection_id()" },
     },
   },
   sqlite: {
@@ -138,6 +148,6 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     failsAfterError: false,
     isEmbedded: true,
     ...BY_IDS,
-    idleLimit: null,
+    guard: null,
   },
 };

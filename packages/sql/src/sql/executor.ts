@@ -4,8 +4,9 @@ import { type Adapter, type Bind, hasRows, type Row, type Value } from "./adapte
 import { textOrNull } from "./columns.ts";
 import { SYNTAX, type Syntax, type TableNames } from "./dialects.ts";
 import { describe, isMissingTable } from "./failures.ts";
+import { hasChangedSession, withGuard } from "./guard.ts";
 import { endedError, lend, runReturned } from "./lending.ts";
-import { intercept, trackSend } from "./open-transactions.ts";
+import { trackSend } from "./open-transactions.ts";
 import { type TableOptions, Tables } from "./tables.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
@@ -147,8 +148,9 @@ export class Executor<Tx> {
   isTransaction(tx: Tx): boolean | undefined {
     const owned = this.#owned.get(tx);
     const known = this.adapter.isTransaction?.(tx) ?? (owned && true);
-    // In MySQL, an earlier statement may still be running and end the transaction with a deadlock, without the driver's knowledge.
-    const mayEndUnnoticed = !this.syntax.failsAfterError && !this.syntax.isEmbedded;
+    // In MySQL, an earlier statement may still be running and end the transaction with a deadlock, without the driver's knowledge. That
+    // is harmless while our guard has turned autocommit off.
+    const mayEndUnnoticed = !this.syntax.failsAfterError && !this.syntax.isEmbedded && !hasChangedSession(tx as object);
     return known === true && mayEndUnnoticed ? undefined : known;
   }
 
@@ -176,38 +178,12 @@ export class Executor<Tx> {
   /** {@link timed}, for a transaction that takes locks for which other processes may wait. */
   locking<T>(clock: Clock, timeoutMs: number, work: (tx: Tx, expired: AbortSignal) => Promise<T>): Promise<T> {
     return this.timed(clock, timeoutMs, (tx, expired) =>
-      this.#withIdleLimit(tx, timeoutMs + SERVER_GRACE_MS, async () => {
+      withGuard(this.adapter, tx, timeoutMs + SERVER_GRACE_MS, async () => {
         const result = await work(tx, expired);
         expired.throwIfAborted();
         return result;
       }),
     );
-  }
-
-  /** A connection whose session is changed here returns to its pool only after the server has confirmed the restore, or is closed. */
-  async #withIdleLimit<T>(tx: Tx, limitMs: number, work: () => Promise<T>): Promise<T> {
-    const { idleLimit } = this.syntax;
-    const { releasedBy } = this.adapter;
-    const run = (sql: string): Promise<unknown> => this.adapter.query(tx, sql, []);
-    if (idleLimit === null) return await work();
-    const { undo } = idleLimit;
-    if (undo === undefined) return await run(idleLimit.set(limitMs)).then(work);
-    if (releasedBy === undefined) return await work();
-    let restoring: Promise<unknown> | null = null;
-    const restore = (): Promise<unknown> =>
-      (restoring ??= run(undo.restore)
-        .catch(() => run(undo.disconnect))
-        .catch(() => {})); // a statement that closes its own connection fails
-    for (const method of releasedBy) intercept(tx as object, method, (call, args) => restore().then(() => call(args)));
-    try {
-      await run(idleLimit.set(limitMs));
-      const result = await work();
-      // The driver would commit only after the restore, and a process that froze in between would keep its locks.
-      await run("commit");
-      return result;
-    } finally {
-      await restore();
-    }
   }
 
   #requireOwned(tx: Tx): Owned {
