@@ -167,7 +167,7 @@ export class DeadLetters {
       `dead letters ${group} ${topic}`,
       { group, topic, partition, offsets },
       () =>
-        `Share group "${group}" has given up ${dead.length} records of partition ${partition} of topic "${topic}", which could not be written to its dead-letter topic: ${messageOf(error)}`,
+        `Share group "${group}" has dropped ${dead.length} records of partition ${partition} of topic "${topic}", which could not be written to its dead-letter topic: ${messageOf(error)}`,
     );
   }
 }

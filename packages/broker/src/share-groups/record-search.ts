@@ -149,7 +149,7 @@ export class RecordSearch {
     const fields = { group: this.#group, topic, partition, offset: baseOffset, lastOffset, isCorrupt };
     const records = `offsets ${baseOffset} to ${lastOffset} of partition ${partition} of topic "${topic}"`;
     if (isCorrupt)
-      return logger.error(fields, `Share group "${this.#group}" gives up ${records}, because their batch is corrupt: ${reason}`);
+      return logger.error(fields, `Share group "${this.#group}" cannot deliver ${records}, because their batch is corrupt: ${reason}`);
     if (clock.monotonicMs() - this.#reportedMs < REPORT_UNOPENED_EVERY_MS) return;
     this.#reportedMs = clock.monotonicMs();
     logger.error(
