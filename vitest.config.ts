@@ -44,7 +44,8 @@ const processes = [
 /** The tests of the client's behavior on simulated nodes. The project "kafka" runs them again, over the Kafka protocol. */
 const eachProtocol = [
   "test/cluster/{attempts,backlog-on-slow-links,closing,codec-steps,deleted-topic,group-members,no-fixed-waits,progress,request-size,restore,schedules,three-nodes,transactions}.test.ts",
-  "test/sql/*.test.ts",
+  // Job workers need gRPC.
+  "test/sql/!(job-status).test.ts",
 ];
 
 // Of a sweep, which fails a disk at each operation, flips each bit or draws seeds, a project takes one case in SWEEP_STRIDE. The mode "long"

@@ -4,7 +4,6 @@ import { json, topic } from "@ottla/client";
 import { createOutbox } from "@ottla/sql";
 import { transformSync } from "esbuild";
 import { expect, test } from "vitest";
-import { PROTOCOL } from "../cluster/protocol.test.kit.ts";
 import { usePGlite, world } from "./sql.test.kit.ts";
 
 interface Recipe {
@@ -23,8 +22,7 @@ function startRecipe(scope: Readonly<Record<string, unknown>>): Recipe {
   return new Function(...Object.keys(scope), `${code}; return { enqueue, cancel, workers };`)(...Object.values(scope));
 }
 
-// Share groups need gRPC.
-test.runIf(PROTOCOL === "grpc")("a row for each job deduplicates jobs, tells their status, and cancels those that wait", async () => {
+test("a row for each job deduplicates jobs, tells their status, and cancels those that wait", async () => {
   await using w = await world();
   await w.create("exports", "exports-failed");
   await w.pglite.exec(block("sql"));
