@@ -78,7 +78,7 @@ test("a take-over by the wrong cluster deletes nothing while the other runs", as
   expect(dataKeys(at)).toEqual(expect.arrayContaining(before));
 });
 
-test("a copy made before the cluster moved to a new store yields that store to the cluster, even if the old claim was copied there again", async () => {
+test("an older staging copy does not take over the cluster's new object store, even if the old store's ownership records were copied there", async () => {
   await using at = await copied();
   at.copyStore(OTHER);
   await at.startNode(1, { "remote.storage.url": OTHER });

@@ -29,7 +29,10 @@ export class LockHandover {
     this.#awaited.delete(member);
   }
 
-  /** Call this when a member tries to reclaim locks. The leader may be unable to read their records yet, and the member then tries again. */
+  /**
+   * Restarts the wait. Call this with each request to reclaim locks: the request fails while the leader cannot read the locked records yet,
+   * and no other member may get those records before the retry arrives.
+   */
   prolong(nowMs: number): void {
     this.#endMs = Math.min(nowMs + WAIT_MS, this.#latestEndMs);
   }

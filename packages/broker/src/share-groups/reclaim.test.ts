@@ -32,7 +32,7 @@ test("if a stale member reclaims a record first, the member with the later deliv
   expect([state.firstNotHeld("stale", 0, 0), state.firstNotHeld("current", 0, 0)]).toEqual([0, null]);
 });
 
-test("a member may reclaim more locks than the partition allows, and may repeat a request", () => {
+test("a new leader gives a member its locks back even beyond share.partition.max.record.locks, and again for a retried request", () => {
   const state = restored();
   expect([0, 1, 2, 1].map((offset) => reclaims(state, "one", offset, 2))).toEqual([true, true, true, true]);
 });

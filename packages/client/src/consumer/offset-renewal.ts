@@ -5,11 +5,11 @@ import { OffsetRetention } from "./offset-retention.ts";
 import type { Partition } from "./partition.ts";
 
 /**
- * The time until the first round, whose offsets may be about to expire, and until the next one after a round that failed or found no quiet
- * partition. It suits the lowest `offsets.retention.minutes`.
+ * The delay of the first round of renewals, and of the round after one that failed or found no quiet partition. It is short, because the
+ * offsets may be about to expire, and `offsets.retention.minutes` can be as low as 1.
  */
 const MIN_INTERVAL_MS = 20_000;
-/** So when a consumer stops, its offsets have nearly all of a long retention time left. */
+/** The longest time between two rounds. It is far below the usual retention, so a stopped consumer's offsets last nearly all of that. */
 const MAX_INTERVAL_MS = 3_600_000;
 /** An offset is renewed at most two intervals after its commit. */
 const INTERVALS_PER_RETENTION = 3;

@@ -21,7 +21,7 @@ test("received returns the records of a typed topic with its types, and none bef
   expectTypeOf(program.received(views)).toEqualTypeOf(program.received<number>("views"));
 });
 
-test("received throws for a topic that the program never writes to, and names those that it does", () => {
+test("received() throws for a topic that the topology never writes to, and lists the topology's output topics", () => {
   const program = countViews();
   expect(() => program.received("veiws")).toThrow('the topic "veiws", because the program never writes to it; it writes to "views"');
   expect(() => program.received(visits)).toThrow('the topic "visits", because the program never writes to it');

@@ -296,7 +296,7 @@ test("an operator can correct a transaction's outcome in a gap that was given up
   expect(await consume(await restart(rig))).toEqual({ offsets: [0, 3], failed: [] });
 });
 
-test("a gap that was given up under an earlier release hides no later records, and its lost marker can be added afterwards", async () => {
+test("if an earlier release accepted the loss of offsets with an end marker, later records stay readable and the marker can still be added", async () => {
   const { rig } = await withDamage([2], { hasSnapshot: true });
   await rig.run(rig.partition.log.acceptLoss());
   expect(await consume(rig)).toEqual({ offsets: [0, 3], failed: [] });
