@@ -1,4 +1,4 @@
-import { getEventListeners } from "node:events";
+import { getEventListeners, setMaxListeners } from "node:events";
 import { memoryHost, NetworkError, type Reason, silentLogger } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
@@ -39,6 +39,7 @@ function rig(isHeard: () => boolean = () => false) {
     pass: (ms: number) => clock.advance(ms),
     connect() {
       const connection = new AbortController();
+      setMaxListeners(0, connection.signal); // as the broker does for the signal of a real connection
       return {
         listeners: () => getEventListeners(connection.signal, "abort").length,
         beat: (o: Partial<pb.ConsumerHeartbeatCall> = {}) => connections.recordHeartbeat(components, connection, { ...call, ...o }),
