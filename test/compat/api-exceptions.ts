@@ -24,8 +24,9 @@ export const apiExceptions: readonly ApiException[] = [
   },
   {
     apis: ["AddPartitionsToTxn"],
-    difference: "Versions 4 and 5 need the producer's permissions, where Kafka requires `ClusterAction`. They may name 1,000 transactions.",
-    reason: "Kafka means these versions for its brokers, but @platformatic/kafka sends them too.",
+    difference:
+      "Versions 4 and 5 need the producer's permissions, where Kafka requires `ClusterAction`. One request may name at most 1,000 transactions.",
+    reason: "In Kafka these versions are meant for requests between brokers, but @platformatic/kafka sends them too.",
   },
   {
     apis: ["CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken", "DescribeDelegationToken"],

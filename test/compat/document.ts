@@ -48,7 +48,7 @@ An option names the part of \`npm run suite compat --\` that tests the tool. All
 
 ## APIs and versions
 
-A broker serves every API that Kafka ${RECORDED_KAFKA_VERSION} lists in ApiVersions, in each of its versions. Tools that guess the release from that list, such as those built on franz-go, take it for Kafka 4.4. Where Ottla lacks a feature, it responds as Kafka does with that feature turned off. These are the exceptions:
+A broker serves every API that Kafka ${RECORDED_KAFKA_VERSION} lists in ApiVersions, in each of its versions. Tools that guess the release from that list, such as those built on franz-go, identify the broker as Kafka 4.4. Where Ottla lacks a feature, it responds as Kafka does with that feature turned off. These are the exceptions:
 
 ${exceptionTable}
 
