@@ -1,5 +1,6 @@
-// MikroORM writes the changes of entities when it flushes, which is usually after the application's sends. Two transactions that change one
-// entity would then send in one order and update in the other. So a send first locks the rows that the flush is going to write.
+// MikroORM writes the changes of entities when it flushes, which is usually after the application's sends. Two transactions that change the
+// same entity could then send their records in one order and update the row in the opposite order. So a send first locks the rows that the
+// flush is going to write.
 //
 // Flushing instead would harm the application: a flush fails in a lifecycle hook and for an entity that is not complete yet, and it forgets
 // the entities that are persisted while it runs.
@@ -56,7 +57,7 @@ export function changedEntities(em: EntityTracker, ignored: WeakSet<object>): En
     if (metadata.readonly === true) return false;
     const type = knowsClasses ? entity.constructor : entity.constructor.name;
     const changes = comparator.diffEntities(type, before, comparator.prepareEntity(entity));
-    // The snapshot of a reference that is not loaded lacks the discriminator, which therefore looks changed.
+    // For a reference whose entity is not loaded, `before` lacks the discriminator column, so that column only looks changed.
     return Object.keys(changes).some((property) => property !== metadata.root.discriminatorColumn);
   });
 }
@@ -65,7 +66,8 @@ export async function lockRows(em: EntityTracker, dialect: Dialect, entities: En
   const removed = em.getUnitOfWork().getRemoveStack();
   // This is the lock that an UPDATE takes. In Postgres, the FOR UPDATE of `em.lock` would also wait for transactions that refer to the row.
   const lock = dialect === "postgres" ? "for no key update of changed" : "for update";
-  // A flush writes the tables in a fixed order. Locking them in the order of loading would make transactions deadlock that otherwise do not.
+  // A flush writes the tables in a fixed order. The locks need a fixed order too, or two transactions that have loaded their entities in
+  // different orders could deadlock.
   const types = [...groupBy(entities, (entity) => entity.constructor)].toSorted(([a], [b]) => a.name.localeCompare(b.name, "en"));
   for (const [type, ofType] of types) {
     const { primaryKeys } = em.getMetadata(type);

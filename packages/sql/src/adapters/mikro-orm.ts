@@ -15,7 +15,7 @@ interface MikroOrmManager {
   setTransactionContext(context: never): void;
 }
 
-/** What the adapter uses beyond {@link MikroOrmManager}, which is part of our public types. */
+/** Further methods that the adapter uses. They are kept out of {@link MikroOrmManager}, because that is part of our public types. */
 interface Internals<Tx> {
   /** MikroORM marks this method as internal. It returns the fork of the caller's transaction or request. */
   getContext(validate: false): Tx;
@@ -38,7 +38,10 @@ export function fromMikroOrm<Tx extends MikroOrmManager>(em: Tx, options?: Table
     platform.getDefaultSchemaName() === "public" ? "postgres" : isMysql ? "mysql" : "this driver",
   );
   const begun = new WeakMap<Tx, { readonly context: unknown; readonly lent: unknown; isCutOff: boolean }>();
-  /** The entities whose rows we have locked. A savepoint has its own context, because its rollback releases its locks. */
+  /**
+   * The entities whose rows we have locked, by MikroORM's transaction context. A savepoint has a context of its own, so the locks that its
+   * rollback releases are forgotten with it.
+   */
   const lockedByContext = new WeakMap<object, WeakSet<object>>();
   const contextOf = (tx: Tx): object => {
     const context = begun.get(tx)?.context ?? tx.getTransactionContext();
@@ -85,7 +88,7 @@ function requireInternals(em: Internals<unknown>): void {
   const types = em.getMetadata().getAll();
   const prototypes = (types instanceof Map ? [...types.values()] : Object.values(types)).flatMap(({ prototype }) => prototype ?? []);
   if (prototypes.length === 0) return;
-  // The getter itself works only on an entity, so it is not called here.
+  // `__helper` is a getter that works only on an entity, so this only checks that it exists.
   const hasHelper = prototypes.some((prototype) => "__helper" in prototype);
   requirePrivateFields({ __helper: hasHelper || undefined }, "fromMikroOrm", ["__helper"]);
 }

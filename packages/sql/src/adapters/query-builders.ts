@@ -92,7 +92,7 @@ export function fromDrizzle<Tx extends { execute(query: never): PromiseLike<unkn
     transaction: (callback) => drizzleTransaction(primary, callback),
     query: async (tx, text, values) => rowsOf(dialect, await tx.execute(sql(splitAtPlaceholders(text), ...values) as never)),
     isTransaction: (tx) => "rollback" in tx && isOpen(tx),
-    // Drizzle's `tx.rollback()` only throws.
+    // Drizzle's `tx.rollback()` only throws an error, and does not release the connection.
     releasedBy: [],
   };
   return new Database(adapter, options);

@@ -27,7 +27,7 @@ export function fromSequelize<Tx extends { rollback(): Promise<void> }>(
     isTransaction: (tx) => "rollback" in tx && isOpen(tx),
     // After a deadlock in MySQL, Sequelize itself calls `rollback`, while the callback is still running.
     releasedBy: ["commit", "rollback"],
-    // Sequelize rejects every query of a transaction from the moment at which it issues the ROLLBACK.
+    // There is nothing to do: once Sequelize has issued the ROLLBACK, it rejects every further query of the transaction.
     cutOff() {},
   };
   return new Database(adapter, options);

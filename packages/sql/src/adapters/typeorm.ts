@@ -18,7 +18,8 @@ interface Repositories<Tx> {
 
 export interface TypeOrmOptions extends TableOptions {
   /**
-   * The function of this name from typeorm-transactional, if you use that. `@Transactional()` methods then join a callback's transaction.
+   * If you use typeorm-transactional, pass its function `runInTransaction`. The `@Transactional()` methods that a callback calls then join
+   * the callback's transaction.
    */
   readonly runInTransaction?: (callback: () => Promise<unknown>, options: never) => Promise<unknown>;
 }
@@ -41,7 +42,8 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
         return await manager.transaction((tx) => callback(tx as Tx));
       }
       const inContext = (): Promise<T> => {
-        // With the option `patch: false`, only repositories know the current transaction. A repository needs no entity for that.
+        // With typeorm-transactional's option `patch: false`, only a repository knows the current transaction. Any repository does, even
+        // one for a name that is not an entity.
         const tx = (manager as Tx & Repositories<Tx>).getRepository("@ottla/sql").manager;
         return tx.queryRunner?.isTransactionActive === true ? callback(tx) : Promise.reject(propagationError());
       };
@@ -51,7 +53,8 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
       ourValues.add(values);
       return (await tx.query(sql, values)) as Row[];
     },
-    // A TypeORM subscriber may still send between the end of the callback and the commit. So after the callback, the server is asked.
+    // A TypeORM subscriber may still send between the end of the callback and the commit. So after the callback this returns undefined,
+    // which makes the send ask the server.
     isTransaction: (tx) => tx.queryRunner?.isTransactionActive === true && (isOpen(tx) || undefined),
     releasedBy: [],
     cutOff: ({ queryRunner }) => cutOff(Object(queryRunner), ourValues),
@@ -62,7 +65,7 @@ export function fromTypeOrm<Tx extends TypeOrmManager>(
 /**
  * Makes the further queries of a failed callback fail. They can reach the transaction without calling a method of `tx`, so a stand-in (see
  * `lend`) could not stop them. The query runner belongs to this one transaction, so the connection itself is not changed.
- * @param ourValues the values of this package's own statements, which still run
+ * @param ourValues the parameter arrays of this package's own statements, by which those statements are recognized and still allowed
  */
 function cutOff(queryRunner: { query(sql: string): Promise<unknown> }, ourValues: WeakSet<object>): void {
   let isRolledBack = false;

@@ -22,15 +22,18 @@ export interface Adapter<Tx> {
   /** For a driver whose `tx` is the shared connection: true if the open transaction is not that of the calling code.
    * @internal */
   isCallerOutside?(): boolean;
-  /** For a library whose shared `tx` finds the caller's transaction by itself: returns the `tx` of that transaction alone.
-   * @internal */
+  /**
+   * Some libraries have one shared object, such as MikroORM's `orm.em`, that stands for the transaction of whoever calls it. Given that
+   * object, this returns the `tx` that belongs only to the caller's transaction.
+   * @internal
+   */
   resolve?(tx: Tx): Tx;
   /** Locks the rows that a unit of work has changed but not written yet. Called before a send inserts its rows.
    * @internal */
   lockChanges?(tx: Tx): Promise<void>;
   /**
-   * The methods of `tx` that can return its connection to the pool before the callback has ended; by default both. We restore the session
-   * before they run.
+   * The methods of `tx` that can return its connection to the pool before the callback has ended; by default `commit` and `rollback`. The
+   * session's settings are restored before these methods run (see guard.ts).
    * @internal
    */
   readonly releasedBy?: readonly ("commit" | "rollback")[];

@@ -48,12 +48,12 @@ export interface Syntax {
 interface Guard {
   /** Makes the server end the transaction if it is idle for this long, because this process has frozen or its machine is lost. */
   set(timeoutMs: number): string;
-  /** Only for settings that outlast the transaction. */
+  /** How to undo `set`. Absent if the settings end with the transaction. */
   readonly undo?: Undo;
 }
 
 export interface Undo {
-  /** Restores the session. It would commit an open transaction. */
+  /** Restores the session's settings. It must run after the transaction has ended, because it would commit an open transaction. */
   readonly restore: string;
   /** Closes the connection on which it runs. */
   readonly disconnect: string;
@@ -122,8 +122,9 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     // Without the hint, MySQL would scan a small table, and so wait for the locked rows of every open transaction.
     updateByIds: (table) => `update ${table} force index (primary)`,
     deleteByIds: (table) => `delete ${table} from ${table} force index (primary)`,
-    // MySQL has no setting that ends with the transaction. Autocommit is turned off because a deadlock ends the transaction: the server
-    // would then commit each statement that was waiting behind the deadlock, and our retry would repeat those statements.
+    // MySQL has no setting that ends with the transaction. Autocommit is turned off because a deadlock ends the transaction: with
+    // autocommit, the server would then commit each statement that was still queued on the connection, and our retry would repeat those
+    // statements.
     guard: {
       set: (timeoutMs) =>
         `set @ottla_autocommit = @@autocommit, @ottla_wait = @@wait_timeout, autocommit = 0, session wait_timeout = ${Math.ceil(timeoutMs / 1000)}`,

@@ -1,5 +1,6 @@
-// Applies `Syntax.guard` to a transaction. The connection belongs to the application, so if we change its session, it returns to the pool
-// only after the server has confirmed the restore. Otherwise we close it.
+// Applies `Syntax.guard` to a transaction, so that the server ends the transaction if this process freezes. In MySQL that changes settings
+// of the session. The connection belongs to the application, so it returns to the pool only after the server has confirmed that the
+// settings are restored. If restoring them fails, we close the connection.
 import type { Adapter } from "./adapter.ts";
 import { SYNTAX, type Undo } from "./dialects.ts";
 import { intercept } from "./open-transactions.ts";
@@ -23,7 +24,8 @@ export async function withGuard<Tx, T>(adapter: Adapter<Tx>, tx: Tx, limitMs: nu
   try {
     await run(guard.set(limitMs));
     const result = await work();
-    // The driver would commit only after the restore, and a process that froze in between would keep its locks.
+    // We commit here and do not leave that to the driver. The driver's commit comes after the idle timeout has been restored, so a process
+    // that froze between the two would keep its locks.
     await run("commit");
     await session.restoreAfterCommit();
     return result;
@@ -62,7 +64,7 @@ class ChangedSession {
     return this.#restoreWith(["rollback", this.#undo.restore, "rollback and chain"]);
   }
 
-  /** For a callback that calls `tx.commit()`. */
+  /** Commits and restores the session when the callback itself calls `tx.commit()`. */
   commitEarly(): Promise<unknown> {
     return this.#restoreWith(["commit", this.#undo.restore, "commit and chain"]);
   }

@@ -59,7 +59,7 @@ export class Tables {
     return `insert into ${table} (id, name, batch, digest) values (1, ${randomHex}, 0, '') ${unlessPresent("id")}`;
   }
 
-  /** @param existing the names of the tables and indexes that the schema has, which are left out */
+  /** @param existing the names of the tables and indexes that exist already; no statements are returned for them */
   statements(only?: TableSet, existing: ReadonlySet<string> = new Set()): string[] {
     const unlessExisting = (name: string, statement: string): string[] => (existing.has(this.#prefix + name) ? [] : [statement]);
     const { types, tableOptions, hasPartialIndexes, createSchema, quote } = SYNTAX[this.#dialect];
