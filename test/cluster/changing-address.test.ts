@@ -18,7 +18,7 @@ test("a client that bootstraps at localhost logs no warning while brokers name e
   await producer.send("orders", { value: "tea" });
   for await (const _ of consumer) {
     if (++sent === 6) break;
-    // Each refresh goes to another broker, which has its own name for itself.
+    // Each refresh goes to another broker, which calls itself localhost and the other brokers 127.0.0.1.
     const connection = ottla.context.cluster.connection(1 + (sent % 3));
     if (connection !== undefined) connection.demotion = sent;
     await metadata.refresh();

@@ -64,7 +64,7 @@ describe.each([
     expect(message).not.toContain(FULL_DISK);
   });
 
-  test("a transaction that gives up waiting for its turn names what held up the open one", async () => {
+  test("a transaction that times out waiting for its turn names the open transaction's error", async () => {
     await using w = await start(port);
     const producer = await w.producerOnFullDisk({ transactionalId: "p", deliveryTimeoutMs: 5_000 });
     const first = producer.transaction((tx) => tx.send("t", { value: "a" })).catch(() => {});

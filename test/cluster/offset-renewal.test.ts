@@ -48,7 +48,7 @@ describe.each([
     expect(new Set((await watchOffset(3, {})).map((each) => each?.commitTimeMs)).size).toBe(1);
   });
 
-  test("does not make an offset that a mirror has copied the group's own", async () => {
+  test("does not renew an offset that a mirror has copied", async () => {
     expect(await watchOffset(1, { isCopied: true })).toMatchObject([{ offset: 0, copied: true }]);
   });
 });

@@ -278,7 +278,7 @@ test("after a restore from a backup, a running schedule continues from the last 
   expect([sent.filter((seconds) => seconds <= 50), sent.at(-1)]).toEqual([[10, 20], 120]);
 });
 
-test("during a deploy the old version's times hold until it stops, and the new version makes up for none of its own", async () => {
+test("during a deploy the old version's times hold until it stops, and the new version sends no tick for the time before", async () => {
   await using w = await world();
   const old = w.start("old", { schedule: { name: "report", everyMs: 60_000 } });
   await w.until(8);

@@ -25,7 +25,7 @@ test(
   },
 );
 
-test("franz-go takes the broker for Kafka 4.0 or later", async ({ skip }) => {
+test("franz-go identifies the broker as Kafka 4.0 or later", async ({ skip }) => {
   const under = nodesUnderTest(1);
   const why = under.whyNot ?? whyNot.goVersionGuess();
   if (why !== null) return skip(why);

@@ -105,7 +105,7 @@ async function run(): Promise<Verdict> {
 async function killProcesses(cluster: ClusterProcesses): Promise<void> {
   const victims = [...cluster.nodeIds, ...processNames];
   for (let kill = 1; kill <= kills; kill += 1) {
-    // A kill proves something only while jobs are done.
+    // A kill tests something only while workers are running jobs.
     await progress();
     await delay(random(1_000));
     // Nodes and workers take turns.

@@ -69,7 +69,7 @@ describe.each<Protocol>(["grpc", "kafka"])("over %s", (protocol) => {
     await expect(send(ottla)).resolves.toBeDefined();
   });
 
-  test("the console reads a page of records, which another thread does, with certificates that can be renewed", async () => {
+  test("the console's thread reads a page of records when the client's certificates are renewable", async () => {
     const flags = { bootstrap: addressOf(mutual), tlsCa: files.trusted, tlsCert: await files.write("client", {}) };
     await using ottla = command(mutual, flags);
     await send(ottla);

@@ -1,6 +1,6 @@
 import type { Logger } from "@ottla/host";
 
-/** Kafka's names of the log levels, from the most verbose to the least. Ottla writes no entries of the first and the last. */
+/** Kafka's names of the log levels, from the most verbose to the least. Ottla writes no entries at TRACE or FATAL. */
 export const logLevelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"] as const;
 export type LogLevelName = (typeof logLevelNames)[number];
 

@@ -226,9 +226,9 @@ export class Ottla implements AsyncDisposable {
 
   /**
    * Closes the consumers and schedules, which finish their running callbacks and commit; then the producers, which flush; then the
-   * connections. Callbacks can use the client and its producers until they have finished. Running jobs are waited for however long they
-   * take, a tick for its `timeoutMs`, and other callbacks for 30 s. The flush ends early once no broker has responded for 20 s. A process
-   * does not exit while it has an open client.
+   * connections. Callbacks can use the client and its producers until they have finished. The client waits for running jobs however long
+   * they take, for a tick up to its `timeoutMs`, and for other callbacks up to 30 s. The flush ends early once no broker has responded for
+   * 20 s. A process does not exit while it has an open client.
    *
    * If one of those callbacks awaits `close`, it resolves immediately, and the client closes when the callback has finished.
    */

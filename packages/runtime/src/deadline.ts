@@ -76,7 +76,10 @@ function timeoutError(message: string): Error {
 /** The errors of deadlines that name no cause yet. The reason of any other signal belongs to the application, and is never changed. */
 const unexplained = new WeakSet<Error>();
 
-/** Adds to the message of a timeout the last error that was retried during the wait, unless that is null or undefined. */
+/**
+ * Appends `lastError`, the last error that was retried during a wait, to the message of that wait's timeout. Without such an error, the
+ * message is unchanged.
+ */
 export function withLastError(message: string, lastError: unknown): string {
   if (lastError === null || lastError === undefined) return message;
   const text = messageOf(lastError);
@@ -84,9 +87,10 @@ export function withLastError(message: string, lastError: unknown): string {
 }
 
 /**
- * For a loop that retries until `signal` aborts. If a deadline aborts it before the result is disposed, the deadline's error gets the
- * loop's last error, in its message and as its `cause`. The error is changed in place, because the owner of the deadline gets it from the
- * signal, often without waiting for the loop. If several loops share a deadline, the first one that has an error explains it.
+ * Makes a timeout name the last error of a loop that retries until `signal` aborts. If a deadline aborts the signal, the loop's last error
+ * is added to the deadline's error, in its message and as its `cause`. Dispose of the result when the loop ends. The deadline's error is
+ * changed in place, because the owner of the deadline gets it from the signal, often without waiting for the loop. If several loops share a
+ * deadline, the first loop that has an error explains the timeout.
  */
 export function explainTimeout(signal: AbortSignal | undefined, lastError: () => unknown): Disposable {
   if (signal === undefined) return { [Symbol.dispose]: () => {} };

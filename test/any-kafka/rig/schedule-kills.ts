@@ -45,7 +45,8 @@ export async function expectEachTickOnceDespiteKills(bootstrap: string, topic: s
       const cycleStartMs = performance.now();
       const active = await nextTick();
       if (round === rounds) break;
-      // The kill may fall anywhere in the next cycle, however slow the machine is. Every second one aims at the transaction and its commit.
+      // The kill may fall anywhere in the next cycle, however slow the machine is. Every second kill falls in the first quarter of the
+      // cycle, to hit the transaction or its commit.
       const cycleMs = performance.now() - cycleStartMs;
       await delay(Math.random() * (round % 2 === 0 ? cycleMs / 4 : cycleMs));
       const others = [...processes].filter((child) => child !== active);

@@ -166,7 +166,7 @@ async function checkOutsiders(connected: Connected, send: (tx: unknown) => Promi
 }
 
 /**
- * Postgres ends the transaction that has waited first, and InnoDB the smaller one.
+ * Makes `tx` lose a deadlock. Postgres ends the transaction that began to wait first, and InnoDB the smaller one, so `tx` is both.
  * @param sibling starts right after the statement that will fail, without waiting for it
  */
 export async function deadlock({ database, query }: Connected, tx: unknown, sibling?: () => Promise<unknown>): Promise<void> {

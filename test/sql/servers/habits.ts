@@ -400,7 +400,10 @@ async function createsTablesInNewSchema(application: Application): Promise<void>
   assert.equal(await count(`${schema}.second_relay`), 1);
 }
 
-/** Sequelize then sets the search path with every query. A tenant's path that is left on the connection must not attract the tables. */
+/**
+ * With `prependSearchPath`, Sequelize sets the search path with every query. Our tables must not be created in a tenant's schema whose path
+ * was left on the connection.
+ */
 async function prependsSearchPath({ driver, name, url, ottla, count }: Application): Promise<void> {
   if (!driver.endsWith("sequelize")) return;
   await using own = await connect(driver, url);
@@ -412,7 +415,7 @@ async function prependsSearchPath({ driver, name, url, ottla, count }: Applicati
   assert.equal(await count("ottla_outbox"), 1);
 }
 
-/** As a later version of the library might. */
+/** The library lacks a private field, as a later version might, so creating the adapter throws. */
 async function lacksPrivateField({ driver, pool }: Application): Promise<void> {
   const without = (field: string): never => Object.create(Object(pool), { [field]: { value: undefined } }) as never;
   if (driver.endsWith("knex")) assert.throws(() => fromKnex(without("context")), /lacks the field context.transaction/);

@@ -51,7 +51,7 @@ test(
     expect(await produce("long", lines.join("\n"), "--lines", rest)).toMatchObject({ code: 0 });
     const { stdout } = await ottla("consume", "long");
     const stored = stdout.trimEnd().split("\n");
-    // Not the lists themselves: to print how thousands of lines differ takes minutes.
+    // The lists are not compared directly, because printing the difference of thousands of lines would take minutes.
     expect({ count: stored.length, firstWrong: lines.toSpliced(1000, 1).find((line, at) => line !== stored[at]) }).toEqual({
       count: 4_999,
     });

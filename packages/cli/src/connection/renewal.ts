@@ -16,7 +16,8 @@ export function renewing(first: Credentials, read: () => Credentials): Renewing 
       const renewed = read();
       if (partsOf(renewed) === partsOf(first)) last = renewed;
     } catch {
-      // A file is being written. If it stays unusable, the broker rejects the previous credentials once they have expired.
+      // A file is probably being written, so keep the previous credentials. If the file stays unusable, the user finds out when those
+      // credentials expire and the broker rejects them.
     }
     return last;
   };
@@ -37,7 +38,7 @@ export function renewing(first: Credentials, read: () => Credentials): Renewing 
   };
 }
 
-/** A half-written properties file may be valid, but lacks some of these parts. */
+/** Lists which credentials are present. A half-written properties file may parse without an error, but then some are missing. */
 function partsOf({ tls, password }: Credentials): string {
   return [typeof password, typeof tls, ...(typeof tls === "object" ? Object.keys(tls) : [])].join();
 }

@@ -295,7 +295,7 @@ export class BrokerConnection {
     });
   }
 
-  /** Logged as an error, because open connections to other brokers keep working, so that no call may ever fail with it. */
+  /** Also logs the error. Open connections to other brokers keep working, so the application might never see a call fail with it. */
   #expiredCertificateError(expiry: string, cause: unknown): ConnectionError {
     const message = `Cannot connect to ${this.label}: ${expiry}`;
     if (this.failure?.message !== message) this.#options.logger.error({ broker: this.label, code: "SSL_HANDSHAKE_FAILED" }, message);

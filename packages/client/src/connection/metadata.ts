@@ -91,7 +91,7 @@ export class Metadata {
     return this.#failure;
   }
 
-  /** Why a wait for metadata, or for that of one topic, has not ended yet; null if nothing has failed. */
+  /** Why the metadata of the cluster, or of the given topic, has not arrived yet; null if nothing has failed. */
   lastError(topic?: string): unknown {
     return this.#failure ?? this.#retriedError ?? (topic === undefined ? null : this.#topics.lastError(topic));
   }

@@ -107,10 +107,11 @@ export class GrpcTransport implements Transport {
     return stream;
   }
 
-  /** @param index counts the streams of this service */
+  /** @param index the number of the stream among the streams of this service, from 0 */
   #stream<A extends { correlationId: number }>(service: string, index: number, decode: (frame: Uint8Array) => A): RequestStream<A> {
     const link = this.#link;
-    // Clients that share a `host` must not wait behind each other's records, because they would not see those move.
+    // Clients that share a `host` share only the lane of their first Call stream. A client that waited behind another client's records
+    // would see no progress on its own stream.
     const lane = service === services.call && index === 0 ? service : `${service} ${this.#number} ${index}`;
     const dial = (onProgress: () => void): Promise<Session> => link.dial((limits) => this.#open(service, lane, limits), onProgress);
     return new RequestStream({ ...link.streamOptions, dial, decode });

@@ -11,7 +11,8 @@ const FORGET_CONSUMER_MS = 15_000;
 
 /**
  * Spreads the members of consumer groups and share groups over the Call streams to one broker, so that their long polls never fill a stream.
- * A member stays on its stream, because its calls must arrive in order, and because the broker takes the end of that stream for its death.
+ * A member stays on its stream, because its calls must arrive in order, and because the broker treats the member as dead when that stream
+ * ends.
  */
 export class MemberStreams {
   readonly #clock: Clock;

@@ -3,7 +3,7 @@ import { describeValue, rejectUnknownOptions, wholeNumberOption } from "../optio
 import type { Transaction } from "../producer/api.ts";
 
 const PREFIX = "ottla-schedule-";
-/** With the prefix, it stays within the 249 characters of a topic name. */
+/** The length is limited so that the prefix and the name together stay within the 249 characters of a topic name. */
 const VALID_NAME = /^[\w.-]{1,200}$/;
 const YEAR_MS = 366 * 86_400_000;
 /** The last time that a Date can hold. */
@@ -18,7 +18,7 @@ export type ScheduleOptions = {
   readonly name: string;
 } & (
   | {
-      /** The interval, from 100 ms to 366 days. Ticks are its multiples since the Unix epoch, so an hourly tick is on the hour in UTC. */
+      /** The interval, from 100 ms to 366 days. Intervals are counted from the Unix epoch, so an hourly tick is on the hour in UTC. */
       readonly everyMs: number;
       readonly next?: never;
     }

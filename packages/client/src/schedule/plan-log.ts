@@ -60,15 +60,16 @@ export class PlanLog implements AsyncDisposable {
   }
 
   /**
-   * Fences all earlier producers, and reads their last plan. The topic's readable end may not yet include a transaction that is already
-   * committed, so this writes a record and trusts only a read that reaches it.
+   * Fences all earlier producers, and reads their last plan. The last stable offset may not yet have passed a transaction that is already
+   * committed. So this method writes a record of its own, and trusts only a read that gets as far as that record.
    * @returns null if the schedule has never run
    */
   async takeOver(signal: AbortSignal): Promise<Plan | null> {
     const { topic } = this.#settings;
     const record = { partition: 0, key: TAKEOVER_KEY, value: "", timestamp: NO_TIMESTAMP };
     let firstOffset = -1;
-    // Kafka begins a transaction only after the markers of the previous one, so a further record makes the first one readable.
+    // If the record is not readable yet, the loop writes another. Kafka begins a transaction only after it has written the markers of the
+    // previous transaction, so the first record is readable then.
     for (let written = 0; written < MAX_TAKEOVER_RECORDS; written++) {
       this.#offset = (await this.#producer.transaction((tx) => tx.send(topic, record), { signal })).offset;
       // A broker that recognizes a retry as a duplicate may not report its offset.

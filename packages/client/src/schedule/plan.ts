@@ -1,7 +1,7 @@
 // Which tick comes next. All times are in milliseconds since the Unix epoch, by the cluster's clock.
 import type { NextTick } from "./options.ts";
 
-/** The whole state of a schedule. Always `sentMs <= afterMs < dueMs`, and `sentMs` never falls, so no tick is sent twice. */
+/** The whole state of a schedule. `sentMs <= afterMs < dueMs` always holds, and `sentMs` never decreases, so no tick is sent twice. */
 export interface Plan {
   /** The time of the last tick that was sent; null before the first. */
   readonly sentMs: number | null;
@@ -12,8 +12,8 @@ export interface Plan {
 }
 
 /**
- * The plan of a process that takes over. The stored plan may come from another version of the schedule. A tick that is overdue stays due,
- * and any other is replaced by the next tick of this version.
+ * The plan of a process that takes over. The stored plan may come from another version of the schedule. If its next tick is overdue, that
+ * tick stays due. Otherwise this version computes the next tick anew.
  */
 export function planAtTakeover(stored: Plan | null, next: NextTick, nowMs: number): Plan {
   if (stored === null) return { sentMs: null, afterMs: nowMs, dueMs: next(nowMs) };
@@ -34,7 +34,10 @@ export function planFromLastTick({ sentMs }: Plan, next: NextTick, nowMs: number
   return { sentMs, afterMs, dueMs: next(afterMs) };
 }
 
-/** Tries `afterMs` before `nowMs`, so that delays and restarts do not shift a schedule such as "90 minutes after the last tick". */
+/**
+ * Computes the next tick from `afterMs`, and from `nowMs` only if that tick has already passed. So delays and restarts do not shift a
+ * schedule such as "90 minutes after the last tick".
+ */
 function firstFutureTick(afterMs: number, next: NextTick, nowMs: number): Omit<Plan, "sentMs"> {
   const dueMs = next(afterMs);
   return dueMs === null || dueMs > nowMs ? { afterMs, dueMs } : { afterMs: nowMs, dueMs: next(nowMs) };

@@ -69,7 +69,7 @@ export class Schedule implements AsyncDisposable {
     const silence = new AbortController();
     using _ = shutdown.limitSilence((reason) => silence.abort(reason));
     this.#running?.stop.abort();
-    // The caller of `run` gets its error.
+    // An error of `run` goes to the caller of `run`, so `close` ignores it.
     const ended = Promise.allSettled([this.#running?.ended]);
     try {
       await abortable(ended, silence.signal);

@@ -51,7 +51,7 @@ export async function sendTicks(client: ClientContext, settings: RunSettings, si
 async function sendTick(client: ClientContext, settings: RunSettings, log: PlanLog, plan: Plan, tick: Omit<Tick, "signal">): Promise<void> {
   let wasCalled = false;
   const send = async (tx: Transaction): Promise<void> => {
-    // The broker has just told its time, in the response for the plan.
+    // Writing the plan has just updated our estimate of the cluster's time, so check again that the tick is due.
     if (isInFuture(tick.scheduledAt.getTime(), log))
       throw new Error(`the cluster's clock has gone back, so the tick of ${tick.scheduledAt.toISOString()} is not due yet`);
     wasCalled = true;
@@ -76,7 +76,10 @@ function isInFuture(reachedMs: number, log: PlanLog): boolean {
   return reachedMs > log.nowMs() + MAX_CLOCK_STEP_MS;
 }
 
-/** A tick that was sent early is not sent again, so the schedule is silent until the clock has passed it. */
+/**
+ * Logs that a tick was sent early, while the cluster's clock was ahead. No tick is sent twice, so the schedule is silent until the tick
+ * after that one is due.
+ */
 function reportEarlyTick({ cluster }: ClientContext, { name, topic }: RunSettings, sentMs: number, nowMs: number): void {
   const [sent, now] = [sentMs, nowMs].map((ms) => dateOf(ms).toISOString());
   cluster.logger.error(

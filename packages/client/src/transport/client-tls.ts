@@ -41,7 +41,7 @@ interface CheckedTls {
 
 /** The option `tls` of a client. If that is a function, each new connection gets the last usable certificates that it has returned. */
 export class ClientTls implements DialTls {
-  /** That of the first options. A renewal does not change it. */
+  /** The server name from the options that the client started with. Renewed options do not change it. */
   readonly serverName?: string;
   readonly #read: (() => TlsOptions) | null;
   #current: CheckedTls;
@@ -60,7 +60,10 @@ export class ClientTls implements DialTls {
     return this.#current.certificate !== null;
   }
 
-  /** Returns the same object until the certificates change, because the network opens another connection for other keys. */
+  /**
+   * Returns the same object until the certificates change, because the network layer opens another connection whenever it gets a different
+   * object.
+   */
   readonly keys = (): TlsKeys => this.#renew().keys;
 
   options(): TlsOptions {
@@ -136,7 +139,7 @@ function checkTls(tls: unknown): CheckedTls {
     const hint = error instanceof KeyPasswordError ? " (option tls.passphrase; --tls-key-password-file of commands)" : "";
     throw new OptionError("tls", `Cannot use ${which}: ${why}${hint}`);
   }
-  // The options are copied, so that a function that changes and returns the same object is noticed.
+  // The options are copied, so that a renewal is noticed even if the function changes one object and returns it again.
   return { options: { ...options }, keys: crl === undefined ? keys : withRevocationLists(keys, crl), certificate };
 }
 

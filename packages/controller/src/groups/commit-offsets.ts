@@ -123,7 +123,10 @@ class Commit {
     }
   }
 
-  /** Restarts the retention time of a stored offset, unless it has changed or may be about to. */
+  /**
+   * Restarts the retention time of a stored offset, unless the offset has changed, a transaction has a pending offset for the partition, or
+   * a mirror has copied the offset.
+   */
   #renew(topicId: Uuid, partition: number, offset: number): void {
     const { state, decidedAtMs } = this.#context.entry;
     const { group } = this.#call;

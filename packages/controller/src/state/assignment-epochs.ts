@@ -8,7 +8,7 @@ interface Acquisition {
 }
 
 /**
- * Knows since which member epoch a consumer has held each of its partitions without a break: Kafka's assignment epoch (KIP-1251).
+ * Tracks the member epoch in which a consumer got each of the partitions that it holds. Kafka calls that the assignment epoch (KIP-1251).
  *
  * The records do not store these epochs. Every controller derives them from the changes that it replays, so they survive an election. A
  * checkpoint has only the last record of a member. Its partitions then count as held since the member's previous epoch, so that a commit

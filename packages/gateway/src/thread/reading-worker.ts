@@ -28,7 +28,7 @@ const ADDRESS = { host: "localhost", port: 9093 };
 
 /** All tasks for a remote cluster share a client, so that each page of records needs no new logins. It ends with the thread. */
 let remoteClient: Ottla | undefined;
-/** The cluster of the latest task, whose credentials that client uses for its new connections. */
+/** The cluster of the latest task, whose credentials `remoteClient` uses for its new connections. */
 let latest: PostedCluster;
 
 parentPort?.on("message", (message: TaskMessage) => void run(message));

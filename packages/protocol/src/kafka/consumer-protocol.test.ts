@@ -23,7 +23,7 @@ test.each([
   expect(decodeSubscription(announcing(announced, bytes))).toEqual(decodeSubscription(Buffer.from(bytes)));
 });
 
-test("a subscription has its topics whatever follows the fields of version 0", () => {
+test("a subscription's topics are read, whatever bytes follow the fields of version 0", () => {
   const bytes = Buffer.concat([announcing(3, encodeSubscription(full, 0)), Buffer.from("anything")]);
   expect(decodeSubscription(bytes)).toMatchObject({ topics: ["orders"], ownedPartitions: [], generationId: -1 });
 });
@@ -36,7 +36,7 @@ test("any negative length of the user data means that there is none, as in Kafka
   expect(decodeAssignment(assignment)).toEqual({ assignedPartitions: partitions, userData: null });
 });
 
-test("an assignment of a later version has its partitions, whatever follows them", () => {
+test("the partitions of a later version's assignment are read, whatever bytes follow them", () => {
   const bytes = Buffer.concat([announcing(9, encodeAssignment(partitions)), Buffer.from("anything")]);
   expect(decodeAssignment(bytes)?.assignedPartitions).toEqual(partitions);
 });

@@ -65,7 +65,7 @@ function encode<W>(message: Message<unknown, W>, version: number, value: W): Uin
 }
 
 /**
- * Reads the fields of the announced version or, if the bytes do not have them, those of the newest earlier version that they have.
+ * Reads the fields of the version that the bytes announce. If that fails, it tries each earlier version, newest first.
  * Kafka's coordinator reads only version 0 to learn a member's topics, so clients get away with announcing more than they write:
  * version 2.9 of @platformatic/kafka announces version 1 and writes version 0.
  */

@@ -25,7 +25,7 @@ interface Lock {
  */
 export class RunningJobs {
   readonly #name: string;
-  /** By offset, the lock of the latest leader that has given one. */
+  /** For each offset, the lock from the latest leader that has locked the record. */
   readonly #locks = new Map<number, Lock>();
   /** The locks whose record a worker is running. */
   readonly #running = new WeakSet<Lock>();

@@ -20,7 +20,7 @@ export function describeRootLogger(
   broker: string,
 ): Omit<pb.DescribedConfig, "source"> {
   requireThisNode(nodeId, broker, "describe");
-  const documentation = "The least severe message that the node logs. A change lasts until the node restarts.";
+  const documentation = "The lowest level at which the node logs messages. A change lasts until the node restarts.";
   return { name: ROOT, value: logLevel.name, readOnly: false, sensitive: false, withoutEffect: false, valueType: STRING, documentation };
 }
 

@@ -31,7 +31,8 @@ export async function shareAcknowledge(
         if (refusal !== null) throw refusal;
         const sharePartition = await components.shareGroups.open(group, findPartition(components, uuidFromBytes(topicId), index));
         const applied = ignoresFinishedStart ? sharePartition.withoutFinishedStart(memberId, outcomes) : outcomes;
-        // A retry fails if the first attempt was applied. The member then stops reclaiming the record, so that attempt must be committed.
+        // If this request is a retry and the first attempt was applied, the retry fails below. The member then forgets the record, and will
+        // not reclaim it from a new leader. So the controllers must have committed the first attempt before the member gets that error.
         if (!ignoresFinishedStart && sharePartition.hasUnreportedChanges && !sharePartition.holdsAll(memberId, outcomes))
           await components.shareGroups.write(sharePartition, context.deadlineMs);
         const hasChangedProgress = sharePartition.acknowledge(memberId, applied);
@@ -41,7 +42,8 @@ export async function shareAcknowledge(
         return null;
       } catch (cause) {
         const error = asProtocolError(cause);
-        // A broker that leads again in a later epoch has lost the locks too. The hint tells the member that it can reclaim them.
+        // INVALID_RECORD_STATE gets a hint too, because this broker may have lost its locks by becoming the leader again in a later epoch.
+        // The new epoch in the hint tells the member that it can reclaim them.
         const leader =
           isNotLeaderError(error) || error.error === "INVALID_RECORD_STATE"
             ? leaderHint(components, uuidFromBytes(topicId), index)

@@ -21,7 +21,7 @@ export function limitReclaimedLocks(call: pb.ShareReclaimCall): void {
 
 /**
  * ShareReclaim: gives a member back the locks that it got from earlier leaders. A call without locks waits until the leadership of one of
- * its partitions ends, so that a member that is too busy to fetch learns of that too.
+ * its partitions ends, so that even a member that is too busy to fetch learns of a leader change.
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST, UNSUPPORTED_VERSION; errors of single partitions are in the answer
  */
 export async function shareReclaim(
@@ -62,7 +62,7 @@ async function reclaimAll(
       partition.requireLeader(leaderEpoch);
       opened.push(sharePartition);
       const { lost, finished } = await sharePartition.reclaim(memberId, locks);
-      // The member takes this as the confirmation of its acknowledgement, so it must be committed.
+      // The member takes `finished` as the confirmation of its acknowledgements, so the controllers must commit the progress first.
       if (finished.length > 0) await components.shareGroups.write(sharePartition, context.deadlineMs);
       if (locks.length > 0) answered.push({ topicId, partition: index, errorCode: 0, errorMessage: "", leader: undefined, lost, finished });
     } catch (cause) {

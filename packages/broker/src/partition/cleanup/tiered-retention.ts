@@ -74,8 +74,9 @@ export async function startAfterRetention(
 }
 
 /**
- * The extent that has the offset `start`, if only a timestamp in the future keeps retention from deleting it. Otherwise null. It counts as
- * old if it was uploaded more than the retention time ago, or if a later extent is old. Earlier builds did not store the time of an upload.
+ * The extent that has the offset `start`, if only a timestamp in the future keeps retention from deleting it. Otherwise null. The extent
+ * would be due for deletion if it was uploaded more than the retention time ago, or if a later extent has expired. The second rule also
+ * works for extents from earlier builds, which did not store the time of an upload.
  */
 export async function extentKeptByFutureTimestamp(
   read: BlobReader,

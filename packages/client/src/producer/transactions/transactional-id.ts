@@ -33,7 +33,7 @@ export class TransactionalId {
   /** The commit or abort of the last transaction, if the cluster has not confirmed it yet. */
   #unconfirmedEnd: "nothing" | "abort" | "commit" = "nothing";
   #lastUsedMs = 0;
-  /** Set from when the id is found to have expired until this producer asks for it again. */
+  /** The error that showed that the transactional id has expired. It is cleared when this producer registers the id again. */
   #expiry: ProtocolError | null = null;
   #hasExpiredSinceCommit = false;
   /** Those of the current transaction; null if they cannot be checked. */
@@ -168,7 +168,8 @@ export class TransactionalId {
       this.#hasExpiredSinceCommit = false;
     } catch (error) {
       if (error instanceof TransactionError) throw error;
-      // The cluster forgets an id only after its transaction has ended, so it had aborted this one.
+      // The cluster forgets an id only after its transaction has ended. So unless an earlier attempt may have committed this transaction,
+      // the cluster has aborted it.
       if (isUnknownId(error) && !mayBeCommitted) await this.abort(error);
       if (isFencing(error)) {
         // The epoch is stale: either the cluster has aborted the transaction, or another instance has fenced this producer. An abort tells

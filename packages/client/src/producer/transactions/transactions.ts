@@ -69,8 +69,8 @@ export class Transactions {
   }
 
   /**
-   * Runs an empty transaction now and then, for which an idle producer takes a new epoch. So the id of a running producer does not expire,
-   * and an idle producer learns that it was fenced while the cluster still knows.
+   * Runs an empty transaction every `IDLE_MS`. An idle producer takes a new epoch when it begins a transaction, which keeps its
+   * transactional id from expiring. If the producer has been fenced, it also finds that out before the cluster forgets the id.
    */
   #scheduleKeepAlive(): void {
     const { cluster } = this.#options;

@@ -294,7 +294,7 @@ describe.each(["plain", "transactional"])("a %s commit with an earlier member ep
     const subscribe = (...topics: string[]) => ({ subscription: { ...names, topics } });
     a.beat(subscribe("t", "u"));
     const first = a.epoch;
-    // The epoch of a stays the same while it has something to revoke: first the topic u, and then a partition of t.
+    // Member "a" keeps its epoch while it has something to revoke: first the topic "u", and then a partition of "t".
     a.beat(subscribe("t"));
     b.beat(subscribe("t", "u"));
     a.beat();

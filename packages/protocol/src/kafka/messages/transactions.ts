@@ -56,7 +56,10 @@ export const endTxn = defineApi({
   }),
 });
 
-/** Sent between Kafka's brokers, and by the tool that aborts hanging transactions. New in version 1: flexible. 2: KIP-1228. */
+/**
+ * Sent between Kafka's brokers, and by the tool that aborts hanging transactions. New in version 1: flexible. 2: the transaction version of
+ * each marker (KIP-1228).
+ */
 export const writeTxnMarkers = defineApi({
   key: 27,
   name: "WriteTxnMarkers",

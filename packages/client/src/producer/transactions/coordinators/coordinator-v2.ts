@@ -38,7 +38,10 @@ export class CoordinatorV2 implements Coordinator {
     this.#begunMs = this.#options.cluster.host.clock.monotonicMs();
   }
 
-  /** Such a transaction cannot time out, so later epochs belong to another instance. */
+  /**
+   * The cluster never hears of a transaction in which nothing was sent, so that transaction cannot time out. If the epoch rises afterwards,
+   * another instance has raised it.
+   */
   onUnused(): void {
     this.#begunMs = Number.POSITIVE_INFINITY;
   }

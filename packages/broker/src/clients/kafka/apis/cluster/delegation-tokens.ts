@@ -3,7 +3,7 @@ import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts
 import { countErrorAndGetCode } from "../response-errors.ts";
 
 // Ottla has no delegation tokens, and responds like a Kafka broker without `delegation.token.secret.key`. It lists these APIs because tools
-// take a broker without them for Kafka 1.0 or older.
+// would otherwise identify the broker as Kafka 1.0 or older.
 
 const NO_TIME = -1;
 

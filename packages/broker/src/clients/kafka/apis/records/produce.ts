@@ -102,7 +102,8 @@ async function buildResponse(
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error !== null) {
         metrics.countError("Produce", error.code);
-        // If the client has named the topic, UNKNOWN_TOPIC_ID is translated. An unauthorized client must not learn whether the name exists.
+        // A client that identifies topics by name does not know UNKNOWN_TOPIC_ID, so the error is translated. The translation also hides
+        // from an unauthorized client whether the topic exists.
         const clientError = hasTopicIds ? error : errorByTopicName(components, context, requiredRights.produce, error, name);
         const currentLeader = leaders.currentLeader(error, hasTopicIds ? topicId : topicIdOf(components, name), index);
         partitionResponses.push({

@@ -15,8 +15,8 @@ interface StateResponse {
 
 /**
  * The APIs with which Kafka's brokers store the progress of share groups at a share coordinator. In Ottla the controllers store that
- * progress, so every broker responds like a Kafka broker that is not the coordinator. No client calls these APIs, but tools take a broker
- * without them for Kafka 4.0.
+ * progress, so every broker responds like a Kafka broker that is not the coordinator. No client calls these APIs, but without them tools
+ * would identify the broker as Kafka 4.0.
  */
 export const shareGroupStateApis: readonly Api[] = [
   notCoordinator(kafka.apis.initializeShareGroupState, [0, 0]),

@@ -49,7 +49,10 @@ async function handle(
   return { ...noError, allowReplicationFactorChange, responses };
 }
 
-/** Rejects the whole request. The response lists each partition, or Java's admin client reports missing results instead of the error. */
+/**
+ * Rejects the whole request. The response lists each partition, because Java's admin client would otherwise report missing results instead
+ * of the error.
+ */
 function rejection(
   { topics, allowReplicationFactorChange }: kafka.AlterPartitionReassignmentsRequest,
   error: ErrorFields,

@@ -8,8 +8,9 @@ import { countErrorAndGetCode } from "../response-errors.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
 
 /**
- * From this version on, a request can name several transactions (KIP-890). Kafka means these versions for its brokers, and requires
- * ClusterAction. Ottla requires the producer's permissions instead, because @platformatic/kafka sends the highest version that is listed.
+ * From this version on, a request can name several transactions (KIP-890). In Kafka these versions are meant for requests between brokers,
+ * and need ClusterAction. Ottla requires the producer's permissions instead, because the producer of @platformatic/kafka sends the highest
+ * version that a broker lists.
  */
 const FIRST_WITH_SEVERAL_TRANSACTIONS = 4;
 /** Each transaction costs its own authorization and its own request to the controllers. A producer names only one. */
@@ -82,7 +83,8 @@ async function addPartitions(
     const resultsByPartition = [];
     for (const partition of partitions) {
       const error: ErrorName = errorOf(partition) ?? sharedError ?? (await verify(broker, context, producer, { topicId, partition }));
-      // Any other result of a verification concerns the producer or the controllers, so the remaining partitions need no request.
+      // Only NONE and TRANSACTION_ABORTABLE are about one partition. Any other result is about the producer or the controllers, so it
+      // applies to the remaining partitions too.
       if (areAllValid && error !== "NONE" && error !== "TRANSACTION_ABORTABLE") sharedError = error;
       const partitionErrorCode = countErrorAndGetCode(metrics, "AddPartitionsToTxn", version, error);
       resultsByPartition.push({ partitionIndex: partition, partitionErrorCode });
