@@ -25,7 +25,7 @@ export const incidentSabotages = {
   /** B15: a transaction whose outcome is lost is aborted without an operator. */
   "abort-unknown-outcomes": [
     {
-      file: "packages/broker/src/transactions/lost-markers.ts",
+      file: "packages/broker/src/transactions/decide-outcome.ts",
       intact: '? "presumed aborted" : "in doubt"',
       broken: '? "presumed aborted" : "presumed aborted"',
     },

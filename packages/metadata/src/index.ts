@@ -48,6 +48,14 @@ export {
 } from "./metadata-version.ts";
 export { bounds, type BoundUsage, nearLimits, usageOfFixed } from "./bounds.ts";
 export { UNKNOWN_TRANSACTION_NUMBER } from "./unknown-number.ts";
+export {
+  decodeOutcomes,
+  encodeOutcomes,
+  type FoundOutcome,
+  type InferredOutcome,
+  type ProvenOutcome,
+  type UnknownOutcome,
+} from "./outcome-reply.ts";
 export { majority, minInSync, replicationFactor } from "./min-in-sync.ts";
 export type { SchemaCatalog, SchemaContent, StoredSchema, SubjectSettings, SubjectVersion } from "./schemas/catalog.ts";
 export { type SchemaChange, SchemaChangeRefused, type SchemaChangeResult, type SchemaRefusal } from "./schemas/change.ts";

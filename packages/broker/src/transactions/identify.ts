@@ -3,15 +3,18 @@ import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
 import type { Replica } from "../partition/replica.ts";
+import type { LocalFacts } from "./decide-outcome.ts";
 
-/**
- * Whether the log cannot have lost a marker of this transaction: it has had no unclean election since the transaction's last batch, and
- * has no gap from its first batch on. The transaction is then the latest one of its producer.
- */
-export function isLogCompleteFor({ replica: { log }, record }: Leader, { firstOffset, lastOffset }: OpenTransaction): boolean {
-  // The leader that accepted the last batch had identified the transaction, so an earlier loss does not matter.
-  const epoch = log.epochAt(lastOffset) ?? -1;
-  return epoch >= (record.completeSinceEpoch ?? Infinity) && !log.hasGapWithin(firstOffset, log.endOffset);
+export function localFactsOf({ replica, record }: Leader, { firstOffset, lastOffset }: OpenTransaction): LocalFacts {
+  const { log, producers, settings } = replica;
+  return {
+    hasGap: log.hasGapWithin(firstOffset, log.endOffset),
+    // The leader that accepted the last batch had identified the transaction, so an earlier unclean election does not matter.
+    hasOnlyCleanElections: (log.epochAt(lastOffset) ?? -1) >= (record.completeSinceEpoch ?? Infinity),
+    isFollowedByDamage: producers.unseenGapAfter(lastOffset) !== undefined,
+    isDeleted: lastOffset !== -1 && lastOffset < replica.startOffset,
+    allowsUncleanElection: settings.uncleanLeaderElectionEnable,
+  };
 }
 
 /**

@@ -1,20 +1,18 @@
 import { type Clock, delay, type Logger } from "@ottla/host";
-import { assert, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { decodeOutcomes } from "@ottla/metadata";
+import { type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { inDoubtError } from "../partition/errors.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
-import { isLogCompleteFor, provenLastEnded } from "./identify.ts";
+import { decideOutcome, type Outcome } from "./decide-outcome.ts";
+import { localFactsOf, provenLastEnded } from "./identify.ts";
+import { decideInferredOutcome } from "./inferred-outcome.ts";
 
 /** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
 const ASK_AGAIN_MS = 1_000;
 /** No caller waits for these markers. If one is lost before it is replicated, the next leader writes it again. */
 const COMMIT_WITHIN_MS = 10_000;
-
-const { ONGOING, COMMITTED } = pb.TransactionState;
-
-/** "presumed aborted": the real outcome is unknown, but the leader aborts the transaction instead of leaving it in doubt. */
-type Outcome = "ongoing" | "committed" | "aborted" | "presumed aborted" | "in doubt";
 
 export interface LostMarkersOptions {
   readonly clock: Clock;
@@ -91,15 +89,13 @@ export class LostMarkers {
     const { replica } = leader;
     const transactions = open.map((each) => ({ ...each, lastEnded: provenLastEnded(replica, each) }));
     const reply = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
-    assert(reply.outcomes.length === open.length, `${reply.outcomes.length} outcomes came for ${open.length} transactions`);
-    const [unknown, withoutUncleanEvent] = [new Set(reply.unknownIndexes), new Set(reply.doubtfulProducerIds)];
     const outcomes = new Map<string, Outcome>();
-    for (const [at, each] of transactions.entries()) {
-      const { producerId, firstOffset } = each;
-      const hasNoUncleanEvent = withoutUncleanEvent.has(producerId);
-      const outcome = outcomeOf(leader, each, { state: reply.outcomes[at], isUnknown: unknown.has(at), hasNoUncleanEvent });
-      outcomes.set(keyOf(each), outcome);
-      if (hasNoUncleanEvent && outcome === "ongoing")
+    for (const { transaction, found } of decodeOutcomes(transactions, reply)) {
+      const { producerId, firstOffset } = transaction;
+      const local = localFactsOf(leader, transaction);
+      const outcome = found.kind === "inferred" ? decideInferredOutcome(found, local) : decideOutcome(found, local);
+      outcomes.set(keyOf(transaction), outcome);
+      if (found.kind === "inferred" && outcome === "ongoing")
         logger.error(
           { partition: replica.name, producerId, firstOffset },
           `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} counts as the producer's latest, because the cluster's events show no unclean election. If an earlier release had listed it as in doubt, compare it with the application's results. Run ottla feature upgrade`,
@@ -137,35 +133,6 @@ export class LostMarkers {
       `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may lack records, because the log had lost its end marker; ${result}`,
     );
   }
-}
-
-/** The controllers' reply for one transaction: see `FindOutcomesReply`. */
-interface Answer {
-  readonly state: pb.TransactionState | undefined;
-  readonly isUnknown: boolean;
-  /**
-   * Set only below metadata.version 16. The controllers cannot prove which transaction this is, but the cluster's events show no unclean
-   * election of this partition. The controllers know nothing of gaps, so the leader must check for those itself.
-   */
-  readonly hasNoUncleanEvent: boolean;
-}
-
-function outcomeOf(leader: Leader, open: OpenTransaction, { state, isUnknown, hasNoUncleanEvent }: Answer): Outcome {
-  const { log, settings, producers } = leader.replica;
-  const showsNoLoss = hasNoUncleanEvent && !log.hasGapWithin(open.firstOffset, log.endOffset);
-  const isKnown = !isUnknown && (!hasNoUncleanEvent || showsNoLoss);
-  if (state === ONGOING && (isKnown || isLogCompleteFor(leader, open) || isDeleted(leader, open))) return "ongoing";
-  // Damaged offsets may be repaired later, and hold the producer's next transaction. A marker at the log's end would then end that one.
-  if (producers.unseenGapAfter(open.lastOffset) !== undefined) return "in doubt";
-  if (isKnown) return state === COMMITTED ? "committed" : "aborted";
-  // A topic that allows unclean elections prefers availability to committed records, so its transaction is aborted. The exception is a
-  // partition that shows no loss itself, because the unclean election that the controllers remember may have been in another partition.
-  return isDeleted(leader, open) || (settings.uncleanLeaderElectionEnable && !showsNoLoss) ? "presumed aborted" : "in doubt";
-}
-
-/** Whether all records of the transaction are below the log's start. Its outcome then makes no difference to consumers. */
-function isDeleted({ replica }: Leader, { lastOffset }: OpenTransaction): boolean {
-  return lastOffset !== -1 && lastOffset < replica.startOffset;
 }
 
 /**

@@ -1,72 +1,55 @@
-import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
+import { encodeOutcomes, type ProvenOutcome, UNKNOWN_TRANSACTION_NUMBER, type UnknownOutcome } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
-import { hasForgottenElection, hasUncleanEvent } from "../cluster/events.ts";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import type { State } from "../state/state.ts";
+import { inferenceFromEvents } from "./inferred-outcome.ts";
 import { endedTransactions, latestTransaction, type NumberedTransaction } from "./known-transactions.ts";
 
-const { NO_TRANSACTION, ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+const { NO_TRANSACTION, ONGOING } = pb.TransactionState;
 
 /**
  * Returns the outcomes of transactions that are still open in a partition's log. The partition's leader asks when its log may have lost
- * their markers. ONGOING also stands for a transaction that is decided, but whose marker the partition has not confirmed yet.
- *
- * An outcome is *unproven* if the controllers have forgotten it, or cannot tell which of the producer's transactions is meant. The reply
- * then has ABORTED or ONGOING, and marks it in `unknownIndexes` or `doubtfulProducerIds`. The leader decides whether that puts the
- * transaction in doubt ("Lost markers" in ADR 0012).
+ * their markers, and decides what to do about an outcome that is unknown ("Lost markers" in ADR 0012).
  */
-export function findOutcomes({ entry }: Context, { topicId, partition, transactions }: pb.FindOutcomesCommand): pb.FindOutcomesReply {
-  const includesPartition = (partitions: readonly pb.TopicPartitions[]): boolean =>
-    PartitionSet.of(partitions).has(uuidFromBytes(topicId), partition);
-  const { transactions: known, markers } = entry.state;
-  const isUpToLeader = isLeftToLeader(entry.state, topicId, partition);
-  const mayBeForgotten = !isUpToLeader && hasForgottenElection(entry.state);
-  const doubtfulProducerIds: number[] = [];
-  const unknownIndexes: number[] = [];
-  const outcomes = transactions.map((open, index) => {
-    const { producerId } = open;
-    const pending = markers.get(producerId);
-    const record = pending ? known.get(pending.transactionalId) : (known.ofProducer(producerId) ?? known.ofFormerProducer(producerId));
-    const latest = record && latestTransaction(record, pending);
-    const isOngoing = record?.state === ONGOING && isSameEpoch(record, open);
-    // A pending marker that belongs to a later producer epoch says nothing about the transaction that is open in the log.
-    const isOfLaterEpoch = pending !== undefined && epochOfTransaction(pending) > open.producerEpoch;
-    // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
-    // transaction.
-    const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
-    const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
-    const number = open.lastEnded + 1;
-    // Whether the numbers show that the log's open transaction is not the latest one that the controllers know. It is usually an earlier
-    // one, but can be a later one if the controllers have lost log entries.
-    const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
-    if (includesPartition(openIn) && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
-      if (latestNumber === 1 || latestNumber === number) return ONGOING;
-      if (isUpToLeader || mayBeForgotten) unknownIndexes.push(index);
-      if (!isUpToLeader) doubtfulProducerIds.push(producerId);
-      return ONGOING;
-    }
-    const committed = record && latest && wasCommitted(record, latest, open);
-    if (committed === undefined) {
-      unknownIndexes.push(index);
-      // A previous leader may have put the transaction in doubt only because some partition's unclean election has left the event history,
-      // and so skipped its marker. This partition may have lost nothing, so the leader must not presume an abort for that reason.
-      if (mayBeForgotten) doubtfulProducerIds.push(producerId);
-    }
-    return committed === true ? COMMITTED : ABORTED;
+export function findOutcomes({ entry }: Context, command: pb.FindOutcomesCommand): pb.FindOutcomesReply {
+  const infer = inferenceFromEvents(entry.state, command.topicId, command.partition);
+  const findings = command.transactions.map((transaction) => {
+    const found = findOutcome(entry.state, command, transaction);
+    return { transaction, found: found.kind === "unknown" ? infer(found) : found };
   });
-  return { outcomes, doubtfulProducerIds, unknownIndexes };
+  return encodeOutcomes(findings);
 }
 
-/**
- * Whether to report an unproven transaction as unknown, and so leave the decision to the partition's leader. From metadata.version 16 on,
- * the leader can tell from `completeSinceEpoch` whether its log may have lost a marker. At lower versions it cannot, and every failover
- * could put a live transaction in doubt. So at those versions the transaction is reported as unknown only if the cluster's events show an
- * unclean election of the partition.
- */
-function isLeftToLeader(state: State, topicId: Uint8Array, partition: number): boolean {
-  const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
-  return record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record);
+/** Looks the transaction up in the producer's history: by its number (rule 1 of ADR 0012), or else by its epoch alone (rule 2). */
+function findOutcome(
+  { transactions: known, markers }: State,
+  { topicId, partition }: pb.FindOutcomesCommand,
+  open: pb.OpenTransaction,
+): ProvenOutcome | UnknownOutcome {
+  const { producerId } = open;
+  const pending = markers.get(producerId);
+  const record = pending ? known.get(pending.transactionalId) : (known.ofProducer(producerId) ?? known.ofFormerProducer(producerId));
+  const latest = record && latestTransaction(record, pending);
+  const isOngoing = record?.state === ONGOING && isSameEpoch(record, open);
+  // A pending marker that belongs to a later producer epoch says nothing about the transaction that is open in the log.
+  const isOfLaterEpoch = pending !== undefined && epochOfTransaction(pending) > open.producerEpoch;
+  // The partitions in which the producer's latest transaction is expected to be open: those whose marker is pending, or all of an ongoing
+  // transaction.
+  const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
+  const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
+  const number = open.lastEnded + 1;
+  // Whether the numbers show that the log's open transaction is not the latest one that the controllers know. It is usually an earlier
+  // one, but can be a later one if the controllers have lost log entries.
+  const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
+  const isOpenInPartition = PartitionSet.of(openIn).has(uuidFromBytes(topicId), partition);
+  if (isOpenInPartition && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
+    const isLatest = latestNumber === 1 || latestNumber === number;
+    return isLatest ? { kind: "proven", state: "ongoing" } : { kind: "unknown", isLatestOngoing: true };
+  }
+  const committed = record && latest && wasCommitted(record, latest, open);
+  if (committed === undefined) return { kind: "unknown", isLatestOngoing: false };
+  return { kind: "proven", state: committed ? "committed" : "aborted" };
 }
 
 /** The producer epoch of the transaction that a marker ends. A marker with the number 0 carries the raised epoch, which is one higher. */

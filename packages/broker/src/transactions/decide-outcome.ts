@@ -1,0 +1,42 @@
+import type { ProvenOutcome, UnknownOutcome } from "@ottla/metadata";
+
+/** "presumed aborted": the real outcome is unknown, but the leader aborts the transaction instead of leaving it in doubt. */
+export type Outcome = "ongoing" | "committed" | "aborted" | "presumed aborted" | "in doubt";
+
+/** What a leader knows by itself about a transaction that is open in its log. */
+export interface LocalFacts {
+  /** Whether the log has a gap anywhere from the transaction's first batch on. */
+  readonly hasGap: boolean;
+  /** Whether the partition's metadata proves that all elections after the transaction's last batch were clean. */
+  readonly hasOnlyCleanElections: boolean;
+  /** Whether the transaction's last batch is followed by damaged offsets that this replica has never read. */
+  readonly isFollowedByDamage: boolean;
+  /** Whether all records of the transaction are below the log's start. Its outcome then makes no difference to consumers. */
+  readonly isDeleted: boolean;
+  /** Whether the topic prefers availability to committed records (`unclean.leader.election.enable`). */
+  readonly allowsUncleanElection: boolean;
+}
+
+/**
+ * Decides what a new leader does with a transaction that is open in its log ("Lost markers" in ADR 0012). The producer may have run more
+ * transactions since, so the transaction must first be identified. Any of these rules is enough:
+ *
+ * 1. The replica knows the transaction's number.
+ * 2. The producer had no other transaction in that epoch, or all its transactions in that epoch had the same outcome.
+ * 3. The partition has had no gap and no unclean election, so the transaction is the producer's latest.
+ *
+ * Rules 1 and 2 need the producer's history, which only the controllers have. `found` is "proven" if one of the two rules applies and the
+ * controllers still know the outcome.
+ */
+export function decideOutcome(found: ProvenOutcome | UnknownOutcome, local: LocalFacts): Outcome {
+  if (found.kind === "proven") {
+    // Rule 1 or 2. Damaged offsets may be repaired later, and hold the producer's next transaction, which a new marker would then end.
+    return found.state !== "ongoing" && local.isFollowedByDamage ? "in doubt" : found.state;
+  }
+  // Rule 3. A deleted transaction continues too, because it does no harm to take it for the producer's latest.
+  const cannotHaveLostMarker = !local.hasGap && local.hasOnlyCleanElections;
+  if (found.isLatestOngoing && (cannotHaveLostMarker || local.isDeleted)) return "ongoing";
+  // No rule gives an outcome. A presumed abort needs a marker too, so it must not follow damaged offsets either.
+  if (local.isFollowedByDamage) return "in doubt";
+  return local.isDeleted || local.allowsUncleanElection ? "presumed aborted" : "in doubt";
+}

@@ -1,0 +1,19 @@
+// From metadata.version 16 on, a partition's leader can tell from `completeSinceEpoch` whether its log may have lost a marker (rule 3 of
+// ADR 0012). At lower versions it cannot, and every failover could put a live transaction in doubt. So at those versions the controllers
+// infer it from the cluster's events. This file has the controllers' part of that inference.
+
+import type { FoundOutcome, UnknownOutcome } from "@ottla/metadata";
+import { uuidFromBytes } from "@ottla/protocol";
+import { hasForgottenElection, hasUncleanEvent } from "../cluster/events.ts";
+import type { State } from "../state/state.ts";
+
+/** @returns a function that adds to an unknown outcome what the cluster's events show about this partition */
+export function inferenceFromEvents(state: State, topicId: Uint8Array, partition: number): (unknown: UnknownOutcome) => FoundOutcome {
+  const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
+  if (record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record)) return (unknown) => unknown;
+  // Some partition's unclean election has left the event history, so the outcome stays unknown. A previous leader may have put the
+  // transaction in doubt for that reason alone, and so skipped its marker. This partition may have lost nothing, and "inferred" keeps its
+  // leader from presuming an abort.
+  if (hasForgottenElection(state)) return (unknown) => ({ kind: "inferred", withoutGap: unknown });
+  return (unknown) => (unknown.isLatestOngoing ? { kind: "inferred", withoutGap: { kind: "proven", state: "ongoing" } } : unknown);
+}
