@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { command } from "../../test/rigs/node-process.ts";
 
 /** Runs one command of the built `ottla` and returns what it printed as JSON. */
-export async function runOttla(bootstrap: readonly string[], args: readonly string[]): Promise<unknown> {
+async function runOttla(bootstrap: readonly string[], args: readonly string[]): Promise<unknown> {
   const text = await capture(process.execPath, [command, ...args, "--bootstrap", bootstrap.join(","), "--json"]);
   return JSON.parse(text);
 }
