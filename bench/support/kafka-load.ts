@@ -57,7 +57,7 @@ export class KafkaGapMeter extends AcknowledgementGaps {
 
   static async start(libs: string, directory: string, bootstrap: string, topic: string): Promise<KafkaGapMeter> {
     const config = join(directory, "producer.properties");
-    // By default the tool gives up at the first failure.
+    // By default the tool stops at the first failure.
     await writeFile(config, "retries=2147483647\nenable.idempotence=true\nacks=all\nlinger.ms=0\n");
     const child = spawn(
       "java",

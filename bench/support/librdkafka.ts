@@ -94,7 +94,7 @@ export class LibrdkafkaGapMeter extends AcknowledgementGaps {
     if (this.#child.stdout) createInterface({ input: this.#child.stdout }).on("line", () => this.arrived());
   }
 
-  /** @throws Error when the producer has given up a record */
+  /** @throws Error when the producer has failed to deliver a record */
   async stop(): Promise<void> {
     const gone = new Promise<number | null>((resolve) => this.#child.once("exit", resolve));
     this.#child.stdin?.end();

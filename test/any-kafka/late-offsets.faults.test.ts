@@ -1,4 +1,5 @@
-// Kafka 3 forgets a producer's pending offsets when any TxnOffsetCommit of that producer fails, even one that the client gave up on.
+// Kafka 3 forgets a producer's pending offsets when any TxnOffsetCommit of that producer fails, even one that the client no longer waits
+// for.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
 import { kafka } from "@ottla/protocol";

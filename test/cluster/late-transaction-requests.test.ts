@@ -172,7 +172,7 @@ describe("a late TxnOffsetCommit", () => {
     const abandoned = await rig.connect(2);
     await rig.commitOffset(first, abandoned, 10);
     await rig.end(first, "commit");
-    // The producer gives up on offset 30 without sending it again.
+    // The producer stops waiting for offset 30, and does not send it again.
     await rig.once(first.addOffsets(producer, group));
     await rig.end(first, "abort");
     await rig.once(first.addOffsets(producer, group));

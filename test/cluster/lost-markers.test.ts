@@ -268,7 +268,7 @@ describe("a transaction whose outcome the controllers have forgotten too", () =>
 
   test.each([
     ["its records are deleted", { deleted: 8 }],
-    ["its topic gives up records to stay available", { configs: { "unclean.leader.election.enable": "true" } }],
+    ["its topic prefers availability to committed records", { configs: { "unclean.leader.election.enable": "true" } }],
   ])("needs no operator if %s", async (_, story) => {
     await using nodes = new SimulatedNodes();
     const { read, write } = await loseTheMarker(nodes, { commit: true, later: 3, ...story });

@@ -71,7 +71,7 @@ export class Compose implements AsyncDisposable {
     await run("docker", ["start", await container(node)]);
   }
 
-  /** The engine gives up when a process waits for the disk or a health check has just begun one; then it is asked again. */
+  /** The engine fails when a process waits for the disk or a health check has just begun one; then it is asked again. */
   async pause(node: number): Promise<void> {
     const id = await container(node);
     for (let attempt = 1; ; attempt++) {

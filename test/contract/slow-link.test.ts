@@ -99,7 +99,7 @@ test.concurrent("closing the network does not deliver the messages of a session 
   await using server = await listenBehind("edge");
   const session = await server.dial();
   void session.send([new Uint8Array(4 * MESSAGE_BYTES)]).catch(() => {});
-  session.close({ code: "CANCELLED", message: "the caller has given up" });
+  session.close({ code: "CANCELLED", message: "the caller has stopped waiting" });
   await server.dialling.close();
   expect(await sizesOfFrames(await server.accepted).catch(() => [])).toEqual([]);
 });

@@ -64,7 +64,7 @@ test.skipIf(typeof disks === "string")(
     };
     await expect.poll(hasReserves).toBe(true);
 
-    // What nodes give up of their reserves while they run, the filling would take too: it could take all of it.
+    // What nodes free of their reserves while they run, the filling would take too: it could take all of it.
     for (const nodeId of nodeIds) await cluster.killNode(nodeId);
     for (const disk of disks) await fill(disk);
     await Promise.all(nodeIds.map((nodeId) => cluster.startNode(nodeId)));

@@ -125,7 +125,7 @@ test.concurrent.each<[string, object]>([
   ["no broker responds", {}],
   ["socketFactory throws", { socketFactory: fail }],
   ["socketFactory returns nothing", { socketFactory: () => {} }],
-])("connect gives up after its retries if %s", async (_, config) => {
+])("connect fails after its retries if %s", async (_, config) => {
   using dead = await deadBroker();
   const result = await onBoth(async (scene) => {
     const error = await failureOf(producerOf(scene, { brokers: [dead.address], retry: FEW_RETRIES, requestTimeout: 3_000_000, ...config }));

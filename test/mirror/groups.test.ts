@@ -121,7 +121,7 @@ test("a group that the source has deleted is named, and one that runs in the tar
     await untilStatus(both, { groups: [{ detail: expect.stringContaining("no longer has") }, { state: "waiting" }] });
   }));
 
-test("after a failover, a group that has read further in the source is never told to give up its position", () =>
+test("after a failover, a group that has read further in the source is never told to discard its position", () =>
   withOrders({}, async (both, source, target) => {
     await send(source, numbered(4));
     await startAndCatchUp(both);

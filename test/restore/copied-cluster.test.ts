@@ -6,7 +6,7 @@ import { Operated, records, RETENTION_MS, STAGING, TIERED } from "./operated.tes
 const OTHER = "memory://other";
 const LATER = 3 * RETENTION_MS;
 const givesWay = { problems: [{ reason: expect.stringContaining("ottla backup take-over") }] };
-const needsConsent = { problems: [{ reason: expect.stringContaining("--accept-loss. That gives up the records of archive-0") }] };
+const needsConsent = { problems: [{ reason: expect.stringContaining("--accept-loss. That discards the records of archive-0") }] };
 const keepsAll = { behind: false, warnings: [expect.stringContaining("A copy of this cluster")] };
 const working = { behind: false, problems: [], warnings: [] };
 

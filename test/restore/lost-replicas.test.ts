@@ -96,7 +96,7 @@ test.each([
   expect([await at.read("t"), await at.status()]).toMatchObject([records(60), working]);
 });
 
-test.each([{}, TIERED])("an operator can give up waiting for the store, and no offset is used twice (%j)", async (configs) => {
+test.each([{}, TIERED])("an operator can give up offsets while the store is down, and no offset is used twice (%j)", async (configs) => {
   await using at = await onSecond(configs);
   await at.replace(2);
   at.stores.down = true;

@@ -54,7 +54,7 @@ export const sabotages = {
       broken: "return this.#replica.log.endOffset;",
     },
   ],
-  /** A follower gives up the memory of a data frame while its logs have yet to write from it. */
+  /** A follower frees the memory of a data frame while its logs have yet to write from it. */
   "release-a-frame-before-its-write": [
     {
       file: "packages/broker/src/replication/follower/leader-link.ts",
@@ -178,7 +178,7 @@ export const sabotages = {
       broken: "return 0;",
     },
   ],
-  /** A member of a group gets partitions that another member has not given up yet. */
+  /** A member of a group gets partitions that another member has not revoked yet. */
   G2: [
     {
       file: "packages/controller/src/groups/consumer/reconcile.ts",

@@ -9,7 +9,7 @@ run(process.argv.slice(2)).then(end, (error: unknown) => {
 
 /**
  * Exits once the output is flushed. Without an explicit exit, a pending connection to a dead address would keep the process alive: grpc-js
- * leaves such attempts to the operating system, which gives up after two minutes.
+ * leaves such attempts to the operating system, which stops trying after two minutes.
  */
 function end(code: number): void {
   process.exitCode = code;

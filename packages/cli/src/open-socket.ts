@@ -28,7 +28,7 @@ export function tlsOptions({ tls }: SecurityOptions, address: string): Connectio
   };
 }
 
-/** When to give up on a connection. */
+/** When to stop waiting for a connection. */
 export interface SocketLimit {
   readonly signal: AbortSignal;
   /** Called when the TCP connection is open, and again after the TLS handshake. */
@@ -36,7 +36,7 @@ export interface SocketLimit {
 }
 
 /**
- * A check gives up on an address after this long without progress. One step can take two round trips of a slow link: a TLS 1.2 handshake
+ * A check stops trying an address after this long without progress. One step can take two round trips of a slow link: a TLS 1.2 handshake
  * does, and so does the first response through a proxy.
  */
 export const CHECK_SILENCE_MS = 4_000;

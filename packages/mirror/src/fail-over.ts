@@ -19,7 +19,7 @@ export async function failOverStopped(route: Route): Promise<string[]> {
   if (working !== undefined)
     throw new MirrorError(
       "TOPIC_NOT_STOPPED",
-      `The source answers, and topic "${working.topic}" has not stopped. Name the stopped topics with --topics, or leave out --from to give up the source`,
+      `The source answers, and topic "${working.topic}" has not stopped. Name the stopped topics with --topics, or leave out --from to fail over without the source`,
     );
   // A running mirror records in the topic's settings why it has stopped. If none has run since the topic stopped, we record it here.
   for (const [at, { topic, problem }] of statuses.entries())

@@ -43,7 +43,7 @@ export interface Mended {
   readonly lost: pb.OffsetRange[];
   /** The offsets whose records were removed from the chain, because they were given up. */
   readonly dropped: pb.OffsetRange[];
-  /** The first offsets of the transactions that count as aborted, because their markers were dropped. */
+  /** The first offsets of the transactions that are presumed aborted, because their markers were dropped. */
   readonly abortedFrom: number[];
 }
 
@@ -52,9 +52,9 @@ export async function mendChain(chain: pb.ExtentChain, options: MendOptions): Pr
   return await new Mender(chain, options).run();
 }
 
-/** The end of a message about dropped offsets. It names the transactions that count as aborted because their markers were dropped. */
+/** The end of a message about dropped offsets. It names the transactions that are presumed aborted because their markers were dropped. */
 export function abortedText(abortedFrom: readonly number[]): string {
-  return abortedFrom.length === 0 ? "" : `; the transactions that began at offsets ${abortedFrom.join(", ")} count as aborted`;
+  return abortedFrom.length === 0 ? "" : `; the transactions that began at offsets ${abortedFrom.join(", ")} are presumed aborted`;
 }
 
 /** Stores an extent that is not empty with the list of its aborted transactions. */

@@ -19,7 +19,7 @@ export interface MissingOffsets {
   readonly fromOffset: number;
   /** Exclusive. */
   readonly untilOffset: number;
-  /** The first offsets of earlier transactions that count as aborted, because their markers were among these offsets. */
+  /** The first offsets of earlier transactions that are presumed aborted, because their markers were among these offsets. */
   readonly abortedFrom: readonly number[];
 }
 

@@ -1,7 +1,7 @@
 import { dialFailureTexts, NetworkError, type Reason } from "./network.ts";
 
 /** The error with which `Network.dial` and `Network.probe` reject when their signal aborts: `timeout` for a deadline, `closed-here`
- * when the caller gave up. */
+ * when the caller stopped waiting. */
 export function dialAbortedError(peer: string, signal: AbortSignal): NetworkError {
   const timedOut = signal.reason instanceof Error && signal.reason.name === "TimeoutError";
   const reason: Reason = timedOut

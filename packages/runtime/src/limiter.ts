@@ -16,7 +16,7 @@ export class Limiter {
     this.#limit = limit;
   }
 
-  /** @param signal lets the caller give up at once. A job that has begun keeps its slot until it ends */
+  /** @param signal lets the caller stop waiting immediately. A job that has begun keeps its slot until it ends */
   run<T>(job: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     return abortable(this.#run(job, signal), signal);
   }
@@ -38,7 +38,7 @@ export class Limiter {
     }
   }
 
-  /** Callers mostly give up in the order in which they came. Removing each from the middle would cost a pass over the queue. */
+  /** Callers mostly stop waiting in the order in which they came. Removing each from the middle would cost a pass over the queue. */
   #dropAbandoned(): void {
     while (this.#waiting.first?.signal?.aborted === true) this.#waiting.shift();
   }

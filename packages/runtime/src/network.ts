@@ -19,7 +19,7 @@ export type Attributes = Readonly<Record<string, string>>;
 /** Why a session ended, or could not be opened.
  * - `finished`: the peer closed it without an error.
  * - `rejected`: the peer refused it or closed it with an error, whose `code` and `message` are given here.
- * - `closed-here`: this side closed it, or gave up dialling.
+ * - `closed-here`: this side closed it, or stopped dialling.
  * - `reset`: the connection broke. With the code ETIMEDOUT the peer stopped answering, and its process may still be running.
  * - `refused`: nothing listens at the address.
  * - `unreachable`: no connection could be made for another reason.

@@ -38,7 +38,10 @@ async function read() {
   for await (const { partition, offset } of stream) process.stdout.write(`${partition} ${offset}\n`);
 }
 
-/** The client retries a fetch as a whole. If its partitions no longer have the same leader, it asks the old one until it gives up. */
+/**
+ * The client retries a fetch as a whole. If its partitions no longer have the same leader, it asks the old one until its retries are used
+ * up.
+ */
 function needsNewConsumer(error) {
   return has(error, "UNKNOWN_MEMBER_ID") || has(error, "NOT_LEADER_OR_FOLLOWER") || has(error, "PLT_KFK_NETWORK");
 }

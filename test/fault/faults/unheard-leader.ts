@@ -5,7 +5,7 @@ import type { Load } from "../load.ts";
 import type { Fault } from "./fault.ts";
 import { firstLeader } from "./processes.ts";
 
-/** Shorter than it takes the controllers to give a broker up. */
+/** Shorter than it takes the controllers to fence a broker. */
 const unheardMs = 2_000;
 /** On a busy machine a leader may have no time for anything meanwhile. */
 const attempts = 3;

@@ -42,7 +42,7 @@ export function shareSamples(all: Iterable<SharePartition>, lost: Iterable<LostC
     series(
       "counter",
       "ottla_share_group_given_up_records_total",
-      "Records that were given up because they reached the limit of delivery attempts",
+      "Dead jobs: records that were dropped or dead-lettered, or that reached the limit of delivery attempts",
       "givenUp",
     ),
     {

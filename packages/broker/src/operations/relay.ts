@@ -4,9 +4,9 @@ import type { Components } from "./components.ts";
 import { hostOf, type RequestContext } from "./context.ts";
 
 /**
- * Sends a client's command to the controllers and returns their reply. Gives up at the request's deadline, or when the client disconnects.
- * A command that may wait for minutes, such as a join that waits for other group members, is also aborted when this broker shuts down: the
- * client can resend it to any other broker.
+ * Sends a client's command to the controllers and returns their reply. Stops waiting at the request's deadline, or when the client
+ * disconnects. A command that may wait for minutes, such as a join that waits for other group members, is also aborted when this broker
+ * shuts down: the client can resend it to any other broker.
  * @throws ProtocolError from the controllers; NOT_COORDINATOR when the broker shuts down; REQUEST_TIMED_OUT: the outcome is unknown;
  * NOT_CONTROLLER when this broker has lost contact with the controllers; the abort reason of the context's signal
  */

@@ -77,7 +77,7 @@ describe("replication over slow links", { tags: "slow" }, () => {
 
   test.each([
     ["producers with acks=1 outrun them", { acks: 1 }],
-    ["producers with acks=all have given up", { timeoutMs: 3_000 }],
+    ["producers with acks=all have timed out", { timeoutMs: 3_000 }],
   ])("followers leave the ISR when %s", async (_, options) => {
     const cluster = await linked(edge);
     burst(cluster, 25, options);

@@ -39,9 +39,9 @@ test("consume --to a time warns of records in an open transaction, and not once 
   const aborted = producer.transaction(async (tx) => {
     await tx.send("open", { value: "2", partition: 0, timestamp: start + 2 });
     meanwhile = await consume();
-    throw new Error("given up");
+    throw new Error("cancelled");
   });
-  await expect(aborted).rejects.toThrow("given up");
+  await expect(aborted).rejects.toThrow("cancelled");
   expect(meanwhile).toEqual({ values: "01", errors: expect.stringContaining("open transaction were not read") });
   await expect.poll(consume).toEqual({ values: "01", errors: "" });
 });

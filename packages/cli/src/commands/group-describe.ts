@@ -16,13 +16,13 @@ const describeColumns = `Columns:
   CLIENT     the client id of the member that reads the partition, HOST its address; -: no member does
 
 Columns of share groups, whose members acknowledge records one by one:
-  START      the first record that is not done (neither acknowledged nor given up)
+  START      the first record that is not done (neither acknowledged nor dead)
   LEFT       records that are not done, including those that members are processing
   TAKEN      records that members are processing; -: no member has fetched from the partition's present leader lately
   WAITING    records that are scheduled for later delivery, or failed and wait for a retry
   OLDEST     the age of the first record that is not done
   REPEATED   deliveries after the first one, as counted by the partition's present leader
-  GIVEN UP   records that a worker gave up or that reached the delivery limit, as counted by the partition's present leader`;
+  DEAD       records that a worker rejected for good or that reached the delivery limit, as counted by the partition's present leader`;
 
 export function describeCommand(context: CommandContext): Command {
   return new Command("describe")
@@ -128,7 +128,7 @@ function describeShareGroup({ group, state, members }: GroupDescription, progres
     { title: "WAITING", align: "right" },
     { title: "OLDEST", align: "right" },
     { title: "REPEATED", align: "right" },
-    { title: "GIVEN UP", align: "right" },
+    { title: "DEAD", align: "right" },
   ] as const;
   const rows = progress.map((one) => [
     ...[one.topic, one.partition, one.start, one.end, one.left, one.taken, one.waiting],

@@ -33,7 +33,7 @@ export function mirrorCommand(context: CommandContext): Command {
     .action(async (flags: RouteFlags) => (await import("../mirror/reports.ts")).showVerification(flags, context));
   withJson(withCopyOptions(add("finish", "copy the rest, wait until the source is quiet, and make the topics writable")))
     .option("--quiet-for <duration>", "how long nothing must have been written to the source", "5s")
-    .option("--wait <duration>", "give up after this time", "10min")
+    .option("--wait <duration>", "stop waiting after this time", "10min")
     .option(
       "--accept-loss",
       "fail over without the source: what is not copied is lost, and a transaction may be cut between partitions",

@@ -83,7 +83,7 @@ async function failOverMirror(flags: FinishFlags, context: CommandContext): Prom
     await withSide(from, async () => {}).catch((cause: unknown) => {
       throw new MirrorError(
         "CANNOT_CONNECT",
-        `${messageOf(cause)}\nIf the source is gone, leave out --from and --from-context to give it up`,
+        `${messageOf(cause)}\nIf the source is gone, leave out --from and --from-context to fail over without it`,
         { cause },
       );
     });

@@ -56,8 +56,8 @@ export interface CallLimits {
   /** The caller's deadline for the call, retries included. It holds even while bytes move. `requestTimeoutMs` by default. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Gives up earlier, after this long without progress. Time in which connecting advances, or in which the bytes of an attempt move, does
-   * not count. Use it for every limit that the client chooses itself: see {@link untilSilentFor}.
+   * Stops trying earlier, after this long without progress. Time in which connecting advances, or in which the bytes of an attempt move,
+   * does not count. Use it for every limit that the client chooses itself: see {@link untilSilentFor}.
    */
   readonly silenceMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -322,7 +322,7 @@ export class Cluster {
   }
 
   /** Checks that a broker answers, and remembers the other brokers that it names.
-   * @param limits `onRetry` may throw its error, to give up before the timeout
+   * @param limits `onRetry` may throw its error, to stop retrying before the timeout
    * @throws ProtocolError naming each address and why it cannot be reached; or the signal's reason */
   async connect(limits: CallLimits): Promise<void> {
     const { timeoutMs = this.requestTimeoutMs, silenceMs = timeoutMs, signal, onRetry } = limits;

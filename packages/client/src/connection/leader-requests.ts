@@ -75,8 +75,8 @@ export async function requestFromLeaders<Q extends PartitionRequest, A extends P
     const isStorageRetryOver = clock.monotonicMs() - startedMs >= STORAGE_RETRY_MS;
     for (const request of pending) {
       const failure = failures.get(request);
-      // Give up if the metadata says that the topic cannot be used, if a storage error has lasted too long, if time is up, or if the error
-      // is not retriable.
+      // Stop retrying if the metadata says that the topic cannot be used, if a storage error has lasted too long, if time is up, or if the
+      // error is not retriable.
       const topicError = cluster.metadata.topicError(request.topic.name);
       if (topicError !== null) done.set(request, topicError);
       else if (failure !== undefined && isStorageRetryOver && failure.error === "KAFKA_STORAGE_ERROR") done.set(request, failure);

@@ -183,7 +183,7 @@ export class Topics {
 
 /**
  * Returns the entry with the higher leader epoch, or the received one if the epochs are equal. One exception: if no broker has reported a
- * leader for the cached epoch within `MAX_STALE_MS`, the client gives up on that epoch and accepts the older one that it received.
+ * leader for the cached epoch within `MAX_STALE_MS`, the client stops waiting for that epoch and accepts the older one that it received.
  */
 function newer(known: PartitionInfo | undefined, received: PartitionInfo | undefined, nowMs: number): PartitionInfo | undefined {
   if (known === undefined || received === undefined) return known ?? received;

@@ -41,7 +41,7 @@ export class OffsetRollback implements RestoreCheck {
   }
 
   /** Compares the group's offsets with those that the member has committed, if the cluster may have restarted since the last check.
-   * @throws ProtocolError FENCED_MEMBER_EPOCH if they have gone back, which makes the member give up its partitions and join again */
+   * @throws ProtocolError FENCED_MEMBER_EPOCH if they have gone back, which makes the member drop its partitions and join again */
   async check(limits: CallLimits): Promise<void> {
     if (!this.isDue) return;
     // Commits go on meanwhile, so only what holds both before and after the request is certain.

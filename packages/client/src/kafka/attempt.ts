@@ -72,7 +72,7 @@ export class KafkaAttempt {
   /** Returns the node id of a coordinator. */
   async coordinator(coordinator: CoordinatorKey): Promise<number> {
     const known = this.cluster.knownCoordinator(coordinator);
-    // Callers that give up before a request times out would otherwise never learn that a silent coordinator has been replaced.
+    // Callers that stop waiting before a request times out would otherwise never learn that a silent coordinator has been replaced.
     if (known !== undefined && this.cluster.transportOf(known)?.link.isSuspect() === false) return known;
     const [key, keyType, label] =
       "group" in coordinator

@@ -65,7 +65,7 @@ test("callers that stop waiting before their requests time out still find the su
     outcomes.push(
       offsets.then(
         () => "answered",
-        () => "gave up",
+        () => "failed",
       ),
     );
     await clock.advance(1_000);

@@ -234,7 +234,7 @@ describe("a producer", () => {
     expect(await cluster.values("t")).toEqual(["c"]);
   });
 
-  test("gives up at deliveryTimeoutMs and says that the record was not sent", async () => {
+  test("a send fails at deliveryTimeoutMs and says that the record was not sent", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     const producer = cluster.client({ bootstrap: "broker7:9093" }).producer({ deliveryTimeoutMs: 3_000 });
@@ -317,7 +317,7 @@ describe("a producer", () => {
     await expect(producer.send("t", { value: "c" })).rejects.toMatchObject({ name: "ClosedError" });
   });
 
-  test("close gives up at its timeout, and rejects the remaining records with an unknown outcome", async () => {
+  test("close stops waiting at its timeout, and rejects the remaining records with an unknown outcome", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     cluster.onProduce = () => ({ kind: "silent" });

@@ -27,7 +27,7 @@ interface FakeGroup {
   readonly members: Map<string, FakeMember>;
 }
 
-/** Groups whose partitions the cluster shares out (KIP-848): a partition gets a new owner once the former one has given it up. */
+/** Groups whose partitions the cluster shares out (KIP-848): a partition gets a new owner once the former one has revoked it. */
 export class FakeGroups {
   readonly #state: FakeState;
   readonly #groups = new Map<string, FakeGroup>();
@@ -140,7 +140,7 @@ export class FakeGroups {
     return member;
   }
 
-  /** Removes members that were silent for too long, or did not give up their partitions in time. */
+  /** Removes members that were silent for too long, or did not revoke their partitions in time. */
   #expire(group: FakeGroup | undefined): void {
     const nowMs = this.#state.clock.monotonicMs();
     for (const member of group?.members.values() ?? []) {

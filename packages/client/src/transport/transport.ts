@@ -81,7 +81,7 @@ export interface BrokerLink {
   >;
   /** Whether the broker seems to be down. */
   readonly isSuspect: () => boolean;
-  /** Runs `open` after the backoff, gives up when a step of it takes too long, and records its failure.
+  /** Runs `open` after the backoff, fails when a step of it takes too long, and records its failure.
    * @param onProgress called after each step
    * @throws ConnectionError */
   dial<T>(open: (limits: DialLimits) => Promise<T>, onProgress: () => void): Promise<T>;
@@ -95,7 +95,7 @@ export interface BrokerLink {
  */
 export const MAX_STALE_MS = 10_000;
 
-/** A broker gets less time than the client has, so that its error arrives before the client itself gives up. */
+/** A broker gets less time than the client has, so that its error arrives before the client itself times out. */
 export function timeoutForBroker(timeoutMs: number): number {
   return Math.ceil(timeoutMs * 0.9);
 }

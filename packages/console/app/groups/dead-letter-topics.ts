@@ -2,7 +2,7 @@ import { callAdmin, request } from "../api.ts";
 
 const CANDIDATES_MAX = 8;
 const MAY_HOLD_DEAD_LETTERS = /dead|dlq|dlt|fail|error|reject|poison/i;
-/** The headers in which Ottla's clients, brokers (KIP-1191) and Spring name the group that gave a record up. */
+/** The headers in which Ottla's clients, brokers (KIP-1191) and Spring name the group that dead-lettered a record. */
 const GROUP_HEADERS = new Set(["dead-letter.group", "__dlq.errors.group", "kafka_dlt-original-consumer-group"]);
 
 /**

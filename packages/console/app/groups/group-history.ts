@@ -23,7 +23,7 @@ export function describeGroupEvent({
     case "timed-out":
       return `${who} sent no heartbeat in time${why}`;
     case "too-slow":
-      return `${who} did not give up its partitions in time${why}`;
+      return `${who} did not revoke its partitions in time${why}`;
     case "replaced":
       return `${who} was replaced by another process${why}`;
     case "subscribed":

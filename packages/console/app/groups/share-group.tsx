@@ -20,7 +20,7 @@ export function JobStates({ jobs }: { jobs: Jobs }): JSX.Element {
   return (
     <>
       <p class="quiet">
-        {count(ready)} ready, {count(taken)} in progress, {count(delayed)} delayed{givenUp > 0 ? `; ${count(givenUp)} given up` : ""}
+        {count(ready)} ready, {count(taken)} in progress, {count(delayed)} delayed{givenUp > 0 ? `; ${count(givenUp)} dead` : ""}
       </p>
       {reasons.length === 0 ? null : (
         <p class="reason">
@@ -39,7 +39,7 @@ const columns: Column<Jobs[number]>[] = [
   countColumn("Delayed", ({ waiting }) => waiting),
   ageColumn("Oldest", ({ oldestMs }) => oldestMs),
   countColumn("Redelivered", ({ repeated }) => repeated),
-  countColumn("Given up", ({ givenUp }) => givenUp),
+  countColumn("Dead", ({ givenUp }) => givenUp),
 ];
 
 export function SharePartitions({ jobs }: { jobs: Jobs }): JSX.Element {

@@ -217,7 +217,7 @@ export class StoreClaim {
       // A failure is ignored, because this copy may have read-only credentials. The next attempt tries again.
       await writeRival(store, rival, signal).catch(() => {});
     }
-    const loss = foreign === null ? "" : ` --accept-loss. That gives up ${foreign}; ottla restore into an empty directory keeps them`;
+    const loss = foreign === null ? "" : ` --accept-loss. That discards ${foreign}; ottla restore into an empty directory keeps them`;
     return new StoreConflictError(
       `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over${loss}`,
     );

@@ -56,7 +56,7 @@ function* memberLimits(member: pb.GroupMemberRecord): Iterable<TimeLimit> {
     decide(entry) {
       const present = entry.state.groups.get(group)?.members.get(memberId);
       if (!present || revokingKey(present) !== key) return false;
-      return evict(entry, TOO_SLOW, `did not give up its partitions within ${formatSeconds(rebalanceTimeoutMs)}`);
+      return evict(entry, TOO_SLOW, `did not revoke its partitions within ${formatSeconds(rebalanceTimeoutMs)}`);
     },
   };
 }

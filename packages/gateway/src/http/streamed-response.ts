@@ -31,8 +31,8 @@ export function abortStream(response: ServerResponse): void {
 }
 
 /**
- * Makes an EventSource try again later, with a stream that has only a comment. It would give up at an error status, and a proxy turns a
- * broken connection into one.
+ * Makes an EventSource try again later, with a stream that has only a comment. It would stop reconnecting at an error status, and a proxy
+ * turns a broken connection into one.
  */
 export function askToReconnect(response: ServerResponse, reason: string): void {
   response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" }).end(`: ${JSON.stringify(reason)}\n`);

@@ -59,13 +59,13 @@ interface LinkedSender extends Sender {
  * numbers, and sets no timers unless there are latencies or faults.
  */
 export class MemoryObjectStores implements ObjectStoreFactory {
-  /** A request takes effect after half of this time, even if its machine has crashed or its caller has given up by then. */
+  /** A request takes effect after half of this time, even if its machine has crashed or its caller has stopped waiting by then. */
   latencyMs = 0;
   /** An outage: every request fails. */
   down = false;
   /** Asked once for each request, when it is sent. */
   fault: ((request: ObjectRequest) => ObjectFault | null | undefined) | null = null;
-  /** When a request that hangs gives up. */
+  /** When a request that hangs times out. */
   deadlineMs = 30_000;
   /** How many keys one request lists or removes. */
   pageSize = 1000;

@@ -142,7 +142,7 @@ export class Session<R extends Role = Role> {
     return { events: this.events.names, on, logger: () => this.logger };
   }
 
-  /** A broker that refuses connections is given up when the retries are over, and one that is only slow after `requestTimeout`. */
+  /** The client stops trying a broker that refuses connections when the retries are over, and a slow broker after `requestTimeout`. */
   async #reach({ cluster }: Connection): Promise<void> {
     const { clock } = cluster.host;
     const untilMs = clock.monotonicMs() + this.retry.totalMs;

@@ -67,7 +67,7 @@ export function translateError(error: unknown, retry: RetryPolicy, role?: Role):
   if (error instanceof SendAllError) return translateError(error.cause, retry, role);
   const last = lastAttemptOf(error);
   if (last === null) return error;
-  // The client gives up on a retriable error only when its time is over, or when it knows that a topic does not exist.
+  // The client stops retrying a retriable error only when its time is over, or when it knows that a topic does not exist.
   const isMissing = last instanceof KafkaJSProtocolError && last.type === "UNKNOWN_TOPIC_OR_PARTITION";
   const isFinal = !last.retriable || (isMissing && role !== "producer");
   return isFinal ? last : new KafkaJSNumberOfRetriesExceeded(last, { retryCount: retry.retries, retryTime: retry.waitMs(retry.retries) });

@@ -57,7 +57,7 @@ export class LogCore {
    */
   runningCompaction: { readonly tombstonesRemovedTo: number; stop(): void } | null = null;
   /**
-   * The lowest offset at which the log was truncated since the last compaction began; Infinity if it was not. A running compaction gives up
+   * The lowest offset at which the log was truncated since the last compaction began; Infinity if it was not. A running compaction stops
    * if the truncation has reached the offsets that it works on.
    */
   lowestTruncation = Infinity;

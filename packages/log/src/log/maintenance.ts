@@ -226,7 +226,7 @@ export class LogMaintenance {
         assertJournal(
           core.durableOffset === core.syncedMark.offset,
           () =>
-            `S4: log ${core.name} gives up its id while offsets ${core.syncedMark.offset} to ${core.durableOffset} are only in the journal`,
+            `S4: log ${core.name} releases its id while offsets ${core.syncedMark.offset} to ${core.durableOffset} are only in the journal`,
         );
         core.journalId = 0;
         writer.syncer.reset(await job());

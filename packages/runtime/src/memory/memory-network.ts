@@ -132,7 +132,7 @@ export class MemoryNetwork implements Network {
       // Wait for the server's answer to travel back.
       await machine.#awaitDelivery(this.hostName, name, signal);
     } catch (error) {
-      link.breakOff("the dialling side gave up");
+      link.breakOff("the dialling side stopped waiting");
       throw error;
     }
     return link.dialling.session;

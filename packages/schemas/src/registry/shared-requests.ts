@@ -6,7 +6,7 @@ interface Running<R> {
   waiting: number;
 }
 
-/** Lets callers who want the same thing at the same time share one request. It ends when the last of them has given up. */
+/** Lets callers who want the same thing at the same time share one request. It ends when the last of them has stopped waiting. */
 export class SharedRequests<K, R> {
   readonly #running = new Map<K, Running<R>>();
 

@@ -48,7 +48,7 @@ export class FaultSchedule {
 
   /**
    * If the scenario plans the permanent loss of a node, takes one out at `atMs`: the node that the scenario names, or else the next one
-   * whose loss the cluster can tolerate. While no node qualifies, keeps trying until `untilMs`, and then gives up.
+   * whose loss the cluster can tolerate. While no node qualifies, keeps trying until `untilMs`, and then stops.
    */
   async loseNode(atMs: number, untilMs: number): Promise<void> {
     const { clock, scenario, cluster, operator, health, liveness, trace } = this.#context;

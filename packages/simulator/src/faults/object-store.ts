@@ -3,7 +3,7 @@ import type { SlowLink } from "../cluster/link-scenario.ts";
 import { pick } from "../pick.ts";
 import type { Trace } from "../trace.ts";
 
-/** When a request that hangs gives up. */
+/** When a request that hangs times out. */
 export const STORE_DEADLINE_MS = 3_000;
 
 type Condition = "healthy" | "flaky" | "slow" | "down" | "silent";

@@ -143,7 +143,7 @@ export class Operator {
     await this.#perform("elect leaders that may lack records", async (ottla) => {
       const elected = await ottla.admin().electLeaders([], { unclean: true, timeoutMs: this.#callTimeoutMs });
       this.#context.note(
-        `the operator forced an unclean election in ${elected.length} partitions, giving up records that only a lost node has`,
+        `the operator forced an unclean election in ${elected.length} partitions, accepting the loss of records that only a lost node has`,
       );
     });
   }

@@ -68,7 +68,7 @@ export class SimulatedShareConsumer extends RestartingProgram<SimulatedShareCons
     const { attempt, signal } = delivery;
     // The epoch is not part of the public type.
     const end = onLongRun(place, attempt, "leaderEpoch" in delivery ? Number(delivery.leaderEpoch) : -1);
-    // A worker that gets no response to its renewals gives up its lock, although the broker may have renewed it.
+    // A worker that gets no response to its renewals treats its lock as lost, although the broker may have renewed it.
     onAbort(signal, () => signal.reason instanceof ProtocolError && signal.reason.error === "REQUEST_TIMED_OUT" && end());
     await delay(host.clock, random.below(10_000));
     end();

@@ -19,7 +19,7 @@ interface CodecsOfTopic {
 /** The codecs of a topic that came from `forTopic`; null for a part with a plain codec. */
 export type BoundCodecs = Readonly<Record<Part, TopicCodec<unknown> | null>>;
 
-/** A transaction was given up, because a codec could not encode its output yet. No record is at fault. */
+/** A transaction was abandoned, because a codec could not encode its output yet. No record is at fault. */
 export class CodecWaitError extends Error {
   override readonly name = "CodecWaitError";
   readonly step: CodecStep<unknown>;

@@ -34,7 +34,7 @@ async function deleteIfEmpty(admin: Admin, group: string): Promise<boolean> {
   }
 }
 
-/** Lets the sessions of a share group's workers expire early. It gives up once any client is connected, which may be one of them. */
+/** Lets the sessions of a share group's workers expire early. It stops once any client is connected, which may be one of them. */
 async function deleteIfAbandoned(admin: Admin, group: string, hasClient: () => boolean): Promise<boolean> {
   if (hasClient()) return false;
   const former = (await admin.describeGroupConfigs(group)).find(({ name, source }) => name === SESSION_TIMEOUT && source === "group");

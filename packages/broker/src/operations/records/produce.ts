@@ -85,7 +85,7 @@ export function produce(
 }
 
 /**
- * Gives up the message of a request once all its batches are copied into their logs, or rejected.
+ * Frees the message of a request once all its batches are copied into their logs, or rejected.
  * @param produced what {@link produce} returned for them
  */
 export function releaseWhenAppended(message: Uint8Array, produced: ProducedPartition[] | Promise<ProducedPartition[]>): void {

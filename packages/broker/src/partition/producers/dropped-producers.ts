@@ -2,7 +2,7 @@
 
 /**
  * How long after its last batch a producer is expected to retry: librdkafka's default of message.timeout.ms. Java's producer and Ottla's
- * give up after two minutes.
+ * stop retrying after two minutes.
  */
 export const RETRY_WINDOW_MS = 300_000;
 

@@ -49,7 +49,7 @@ export interface GroupMember {
   /** The regular expression by which it subscribes; empty without one. */
   readonly pattern: string;
   readonly assigned: readonly TopicPartition[];
-  /** The partitions that the member will have once others have given them up: the same as `assigned` while the group is stable. */
+  /** The partitions that the member will have once others have revoked them: the same as `assigned` while the group is stable. */
   readonly target: readonly TopicPartition[];
 }
 
@@ -89,7 +89,7 @@ export interface GroupEvent {
   readonly number: number;
   readonly timeMs: number;
   /**
-   * `timed-out`: the member was silent for longer than its session timeout. `too-slow`: it did not join again, or did not give up its
+   * `timed-out`: the member was silent for longer than its session timeout. `too-slow`: it did not join again, or did not revoke its
    * partitions, in time. `replaced`: another process has its instance id. `subscribed`: it subscribes to other topics, or asks for a
    * rebalance. `topics-changed`: topics that the group reads were created, deleted or got more partitions. `rebalanced`: a rebalance has
    * ended, and every member has its partitions. `administered`: an administrator changed the group.
@@ -156,7 +156,7 @@ export interface PlannedOffset extends TopicPartitionOffset {
 /** The progress of a share group in a partition. */
 export interface ShareProgress extends TopicPartition {
   readonly group: string;
-  /** The share-partition start offset: the first record that is neither acknowledged nor given up as unprocessable. */
+  /** The share-partition start offset: the first record that is neither acknowledged nor dead (failed for good). */
   readonly start: number;
   /** The next offset that will be written; null if the partition's leader does not answer. */
   readonly end: number | null;
@@ -171,7 +171,7 @@ export interface ShareProgress extends TopicPartition {
   /** The number of redeliveries since the current leader took over the partition. Null whenever `taken` is null. */
   readonly repeated: number | null;
   /**
-   * The number of records that were given up as unprocessable since the current leader took over the partition. Null whenever `taken` is
+   * The number of dead records, which have failed for good, since the current leader took over the partition. Null whenever `taken` is
    * null.
    */
   readonly givenUp: number | null;

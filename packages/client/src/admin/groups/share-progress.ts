@@ -66,7 +66,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
         const hasNoRecord = oldest !== undefined && !(oldest instanceof ProtocolError) && oldest.offset < 0;
         // The records left are the `stored.unfinished` ones below `stored.endOffset`, plus all from that offset to the end of the log.
         const left = end === null ? null : stored.unfinished + (hasNoRecord ? 0 : Math.max(0, end - stored.endOffset));
-        // The numbers of records that members have locked, that wait for a later delivery, that were redelivered, and that were given up.
+        // The numbers of records that members have locked, that wait for a later delivery, that were redelivered, and that are dead.
         const { taken = null, waiting = null, repeated = null, givenUp = null, blockedReason } = activity ?? {};
         const oldestMs = left === 0 ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
         const row = {
@@ -89,7 +89,7 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
 }
 
 /**
- * Asks the leader of each partition for the share group's counters (locked, waiting, redelivered, given up). Leaders that do not answer are
+ * Asks the leader of each partition for the share group's counters (locked, waiting, redelivered, dead). Leaders that do not answer are
  * left out.
  * @returns the answers by `topicId-partition`
  */

@@ -7,7 +7,7 @@ import type { GroupSettings } from "./settings.ts";
 /** Errors that say that another process has the member's instance id. */
 const instanceErrors: ReadonlySet<ErrorName> = new Set<ErrorName>(["UNRELEASED_INSTANCE_ID", "FENCED_INSTANCE_ID"]);
 
-/** The error of a member that gives up joining.
+/** The error of a member that stops trying to join.
  * @param hint appended to the message */
 export function refusalError({ group, instanceId }: GroupSettings, cause: unknown, hint = ""): GroupError {
   const error = cause instanceof ProtocolError ? cause.error : "UNKNOWN_SERVER_ERROR";

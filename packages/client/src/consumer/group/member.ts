@@ -43,7 +43,7 @@ export interface Member extends Committer {
   takeOver?(transactionalId: string): void;
   /** Reports the tasks of the {@link GroupSettings.stream} again. A classic group hears of them only in a rebalance. */
   onTasksChanged(change: { readonly rebalances: boolean }): void;
-  /** Reports whether the consumer is giving up or taking on partitions. */
+  /** Reports whether the consumer is revoking or taking on partitions. */
   reportReconciling?(isReconciling: boolean): void;
   /**
    * Resolves at once if a heartbeat has succeeded recently. If none has, for example because the process was suspended, it waits until one

@@ -82,7 +82,7 @@ export class TaskRetrier {
   }
 
   /** Runs the callback for the task, with retries.
-   * @returns false if it gave up because the signal aborted, or the partition went to another consumer
+   * @returns false if it stopped trying because the signal aborted, or the partition went to another consumer
    * @throws the last error of the callback; RecordDecodeError; ConsumeError when the dead-letter topic rejects the record */
   async process(task: Task, signal: AbortSignal, pause: Pause): Promise<boolean> {
     let decoded: unknown;

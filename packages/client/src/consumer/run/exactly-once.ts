@@ -100,7 +100,7 @@ export class ExactlyOnceRun {
     const { client, delivery, commits } = this.#options;
     const { clock } = client.cluster.host;
     const startedMs = clock.monotonicMs();
-    // The generation of a partition changes with each seek, and when the consumer gives the partition up.
+    // The generation of a partition changes with each seek, and when the consumer revokes the partition.
     const { partition, generation } = delivery.inProgress;
     try {
       await commits.runTransaction(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, batch, partition, generation)));

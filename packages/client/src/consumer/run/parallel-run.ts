@@ -35,7 +35,7 @@ export interface ParallelRunOptions {
   readonly budget: RecordBudget;
   /** Any of these signals ends the run, once the tasks in progress are finished. */
   readonly signals: readonly AbortSignal[];
-  /** @returns false if the task was given up because the signal aborted or its partition went to another consumer */
+  /** @returns false if the task was left unfinished because the signal aborted or its partition went to another consumer */
   readonly process: (task: Task, signal: AbortSignal, pause: Pause) => Promise<boolean>;
 }
 
@@ -51,7 +51,7 @@ export class ParallelRun {
   readonly #ready = new Set<Lane>();
   /** The tasks of each partition in the order of their offsets, from the first unfinished one on. */
   readonly #unfinished = new Map<Partition, Fifo<Task>>();
-  /** Partitions with a task that was given up. Their later records are left to the application's next `for await` loop or `run`. */
+  /** Partitions with a task that was left unfinished. Their later records are left to the application's next `for await` loop or `run`. */
   readonly #givenUp = new Set<Partition>();
   /** The tasks that have started and not ended, and those of them that take a slot because they do not pause. */
   #running = 0;
@@ -285,7 +285,7 @@ export class ParallelRun {
     if (repeats > 0 && partition.paused && (partition.suspended || this.#ending.signal.aborted))
       this.#options.logger.error(
         { topic: partition.topic.name, partition: partition.partition, repeats },
-        `${repeats} processed records of ${partition.label} will be delivered again, because an earlier one has not run: the partition was paused or slow when the consumer gave it up`,
+        `${repeats} processed records of ${partition.label} will be delivered again, because an earlier one has not run: the partition was paused or slow when the consumer handed it over`,
       );
     return open[0];
   }

@@ -55,7 +55,7 @@ export class Transactions {
     signal?.throwIfAborted();
     const before = this.#last;
     let end = (): void => {};
-    // The next call waits for `before` as well as for this call, because this call may give up and end while an earlier transaction is
+    // The next call waits for `before` as well as for this call, because this call may stop waiting and end while an earlier transaction is
     // still open. The result is dropped, or each promise would keep those of all earlier transactions in memory.
     this.#last = Promise.all([before, new Promise<void>((resolve) => (end = resolve))]).then(() => {});
     try {

@@ -130,7 +130,7 @@ test("the first consumer gets all partitions, and a second one gets half after t
   const [a, b] = [new Member(rig, "a"), new Member(rig, "b")];
   expect(a.beat()).toBe("t-0 t-1 t-2 t-3");
   expect(b.beat()).toBe("");
-  // Two are to be given up. Until a says so, b gets nothing.
+  // Two are to be revoked. Until a says so, b gets nothing.
   expect(a.beat()).toMatch(/^t-\d t-\d$/);
   expect(b.beat()).toBe("");
   a.beat();
@@ -484,7 +484,7 @@ class ClassicMember {
     this.rig = rig;
   }
 
-  /** @param owned what a cooperative consumer has not given up */
+  /** @param owned what a cooperative consumer has not revoked */
   join(
     owned: readonly string[] = [],
     { assignor = "cooperative-sticky", instanceId }: { assignor?: string; instanceId?: string } = {},
@@ -549,7 +549,7 @@ function named(held: readonly string[]): { name: string; partitions: number[] }[
   return held.map((each) => ({ name: each.split("-")[0] ?? "", partitions: [Number(each.split("-")[1])] }));
 }
 
-/** Version 1 of what a consumer says in JoinGroup: topic "t", no user data, and what it has not given up. */
+/** Version 1 of what a consumer says in JoinGroup: topic "t", no user data, and what it has not revoked. */
 function subscriptionBytes(owned: readonly string[]): Uint8Array {
   const number = (value: number, bytes: number): Buffer => {
     const buffer = Buffer.alloc(bytes);
@@ -583,7 +583,7 @@ test("a live group switches between the classic and the consumer protocol, and m
   expect(fresh.beat()).toBe("");
   expect(old.heartbeat()).toBe("REBALANCE_IN_PROGRESS");
   expect(old.commit(0)).toBe("NONE");
-  // A cooperative consumer joins with what it has, learns what to give up, and joins again without it.
+  // A cooperative consumer joins with what it has, learns what to revoke, and joins again without it.
   old.join(old.held);
   const kept = old.sync();
   expect(kept).toMatch(/^t-\d t-\d$/);
@@ -609,7 +609,7 @@ test("partitions that a classic member has not revoked yet are not reassigned wh
   const fresh = new Member(rig, "new");
   fresh.beat();
   old.join(old.held);
-  // The new consumer restarts before the old one has given anything up.
+  // The new consumer restarts before the old one has revoked anything.
   fresh.beat({ memberEpoch: -1 });
   expect(new Member(rig, "again").beat()).toBe("");
 });

@@ -80,7 +80,7 @@ function requireKnownMember({ entry }: Context, call: pb.ConsumerHeartbeatCall):
   if (call.memberEpoch !== generation && !missedEpochBump)
     throw new ProtocolError(
       "FENCED_MEMBER_EPOCH",
-      `Member "${call.memberId}" of group "${call.group}" is in epoch ${generation}, not ${call.memberEpoch}; give up all partitions and join again`,
+      `Member "${call.memberId}" of group "${call.group}" is in epoch ${generation}, not ${call.memberEpoch}; drop all partitions and join again`,
     );
   return existing;
 }

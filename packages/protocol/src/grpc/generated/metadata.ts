@@ -765,7 +765,7 @@ export interface PartitionRecord {
   /** While the partition moves: the replicas that are still being copied, and those that are removed once the added ones are in sync. */
   adding: number[];
   removing: number[];
-  /** Only while there is no leader: the replicas that were in sync or eligible when there last was one. All of them must have reported before data are given up. */
+  /** Only while there is no leader: the replicas that were in sync or eligible when there last was one. All of them must have reported before an election may lose data. */
   lastEligible: number[];
   /** Bytes per second that a leader sends to each of `adding`, 0 for no limit. */
   addingRate: number;
@@ -1377,7 +1377,7 @@ export interface ConsumerState {
   target: TopicPartitions[];
   /** What it holds or may take up. */
   assigned: TopicPartitions[];
-  /** What it holds and was told to give up. */
+  /** What it holds and was told to revoke. */
   revoking: TopicPartitions[];
   /** A static member that stopped and will come back: its partitions wait for it until its session ends. */
   away: boolean;
@@ -1673,7 +1673,7 @@ export interface ShareBlockRecord {
   /** Where each run begins in the block. The next lists are in the same order. */
   starts: number[];
   lengths: number[];
-  /** How often they were given out. 1 000 000 is added for records that were given up and are not yet in the group's dead-letter topic, and as much again if a member has
+  /** How often they were given out. 1 000 000 is added for records that are dead and are not yet in the group's dead-letter topic, and as much again if a member has
    * rejected them. */
   deliveries: number[];
   /** The time for which they were sent, since the Unix epoch; 0 for no such time. Empty if all are 0. */

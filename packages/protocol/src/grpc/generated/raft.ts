@@ -411,7 +411,7 @@ export interface SnapshotReply {
   /** The number of bytes received, in order. With `done` the whole snapshot is there and verified. */
   received: number;
   done: boolean;
-  /** Why the receiver cannot use the snapshot, after which the sender gives up; empty if it can. */
+  /** Why the receiver cannot use the snapshot, after which the sender stops sending it; empty if it can. */
   refused: string;
 }
 export const SnapshotReply: MessageType<SnapshotReply> = messageType<SnapshotReply>({

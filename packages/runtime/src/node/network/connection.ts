@@ -11,7 +11,10 @@ import { ReceiveWindow } from "./receive-window.ts";
 import { type DialledTls, dialTls } from "./tls/dial-credentials.ts";
 
 export interface ConnectionEvents {
-  /** A dial has given up while the channel was still connecting. The channel is closed, unless {@link Connection.keepConnecting} is called. */
+  /**
+   * A dial has stopped waiting while the channel was still connecting. The channel is closed, unless {@link Connection.keepConnecting} is
+   * called.
+   */
   onGivenUp(): void;
   /** The channel is closed because it is retired and its last session has ended. */
   onClosed(): void;

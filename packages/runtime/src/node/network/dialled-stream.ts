@@ -56,7 +56,7 @@ export function dialStream(
     });
     const onAbort = (): void => {
       reject(dialAbortedError(peer, signal));
-      call.cancelWithStatus(grpc.status.CANCELLED, "the dialling side gave up");
+      call.cancelWithStatus(grpc.status.CANCELLED, "the dialling side stopped waiting");
     };
     signal.addEventListener("abort", onAbort, { once: true });
     const metadata = new grpc.Metadata();

@@ -329,7 +329,7 @@ test("a peer is reached although connecting to it takes longer than any one dial
   const dialling = new GrpcNetwork();
   let attempt = new AbortController();
   const queue: net.Socket[] = [];
-  // Each dial that needs a new connection gives up while that is in the queue.
+  // Each dial that needs a new connection stops waiting while that is in the queue.
   const proxy = net.createServer((socket) => {
     queue.push(socket.on("error", () => {}));
     attempt.abort();

@@ -28,7 +28,7 @@ import { waitAtMost } from "./wait-at-most.ts";
 
 /** How long `close` waits for the stream of a closed session that makes no progress. */
 const CLOSE_TIMEOUT_MS = 1000;
-/** How long a connection may still take after its dial has given up. */
+/** How long a connection may still take after its dial has stopped waiting. */
 const SLOW_CONNECT_TIMEOUT_MS = 30_000;
 
 /**
@@ -42,7 +42,7 @@ export class GrpcNetwork implements Network {
   readonly #connections = new Map<string, Connection>();
   /** All connections, including those that get no new sessions. */
   readonly #open = new Set<Connection>();
-  /** The keys that have a connection which is still being made although its dial has given up. */
+  /** The keys that have a connection which is still being made although its dial has stopped waiting. */
   readonly #slowKeys = new Set<string>();
   readonly #sockets = new Set<DialledSocket>();
   readonly #findHostClients: typeof findHostClients;

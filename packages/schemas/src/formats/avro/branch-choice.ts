@@ -21,7 +21,7 @@ function rank(type: AvroType): number {
   return scalarOrder.indexOf(type.kind) + (logicalTypeOf(type) === null ? 0 : scalarOrder.length);
 }
 
-/** @param maxTries after so many kinds of branches it gives up. Only decimals, which have to be tried one by one, can be that many. */
+/** @param maxTries after so many kinds of branches it stops trying. Only decimals, which have to be tried one by one, can be that many. */
 export function branchChooser({ branches }: UnionType, { json, logicalTypes }: ValueOptions, maxTries = Infinity): ChooseBranch {
   const scalars = branches.filter(isScalar).sort((a, b) => rank(a) - rank(b));
   const steps: ChooseBranch[] = [];

@@ -242,7 +242,7 @@ export class ClassicMember implements Member {
     }
   }
 
-  /** Gives up the partitions that were kept through a join, if the new generation may assign them to others regardless. */
+  /** Revokes the partitions that were kept through a join, if the new generation may assign them to others regardless. */
   #checkStillOwner({ generationId, leader }: JoinResponse, assignor: OfferedAssignor): void {
     if (this.#ownership.isEmpty) return;
     // A rebalance that times out goes on without a static member, but does not remove it.
@@ -263,7 +263,7 @@ export class ClassicMember implements Member {
       try {
         return await abortable(assignor.assignRaw(new Map(members.map((each) => [each.memberId, each.metadata]))), signal);
       } catch (error) {
-        // This member gives up, and the others would wait for its assignment until its session expires.
+        // This member stops trying, and the others would wait for its assignment until its session expires.
         if (!signal.aborted && !(error instanceof ProtocolError)) await this.#requests.leave().catch(() => {});
         throw error;
       }

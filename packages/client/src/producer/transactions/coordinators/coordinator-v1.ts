@@ -19,7 +19,7 @@ const VERSIONS = {
 
 /** How long a request without a response may still arrive: Linux retransmits for about 15 minutes. */
 const LATE_REQUEST_MS = 900_000;
-/** The same for a request of an earlier process with this transactional id. Its sockets are closed, so they give up sooner. */
+/** The same for a request of an earlier process with this transactional id. Its sockets are closed, so they stop resending sooner. */
 const LATE_REQUEST_OF_PREDECESSOR_MS = 120_000;
 
 /** What the producer has added to a transaction. */

@@ -50,9 +50,9 @@ export function txnOffsetCommit(
         onUnanswered?.();
         throw error;
       });
-    // A request that we gave up on may still wait for replicas. If it then times out, Kafka 3 forgets the producer's pending offsets, also
-    // those of the retry, which succeeds all the same. The transaction would commit without its offsets. Once a retry is stored, all
-    // requests that arrived before it have ended, so the one after it counts. Those that arrive later are left to the caller.
+    // A request that we no longer wait for may still wait for replicas. If it then times out, Kafka 3 forgets the producer's pending
+    // offsets, also those of the retry, which succeeds all the same. The transaction would commit without its offsets. Once a retry is
+    // stored, all requests that arrived before it have ended, so the one after it counts. Those that arrive later are left to the caller.
     let response = await send();
     const isStored = response.topics.some(({ partitions }) => partitions.some(({ errorCode }) => errorCode === 0));
     const unanswered = calls.unansweredOffsets.get(group);

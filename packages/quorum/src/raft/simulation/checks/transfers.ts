@@ -1,7 +1,7 @@
 import type { SimulatedVoter } from "../voter.ts";
 import { assertInvariant, type Step } from "./step.ts";
 
-/** Checks that a leadership transfer succeeds or is given up within one election timeout (R18 of docs/internals/invariants.md). */
+/** Checks that a leadership transfer succeeds or is cancelled within one election timeout (R18 of docs/internals/invariants.md). */
 export class TransferChecks {
   readonly #electionTicks: number;
   /** How many ticks the current transfer of each node has lasted. */
