@@ -135,7 +135,7 @@ test("a job that blocks the event loop keeps its lock when the leader of its par
     eachRecord() {
       void leader.kill();
       // The leader's wait for locks ends before the delayed job is due, so a job that was delivered again would come before it.
-      doneElsewhere.push(...blockUntilOtherWorkerHasDone(cluster, 2, ["a", "b@8000"]));
+      doneElsewhere.push(...blockUntilOtherWorkerHasDone(cluster, 2, ["a", "b@18000"]));
       void worker.close();
     },
   });

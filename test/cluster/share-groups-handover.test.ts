@@ -1,5 +1,6 @@
-import { type Delivery, Ottla } from "@ottla/client";
-import { memoryHost, silentLogger } from "@ottla/host";
+import { type Delivery, Ottla, type OutgoingRecord } from "@ottla/client";
+import { memoryHost, type NetworkFault, silentLogger } from "@ottla/host";
+import type { Settings } from "@ottla/node";
 import { expect, test } from "vitest";
 import { BOOTSTRAP, IDS, cluster as startCluster } from "./three-nodes.test.kit.ts";
 
@@ -11,24 +12,28 @@ interface Job extends Delivery {
   fail(error: Error): void;
 }
 
-/** Three nodes with a topic of one partition. Each worker has a machine of its own. */
-async function withJobs() {
-  const cluster = await startCluster();
+/**
+ * Three nodes with a topic, by default of one partition. Each worker has a machine of its own.
+ * @param assignments the replicas of each partition, with the leader first
+ */
+async function withJobs(assignments = [[1, 2, 3]], settingsOf?: (nodeId: number) => Settings) {
+  const cluster = await startCluster({}, settingsOf);
   const { clock, ottla, program } = cluster;
   const admin = ottla.admin();
-  await clock.run(admin.createTopic({ name: "jobs", partitions: 1 }));
+  await clock.run(admin.createTopic({ name: "jobs", assignments }));
   const jobs: Job[] = [];
+  let workerCount = 0;
   return {
     ...cluster,
     jobs,
     /** Each call of a callback so far, as the job's value and its attempt. */
     runs: () => jobs.map(({ value, attempt, signal }) => `${value} ${attempt}${signal.aborted ? " aborted" : ""}`),
     leader: async () => (await clock.run(admin.describeTopics(["jobs"])))[0]?.partitions[0]?.leader ?? -1,
-    async send(...records: readonly { readonly value: string; readonly key?: string; readonly deliverAt?: number }[]): Promise<void> {
+    async send(...records: readonly OutgoingRecord[]): Promise<void> {
       await clock.run(ottla.producer({ lingerMs: 0 }).sendAll("jobs", records));
     },
     async startWorker(worker: string, options: { readonly concurrency: number; readonly order?: "key" }) {
-      const host = memoryHost({ seed: worker.length, beside: program, hostName: worker });
+      const host = memoryHost({ seed: ++workerCount, beside: program, hostName: worker });
       const consumer = new Ottla({ bootstrap: BOOTSTRAP, host, logger: silentLogger }).consumer({
         shareGroup: "workers",
         topics: ["jobs"],
@@ -43,7 +48,13 @@ async function withJobs() {
         for (const id of IDS) host.network.setFault({ stalled }, `node-${id}`);
         if (stalled) for (const id of IDS) host.network.timeOut(`node-${id}`);
       };
-      return { host, consumer, cutOff };
+      const setLink = (link: NetworkFault): void => {
+        for (const id of IDS) {
+          host.network.setFault(link, `node-${id}`);
+          cluster.host(id).network.setFault(link, worker);
+        }
+      };
+      return { host, consumer, cutOff, setLink };
     },
     async finishAll(): Promise<void> {
       for (const job of jobs) job.finish();
@@ -140,7 +151,9 @@ test("when a worker dies with the leader, new jobs start immediately and its own
   cluster.kill(await cluster.leader());
   dying.host.kill();
   await cluster.send({ value: "new" });
-  await cluster.clock.advance(10_000);
+  await cluster.clock.advance(1_000);
+  expect(cluster.runs()).toEqual(["old 1", "done 1", "new 1"]);
+  await cluster.clock.advance(16_000);
   expect(cluster.runs()).toEqual(["old 1", "done 1", "new 1", "old 1"]);
 });
 
@@ -165,7 +178,7 @@ test("a worker that reaches the new leader too late loses its job, and the worke
   await cluster.startWorker("waiting", { concurrency: 1 });
   late.cutOff(true);
   cluster.kill(await cluster.leader());
-  await cluster.clock.advance(12_000);
+  await cluster.clock.advance(20_000);
   late.cutOff(false);
   await cluster.clock.advance(40_000);
   expect(cluster.runs()).toEqual(["a 1 aborted", "a 1"]);
@@ -197,4 +210,130 @@ test("a worker keeps its jobs although new jobs have used up the partition's loc
   late.cutOff(false);
   await cluster.clock.advance(10_000);
   expect(cluster.runs().filter((run) => run.startsWith("old"))).toEqual(["old 1"]);
+});
+
+const ONE_LEADER_EACH = [
+  [1, 2, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+];
+
+test.each([75, 100, 125, 150])(
+  "the retry of an untouched release does not end the lock of the next delivery to the same worker, whose job ends after %i ms",
+  async (ms) => {
+    await using cluster = await withJobs(ONE_LEADER_EACH);
+    const { clock } = cluster;
+    const first = await cluster.startWorker("first", { concurrency: 1 });
+    const { network } = cluster.host(2);
+    network.setFault({ stalled: true }, "first");
+    await cluster.send({ value: "b", partition: 1 });
+    await cluster.send({ value: "a", partition: 0 });
+    await clock.advance(100);
+    // The worker gets "b" while it has no room, and releases it. The response to that release is lost.
+    first.host.network.setFault({ delayMs: 10 }, "node-2");
+    network.setFault({}, "first");
+    await clock.advance(5);
+    network.setFault({ delayMs: 40 }, "first");
+    await clock.advance(15);
+    first.host.network.timeOut("node-2");
+    // The worker fetches "b" again, and retries the release while the response is on its way.
+    await clock.advance(ms);
+    await cluster.finishAll();
+    await cluster.startWorker("second", { concurrency: 1 });
+    await clock.advance(40_000);
+    expect(cluster.runs()).toEqual(["a 1", "b 1"]);
+  },
+);
+
+test("a running job keeps its lock when its group is switched to key order, and later jobs wait for it", async () => {
+  await using cluster = await withJobs();
+  const admin = cluster.ottla.admin();
+  await cluster.send({ key: "k", value: "a" });
+  await cluster.startWorker("only", { concurrency: 3 });
+  await cluster.clock.run(cluster.stop(1));
+  await cluster.clock.advance(3_000);
+  await cluster.clock.run(admin.alterGroupConfigs("workers", { "share.order": "key" }));
+  await cluster.send({ key: "k", value: "b" }, { key: "k", value: "c" });
+  await cluster.clock.advance(40_000);
+  expect(cluster.runs()).toEqual(["a 1"]);
+  expect((await cluster.clock.run(admin.shareProgress(["workers"])))[0]?.blockedReason).toMatch(/until the 1 that are in progress/);
+  await cluster.finishAll();
+  expect(cluster.runs()).toEqual(["a 1", "b 1"]);
+});
+
+test("a worker keeps more jobs than the new leader's limit of unfinished records has room for", async () => {
+  await using cluster = await withJobs([[1, 2, 3]], (nodeId) => (nodeId === 1 ? {} : { "group.share.max.unfinished.records": 400 }));
+  await cluster.send(...Array.from({ length: 500 }, () => ({ value: "a" })));
+  await cluster.startWorker("only", { concurrency: 500 });
+  await cluster.clock.run(cluster.stop(1));
+  await cluster.clock.advance(3_000);
+  await cluster.finishAll();
+  await cluster.clock.advance(40_000);
+  expect(cluster.runs()).toEqual(Array.from({ length: 500 }, () => "a 1"));
+});
+
+test.each([
+  ["kill", 1_000],
+  ["cutOff", 1_000],
+  ["separate", 0],
+  ["separate", 1_000],
+] as const)("a busy worker keeps its job when its leader fails (%s), with %i ms each way", async (how, delayMs) => {
+  await using cluster = await withJobs([[3, 1, 2]]);
+  await cluster.send({ value: "a" });
+  const busy = await cluster.startWorker("busy", { concurrency: 1 });
+  busy.setLink({ delayMs, bytesPerSecond: 10_000 });
+  await cluster.clock.advance(20_000);
+  cluster[how](3);
+  // This worker finds the new leader first, and would get the job.
+  await cluster.clock.advance(2_500);
+  await cluster.startWorker("new", { concurrency: 1 });
+  await cluster.clock.advance(70_000);
+  expect(cluster.runs()).toEqual(["a 1"]);
+});
+
+test.each([
+  [100_000, 900_000],
+  [10_000, 160_000],
+])(
+  "a worker keeps its job when the leader is killed while other jobs fill its link of %i bytes a second",
+  async (bytesPerSecond, jobBytes) => {
+    await using cluster = await withJobs(ONE_LEADER_EACH);
+    await cluster.send({ value: "a", partition: 0 });
+    const busy = await cluster.startWorker("busy", { concurrency: 3 });
+    busy.setLink({ delayMs: 300, bytesPerSecond });
+    for (const partition of [1, 2]) await cluster.send({ value: "x".repeat(jobBytes), partition });
+    cluster.kill(1);
+    await cluster.startWorker("new", { concurrency: 1 });
+    await cluster.clock.advance(70_000);
+    expect(cluster.runs().filter((run) => run.startsWith("a"))).toEqual(["a 1"]);
+  },
+);
+
+test("older jobs do not wait after a leader change although a large group assigns their partition to only some workers", async () => {
+  await using cluster = await withJobs([...ONE_LEADER_EACH, ...ONE_LEADER_EACH]);
+  for (let index = 0; index < 12; index++) await cluster.startWorker(`worker-${index}`, { concurrency: 1 });
+  await cluster.clock.advance(6_000);
+  await cluster.send({ value: "a", partition: 0, deliverAt: cluster.clock.wallMs() + 2_000 });
+  await cluster.clock.run(cluster.stop(1));
+  await cluster.clock.advance(3_000);
+  expect(cluster.runs()).toEqual(["a 1"]);
+});
+
+test("a busy worker takes jobs from every broker, although the nearest broker has a backlog", async () => {
+  await using cluster = await withJobs(ONE_LEADER_EACH);
+  await cluster.send(...Array.from({ length: 30 }, (_, index) => ({ value: `p${index % 3}`, partition: index % 3 })));
+  for (const id of [2, 3]) cluster.host(id).network.setFault({ delayMs: 5 }, "only");
+  await cluster.startWorker("only", { concurrency: 1 });
+  for (let round = 0; round < 5; round++) await cluster.finishAll();
+  expect(cluster.jobs.map(({ value }) => value).sort()).toEqual(["p0", "p0", "p1", "p1", "p2", "p2"]);
+});
+
+test("a broker that has its turn and does not respond does not keep a worker from the jobs of other brokers", async () => {
+  await using cluster = await withJobs(ONE_LEADER_EACH);
+  await cluster.send({ value: "a", partition: 0 }, { value: "b", partition: 0 }, { value: "far", partition: 1 });
+  cluster.host(2).network.setFault({ delayMs: 5 }, "only");
+  await cluster.startWorker("only", { concurrency: 1 });
+  cluster.host(2).network.setFault({ stalled: true }, "only");
+  await cluster.finishAll();
+  expect(cluster.runs()).toEqual(["a 1", "b 1"]);
 });

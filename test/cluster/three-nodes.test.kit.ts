@@ -55,6 +55,7 @@ export async function cluster(settings: Settings = {}, settingsOf: (nodeId: numb
       }
     },
     health: () => [...running.values()].map(({ health }) => health.ready),
+    host: (nodeId: number) => nodes.host(nodeId),
     node: (nodeId: number) => running.get(nodeId) as Node,
     isReady: (nodeId: number) => running.get(nodeId)?.health.ready === true,
     [Symbol.asyncDispose]: () => nodes[Symbol.asyncDispose](),

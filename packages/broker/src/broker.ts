@@ -206,6 +206,7 @@ export class Broker implements AsyncDisposable {
       image,
       controllerLink: this.#membership.controllerLink,
       logger,
+      random: host.random,
       records: new ShareRecordReader({ clock, codecs }, memoryBudget(config, "shareBatches")),
       askBroker: this.#askBroker,
     });

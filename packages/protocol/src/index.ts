@@ -91,5 +91,5 @@ export { version } from "./version.ts";
 export { view } from "./bytes.ts";
 export { assert, invariantBroken } from "./assert.ts";
 export { OFFSETS_PER_SHARE_BLOCK, SHARE_BACKLOG_MARK_MS } from "./share-blocks.ts";
-export { RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
+export { RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
 export { shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";

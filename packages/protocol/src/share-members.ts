@@ -3,3 +3,6 @@
  * promise is part of the id because the ids are all that a newly elected controller knows of the members.
  */
 export const RECLAIMING_MEMBER_PREFIX = "ottla.";
+
+/** The id of a lock that a member has reclaimed from a new leader. A lock that a fetch has taken never has this id. */
+export const RECLAIMED_LOCK_ID = 0;

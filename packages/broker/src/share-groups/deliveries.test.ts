@@ -39,11 +39,13 @@ test("a record is delivered to one member at a time, and to another member after
 test("a delivery that was released no longer counts as held, even if the same member acquires the record again", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0)], 1);
-  const first = group.acquire("ann", 1, 10, limits);
-  expect(first.map((taken) => group.isHeld(taken))).toEqual([true]);
+  group.acquire("ann", 1, 10, limits);
+  const first = { lockId: group.lastLockId };
+  expect(group.firstNotHeld("ann", 0, 0, first)).toBeNull();
   group.releaseAllUntouched("ann");
-  const second = group.acquire("ann", 1, 10, limits);
-  expect([...first, ...second].map((taken) => group.isHeld(taken))).toEqual([false, true]);
+  group.acquire("ann", 1, 10, limits);
+  const second = { lockId: group.lastLockId };
+  expect([first, second].map((lock) => group.firstNotHeld("ann", 0, 0, lock))).toEqual([0, null]);
 });
 
 test("a record that is always released is dropped at the delivery limit, and does not block other records", () => {

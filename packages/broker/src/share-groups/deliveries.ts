@@ -1,3 +1,4 @@
+import { type pb, RECLAIMED_LOCK_ID } from "@ottla/protocol";
 import { Backlog, isBacklogRun } from "./backlog.ts";
 import { fetchLimit } from "./fetch-limit.ts";
 import { KeyOrder } from "./key-order.ts";
@@ -14,11 +15,8 @@ interface Unfinished {
   deliveries: number;
   /** The member that holds its lock; null if none does. */
   member: string | null;
-  /**
-   * The object that {@link Deliveries.acquire} last returned for this record. {@link Deliveries.isHeld} compares it by identity to tell
-   * deliveries apart.
-   */
-  lastDelivery: AcquiredRecord | null;
+  /** Tells the record's locks apart, which the delivery count does not: a delivery that is released untouched is not counted. */
+  lockId: number;
   /** When the lock expires, on the monotonic clock. */
   lockedUntilMs: number;
   /** The earliest time of delivery that its producer has set, on the wall clock; 0 if there is none or it has passed. */
@@ -118,6 +116,11 @@ export class Deliveries {
   /** The changes that have not been reported to the controllers yet. */
   readonly #unreported: UnreportedChanges;
   #next: number;
+  /**
+   * The id of the locks that the last call of {@link acquire} has taken. Each call raises it. Set it before the first call, so that the ids
+   * differ from those of earlier leaders.
+   */
+  lastLockId = RECLAIMED_LOCK_ID;
   /** How many records have become dead, whether they were then dead-lettered or dropped. */
   givenUpCount = 0;
   /** How many redeliveries there have been. */
@@ -258,14 +261,16 @@ export class Deliveries {
       if (chosen.length >= count) break;
       chosen.push(record);
     }
+    const lockId = ++this.lastLockId;
     const taken = chosen.map((record) => {
       this.#available.delete(record);
       this.#locked.add(record);
       record.member = member;
+      record.lockId = lockId;
       record.lockedUntilMs = lockedUntilMs;
       record.deliveries++;
       if (record.deliveries > 1) this.redeliveryCount++;
-      return (record.lastDelivery = { offset: record.offset, deliveries: record.deliveries });
+      return { offset: record.offset, deliveries: record.deliveries };
     });
     return taken.sort((one, other) => one.offset - other.offset);
   }
@@ -297,7 +302,7 @@ export class Deliveries {
       this.#available.delete(record);
       this.#setAside.delete(record);
       this.#locked.add(record);
-      Object.assign(record, { member, deliveries, lockedUntilMs, lastDelivery: null, pause: null, notBeforeMs: 0 });
+      Object.assign(record, { member, deliveries, lockedUntilMs, lockId: RECLAIMED_LOCK_ID, pause: null, notBeforeMs: 0 });
       return true;
     });
     if (hasEndedWait) for (const schedule of [this.#scheduled, this.#paused]) schedule.remove((record) => record.member !== null);
@@ -352,18 +357,19 @@ export class Deliveries {
     this.#setAside.clear();
   }
 
-  /** Whether this delivery is still locked. False also if the record was released and delivered again since, even to the same member. */
-  isHeld(taken: AcquiredRecord): boolean {
-    const record = this.#unfinished.get(taken.offset);
-    return record !== undefined && record.member !== null && record.lastDelivery === taken;
-  }
-
   /** The first offset in the range whose lock the member does not hold; null if it holds all of them.
-   * @param deliveries if given, only a lock of the delivery with this count is meant */
-  firstNotHeld(member: string, first: number, last: number, deliveries?: number): number | null {
+   * @param named if it has a lock id or a delivery count, a lock with another one does not count, even if it is the same member's */
+  firstNotHeld(
+    member: string,
+    first: number,
+    last: number,
+    named: Partial<Pick<pb.ShareOutcome, "deliveries" | "lockId">> = {},
+  ): number | null {
     for (let offset = first; offset <= last; offset++) {
       const record = this.#unfinished.get(offset);
-      if (record?.member !== member || (deliveries !== undefined && record.deliveries !== deliveries)) return offset;
+      if (record?.member !== member) return offset;
+      const { deliveries = record.deliveries, lockId = record.lockId } = named;
+      if (deliveries !== record.deliveries || lockId !== record.lockId) return offset;
     }
     return null;
   }
@@ -542,7 +548,7 @@ export class Deliveries {
       const pauseLeftMs = Math.min(run.pausedUntilMs - now.wallMs, run.pauseMs);
       const pause = pauseLeftMs > 0 ? { pausedUntilMs: Math.ceil(now.wallMs + pauseLeftMs), pauseMs: run.pauseMs } : null;
       for (let offset = run.offset; offset < run.offset + run.length; offset++) {
-        const record = { offset, key: keyOf(offset), notBeforeMs, deliveries, pause, member: null, lastDelivery: null, lockedUntilMs: 0 };
+        const record = { offset, key: keyOf(offset), notBeforeMs, deliveries, pause, member: null, lockId: 0, lockedUntilMs: 0 };
         if (reason !== null) this.#dead.set(record, reason);
         if (pause !== null) this.#paused.add(record, now.monotonicMs + pauseLeftMs);
         this.#add(record);
@@ -551,7 +557,7 @@ export class Deliveries {
   }
 
   #addNew(offset: number, key: number | null, notBeforeMs: number): void {
-    this.#add({ offset, key, notBeforeMs, deliveries: 0, pause: null, member: null, lastDelivery: null, lockedUntilMs: 0 });
+    this.#add({ offset, key, notBeforeMs, deliveries: 0, pause: null, member: null, lockId: 0, lockedUntilMs: 0 });
   }
 
   #add(record: Unfinished): void {

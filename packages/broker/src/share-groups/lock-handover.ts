@@ -1,8 +1,10 @@
 /**
- * How long a new leader waits for a member that does not reclaim its locks. The member may have crashed, or may not have noticed the leader
- * change because it does not fetch from the partition.
+ * How long a new leader waits for a member that is not connected to it. A live member may need a heartbeat interval to learn of the leader
+ * change, and then several round trips to connect. Older records wait this long if a member has crashed.
  */
-const WAIT_MS = 5_000;
+const WAIT_MS = 15_000;
+/** The same for a member that is connected. It is alive, and the news of the leader change may be queued behind records on a slow link. */
+const CONNECTED_WAIT_MS = 30_000;
 
 /**
  * The time after a leader change in which the members of a share group reclaim the locks that earlier leaders gave them. The new leader
@@ -14,14 +16,14 @@ export class LockHandover {
   readonly endOffset: number;
   readonly #awaited: Set<string>;
   readonly #latestEndMs: number;
-  #endMs: number;
+  #sinceMs: number;
 
   /** @param lockMs how long a lock lasts; after that, all locks of earlier leaders have expired */
   constructor(endOffset: number, members: readonly string[], nowMs: number, lockMs: number) {
     this.endOffset = endOffset;
     this.#awaited = new Set(members);
     this.#latestEndMs = nowMs + lockMs;
-    this.#endMs = Math.min(nowMs + WAIT_MS, this.#latestEndMs);
+    this.#sinceMs = nowMs;
   }
 
   /** Call this when a member has reclaimed its locks, has none to reclaim, or has left. */
@@ -34,10 +36,12 @@ export class LockHandover {
    * and no other member may get those records before the retry arrives.
    */
   prolong(nowMs: number): void {
-    this.#endMs = Math.min(nowMs + WAIT_MS, this.#latestEndMs);
+    this.#sinceMs = nowMs;
   }
 
-  isOver(nowMs: number): boolean {
-    return this.#awaited.size === 0 || nowMs >= this.#endMs;
+  isOver(nowMs: number, isConnected: (member: string) => boolean): boolean {
+    if (this.#awaited.size === 0 || nowMs >= this.#latestEndMs) return true;
+    const waitedMs = nowMs - this.#sinceMs;
+    return waitedMs >= CONNECTED_WAIT_MS || (waitedMs >= WAIT_MS && ![...this.#awaited].some(isConnected));
   }
 }

@@ -10,6 +10,8 @@ import type { UnopenedBatch } from "./unopened-batch.ts";
  * limit the log is not scanned further. Usually it is reached only when many records wait for their delivery time.
  */
 const UNFINISHED_MAX = 100_000;
+/** Limit on the unfinished records that an earlier leader can have had. Its last scan may have gone beyond `UNFINISHED_MAX`. */
+const INHERITED_MAX = 2 * UNFINISHED_MAX;
 const WARN_EVERY_MS = 600_000;
 /** Limits the errors in the log: if the broker lacks a compression codec, it may be unable to open any batch of a partition. */
 const REPORT_UNOPENED_EVERY_MS = 10_000;
@@ -86,14 +88,14 @@ export class RecordSearch {
   async findUntil(wanted: number, requireOpen: () => void): Promise<void> {
     for (;;) {
       requireOpen();
-      this.#takeDueBacklog();
+      this.#takeDueBacklog(() => this.#isFull);
       const { availableCount, firstUnseenOffset } = this.#deliveries;
       // Warn even if records are available, because records that no worker can read become available again and again.
       if (this.#isFull) return this.#warnOfLimit();
       if (availableCount === 0 && this.#source.isolation === "read_committed")
         this.#source.partition.leader?.requireBeforeInDoubt(firstUnseenOffset);
       if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
-      this.#runningScan ??= this.#findNext(wanted).finally(() => (this.#runningScan = null));
+      this.#runningScan ??= this.#findNext(wanted, 1).finally(() => (this.#runningScan = null));
       try {
         await this.#runningScan;
       } catch (error) {
@@ -106,14 +108,17 @@ export class RecordSearch {
   }
 
   /** Scans the log up to and including an offset, unless its end or the limit of unfinished records comes first.
+   * @param options.ignoresLimit for records that an earlier leader has delivered. That leader had room for them, and this broker may not.
    * @param requireOpen throws once the share partition is closed */
-  async findThrough(offset: number, requireOpen: () => void): Promise<void> {
+  async findThrough(offset: number, { ignoresLimit }: { readonly ignoresLimit: boolean }, requireOpen: () => void): Promise<void> {
+    const isFull = (): boolean => (ignoresLimit ? this.#deliveries.size >= INHERITED_MAX : this.#isFull);
     for (;;) {
       requireOpen();
-      this.#takeDueBacklog();
+      this.#takeDueBacklog(isFull);
       const { firstUnseenOffset } = this.#deliveries;
-      if (firstUnseenOffset > offset || this.#isFull || firstUnseenOffset >= this.#readableEnd()) return;
-      await (this.#runningScan ??= this.#findNext(offset + 1 - firstUnseenOffset).finally(() => (this.#runningScan = null)));
+      if (firstUnseenOffset > offset || isFull() || firstUnseenOffset >= this.#readableEnd()) return;
+      const wanted = offset + 1 - firstUnseenOffset;
+      await (this.#runningScan ??= this.#findNext(wanted, ignoresLimit ? wanted : 1).finally(() => (this.#runningScan = null)));
     }
   }
 
@@ -127,8 +132,8 @@ export class RecordSearch {
     return true;
   }
 
-  #takeDueBacklog(): void {
-    while (this.#deliveries.hasDueBacklog && !this.#isFull) this.#addCounted(() => this.#deliveries.takeFromBacklog());
+  #takeDueBacklog(isFull: () => boolean): void {
+    while (this.#deliveries.hasDueBacklog && !isFull()) this.#addCounted(() => this.#deliveries.takeFromBacklog());
   }
 
   #warnOfLimit(): void {
@@ -158,8 +163,9 @@ export class RecordSearch {
     );
   }
 
-  /** Scans the next part of the log, and adds its records to the deliveries. */
-  async #findNext(wanted: number): Promise<void> {
+  /** Scans the next part of the log, and adds its records to the deliveries.
+   * @param minKept how many records are added even if the broker has no room for them */
+  async #findNext(wanted: number, minKept: number): Promise<void> {
     const { partition, isolation, keepsOrder } = this.#source;
     this.forgetRemoved();
     const from = this.#deliveries.firstUnseenOffset;
@@ -172,7 +178,7 @@ export class RecordSearch {
     // asked for yet. The scan of an unopened batch is never cut short, because the rest of that batch goes to the backlog.
     const { unfinishedLimit } = this.#components;
     const room = Math.min(unfinishedLimit.roomFor(this.#deliveries.size), Math.max(wanted, unfinishedLimit.reserve));
-    const keptCount = unopened.length > 0 ? records.length : Math.max(1, room);
+    const keptCount = unopened.length > 0 ? records.length : Math.max(minKept, room);
     const found = records.slice(0, keptCount).map(({ offset, key, notBeforeMs }) => ({
       offset,
       key: keepsOrder ? key : null,

@@ -5,7 +5,7 @@ import type { ShareRecordReader } from "./record-reading.ts";
 import type { UnfinishedLimit } from "./unfinished-limit.ts";
 
 /** The components of the broker that share groups use. */
-export interface ShareComponents extends Components<"clock" | "codecs" | "config" | "image" | "controllerLink" | "logger"> {
+export interface ShareComponents extends Components<"clock" | "codecs" | "config" | "image" | "controllerLink" | "logger" | "random"> {
   readonly records: ShareRecordReader;
   /**
    * The scans for keys that wait for a download from the object store, by partition and group. The next fetch resumes such a scan. If it
@@ -13,6 +13,8 @@ export interface ShareComponents extends Components<"clock" | "codecs" | "config
    */
   readonly keyScans: Map<string, KeyScan>;
   readonly unfinishedLimit: UnfinishedLimit;
+  /** Whether the connection on which a member last fetched from this broker, or reclaimed locks, is open. */
+  readonly isConnected: (group: string, member: string) => boolean;
 }
 
 /** The partition that a share group reads, with the group's settings for reading it. */

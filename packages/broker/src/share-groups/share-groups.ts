@@ -52,9 +52,10 @@ export class ShareGroups {
   #timer: Timer | null = null;
   #closed = false;
 
-  constructor(components: Omit<ShareComponents, "keyScans" | "unfinishedLimit"> & DeadLetterComponents) {
+  constructor(components: Omit<ShareComponents, "isConnected" | "keyScans" | "unfinishedLimit"> & DeadLetterComponents) {
     const unfinishedLimit = new UnfinishedLimit(groupLimits(components.config).unfinishedRecords);
-    this.#components = { ...components, keyScans: new BoundedMap(MAX_KEY_SCANS), unfinishedLimit };
+    const isConnected = (group: string, member: string): boolean => this.#members.has(memberKey(group, member));
+    this.#components = { ...components, isConnected, keyScans: new BoundedMap(MAX_KEY_SCANS), unfinishedLimit };
     this.lostRecords = new LostRecords(components);
     this.#writer = new ProgressWriter(components.controllerLink);
     this.#deadLetters = new DeadLetters(components);
@@ -220,8 +221,10 @@ export class ShareGroups {
     opened.observer = this.observeLocks?.(partition) ?? null;
     if (this.#closed) opened.close(shuttingDown());
     try {
-      // The controllers must have stored the group's start offset before the first record is delivered.
-      await this.#writer.write(opened);
+      // The controllers must have stored the group's start offset before the first record is delivered. An earlier leader's progress has it.
+      // That state must not be dropped after a failed write: if the write was stored after all, the next load would skip the lock handover.
+      if (opened.continuesEarlierLeader) this.writeSoon(opened);
+      else await this.#writer.write(opened);
     } catch (error) {
       opened.close(idleOrNotLeader());
       throw error;

@@ -131,7 +131,15 @@ test.each([
   controller.commit({ case: "feature", value: { name: "metadata.version", level } });
   await kafkaClient.ask(kafka.apis.shareFetch, 1, fetchOf(topicId, "one", 1));
   const outcomes = [
-    { firstOffset: 0, lastOffset: 0, kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 2 ** 32 - 1, untouched: true, deliveries: undefined },
+    {
+      firstOffset: 0,
+      lastOffset: 0,
+      kind: pb.ShareOutcome_Kind.RELEASE,
+      pauseMs: 2 ** 32 - 1,
+      untouched: true,
+      deliveries: undefined,
+      lockId: undefined,
+    },
   ];
   const partitions = [{ topicId: uuidToBytes(topicId), partition: 0, outcomes }];
   await rig.client().call("shareAcknowledge", {

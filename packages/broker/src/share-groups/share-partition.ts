@@ -27,6 +27,7 @@ export interface TakenRecords {
   /** The acquired offsets, as ranges with the same delivery count. */
   readonly taken: pb.TakenRecords[];
   readonly count: number;
+  readonly lockId: number;
   /** Whether the fetch must not acquire further records, because these have been delivered suspiciously often. */
   readonly endsFetch: boolean;
 }
@@ -107,6 +108,7 @@ export class SharePartition implements WaitingFetch {
     this.#keepsOrder = source.keepsOrder;
     this.#fence = fence;
     this.#deliveries = deliveries;
+    deliveries.lastLockId = components.random.below(2 ** 32);
     this.#search = new RecordSearch(components, group, source, deliveries);
     this.#batches = new TieredBatches(components.records, this.partition, () => this.#resumeTiered());
     this.#fetchedMs = components.clock.monotonicMs();
@@ -149,6 +151,10 @@ export class SharePartition implements WaitingFetch {
 
   get leaderEpoch(): number {
     return this.#fence.leaderEpoch;
+  }
+
+  get continuesEarlierLeader(): boolean {
+    return this.#inheritedEnd !== null;
   }
 
   /**
@@ -211,7 +217,9 @@ export class SharePartition implements WaitingFetch {
    */
   get activity(): pb.ShareActivity {
     const { lockedCount, delayedCount, redeliveryCount, givenUpCount } = this.#deliveries;
-    const { blockedReason } = this.#search;
+    const blockedReason = this.#isSwitchingToKeyOrder
+      ? `Share group "${this.group}" was switched to share.order=key. It gets no further records of partition ${this.partition.index} of topic "${this.partition.topicName}" until the ${lockedCount} that are in progress have ended`
+      : this.#search.blockedReason;
     return { taken: lockedCount, waiting: delayedCount, repeated: redeliveryCount, givenUp: givenUpCount, blockedReason };
   }
 
@@ -228,15 +236,11 @@ export class SharePartition implements WaitingFetch {
    * @throws ProtocolError when this broker does not lead any more, or the log cannot be read */
   async acquire(member: string, room: FetchRoom, isAbandoned: () => boolean): Promise<TakenRecords | null> {
     this.#fetchedMs = this.#components.clock.monotonicMs();
-    // The group was switched to ordering by key. The keys of the records found so far were not kept, so the share partition has to be
-    // loaded again.
-    if (!this.#keepsOrder && this.#settings.shareOrder === "key")
-      this.close(
-        new ProtocolError(
-          "NOT_LEADER_OR_FOLLOWER",
-          `Share group "${this.group}" was switched to ordering by key, so its state must be reloaded: try again`,
-        ),
-      );
+    if (this.#isSwitchingToKeyOrder) {
+      this.#reloadIfDrained();
+      this.requireOpen();
+      return null;
+    }
     this.#resetCheck ??= this.#closeIfReset();
     await this.#resetCheck;
     if (!this.#isScanHeldUp) await this.#scan(room.maxRecords);
@@ -250,6 +254,18 @@ export class SharePartition implements WaitingFetch {
       if (error instanceof DownloadPendingError) return null;
       throw error;
     }
+  }
+
+  /** The keys of the records found so far were not kept, so the share partition delivers nothing more, and has to be loaded again. */
+  get #isSwitchingToKeyOrder(): boolean {
+    return !this.#keepsOrder && this.#settings.shareOrder === "key";
+  }
+
+  /** Closes the share partition once nothing would be lost. Members reclaim their locks only from a new leader, not after a reload. */
+  #reloadIfDrained(): void {
+    if (this.#deliveries.lockedCount > 0 || this.#handover !== null || this.hasUnreportedChanges) return;
+    const message = `Share group "${this.group}" was switched to ordering by key, so its state must be reloaded: try again`;
+    this.close(new ProtocolError("NOT_LEADER_OR_FOLLOWER", message));
   }
 
   async #scan(wanted: number): Promise<void> {
@@ -288,7 +304,7 @@ export class SharePartition implements WaitingFetch {
       this.#handover?.prolong(this.#components.clock.monotonicMs());
       const lastOffset = claims.reduce((last, { offset }) => Math.max(last, offset), 0);
       const wasEndKnown = this.partition.highWatermark >= epochStartOffset;
-      await this.#search.findThrough(lastOffset, () => this.requireOpen());
+      await this.#search.findThrough(lastOffset, { ignoresLimit: this.#handover !== null }, () => this.requireOpen());
       if (!wasEndKnown && this.#deliveries.firstUnseenOffset <= lastOffset)
         throw new ProtocolError(
           "OFFSET_NOT_AVAILABLE",
@@ -307,7 +323,8 @@ export class SharePartition implements WaitingFetch {
   }
 
   #endHandoverIfOver(): void {
-    if (!this.#handover?.isOver(this.#components.clock.monotonicMs())) return;
+    const { clock, isConnected } = this.#components;
+    if (!this.#handover?.isOver(clock.monotonicMs(), (member) => isConnected(this.group, member))) return;
     this.#handover = null;
     // The next write stores this leader's epoch, so that it does not wait again if it loads the state again.
     this.#deliveries.markStartUnreported();
@@ -331,10 +348,12 @@ export class SharePartition implements WaitingFetch {
     const lockEndMs = this.#lockEndMs();
     const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits(), fetchedBefore);
     if (taken.length === 0) return null;
+    const lock = { lockId: this.#deliveries.lastLockId };
     // The number of acquired records that go into the response. The `finally` block releases the others without counting their delivery.
     let kept = 0;
     // While the records are read from the log, the member may leave or its locks may expire, and other members may get them.
-    const held = (some: readonly AcquiredRecord[]): AcquiredRecord[] => some.filter((one) => this.#deliveries.isHeld(one));
+    const held = (some: readonly AcquiredRecord[]): AcquiredRecord[] =>
+      some.filter(({ offset }) => this.#deliveries.firstNotHeld(member, offset, offset, lock) === null);
     try {
       const {
         parts: batches,
@@ -355,7 +374,7 @@ export class SharePartition implements WaitingFetch {
       const runs = runsOfTaken(given);
       this.observer?.onAcquired(member, runs, lockEndMs);
       const endsFetch = runs.some(({ deliveries }) => isSuspect(deliveries, this.deliveryLimit));
-      return { records: Buffer.concat(batches, bytes), expandedBytes, taken: runs, count: given.length, endsFetch };
+      return { records: Buffer.concat(batches, bytes), expandedBytes, taken: runs, count: given.length, lockId: lock.lockId, endsFetch };
     } finally {
       for (const { offset } of held(taken.slice(kept))) this.#deliveries.releaseUntouched(offset, offset);
     }
@@ -387,9 +406,7 @@ export class SharePartition implements WaitingFetch {
   }
 
   holdsAll(member: string, outcomes: readonly pb.ShareOutcome[]): boolean {
-    return outcomes.every(
-      ({ firstOffset, lastOffset, deliveries }) => this.#deliveries.firstNotHeld(member, firstOffset, lastOffset, deliveries) === null,
-    );
+    return outcomes.every((outcome) => this.#deliveries.firstNotHeld(member, outcome.firstOffset, outcome.lastOffset, outcome) === null);
   }
 
   /** The parts of acknowledgements that are at or above the group's start offset, below which all records are finished. */
@@ -456,8 +473,8 @@ export class SharePartition implements WaitingFetch {
         "INVALID_REQUEST",
         `Share group "${this.group}" does not allow locks to be renewed (share.renew.acknowledge.enable)`,
       );
-    for (const { firstOffset, lastOffset, deliveries } of outcomes) {
-      const notHeld = this.#deliveries.firstNotHeld(member, firstOffset, lastOffset, deliveries);
+    for (const outcome of outcomes) {
+      const notHeld = this.#deliveries.firstNotHeld(member, outcome.firstOffset, outcome.lastOffset, outcome);
       if (notHeld !== null)
         throw new ProtocolError(
           "INVALID_RECORD_STATE",
@@ -522,6 +539,7 @@ export class SharePartition implements WaitingFetch {
    */
   tick(nowMs: number, wallMs: number): boolean {
     this.#endHandoverIfOver();
+    if (this.#isSwitchingToKeyOrder) this.#reloadIfDrained();
     if (this.#deliveries.endDueWaits(wallMs, nowMs)) this.wakeNext();
     if (nowMs - this.#checkedMs < CHECK_EVERY_MS) return this.mustWrite;
     this.#checkedMs = nowMs;
@@ -607,7 +625,7 @@ export class SharePartition implements WaitingFetch {
   /** Whether a fetch could acquire records now. */
   get mayHaveRecords(): boolean {
     const maxLocks = this.#limits().taken;
-    if (this.#deliveries.lockedCount >= maxLocks) return false;
+    if (this.#deliveries.lockedCount >= maxLocks || this.#isSwitchingToKeyOrder) return false;
     const isScanWaiting = this.#awaitedDownload !== null && this.partition.downloadsEnded < this.#awaitedDownload;
     return this.#deliveries.availableCount > 0 || (!isScanWaiting && !this.#isScanHeldUp && this.#search.mayFindMore);
   }

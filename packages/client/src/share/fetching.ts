@@ -1,4 +1,4 @@
-import { AdaptiveWindow, delay, getOrCreate, messageOf } from "@ottla/runtime";
+import { AdaptiveWindow, delay, getOrCreate, messageOf, type Timer } from "@ottla/runtime";
 import { errorName, errors, type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
@@ -13,6 +13,8 @@ const RESPONSE_TIMEOUT_MS = 5_000;
 const MAX_BYTES = 4 * 1024 * 1024;
 /** The backoff after a fetch that failed or was refused. */
 const RETRY_MS = 200;
+/** How long the other brokers are not fetched from while one broker has its turn and does not respond. */
+const TURN_MS = 500;
 const LOG_EVERY_MS = 10_000;
 
 export interface FetchingOptions {
@@ -27,8 +29,11 @@ export interface FetchingOptions {
   readonly freeCapacity: () => number;
   /** Called before each fetch. Returns the epoch of the fetch, see `StartedRecords`. */
   readonly onFetch: () => number;
-  /** Receives the records of each response, which may have none. The broker has locked them for this member for `lockMs`. */
-  readonly onRecords: (records: readonly HeldRecord[], lockMs: number, epoch: number) => void;
+  /**
+   * Receives the records of each response, which may have none. The broker has locked them for this member for `lockMs`. Returns how many
+   * of them the consumer has kept.
+   */
+  readonly onRecords: (records: readonly HeldRecord[], lockMs: number, epoch: number) => number;
 }
 
 /**
@@ -36,6 +41,9 @@ export interface FetchingOptions {
  * fetch in flight. A broker gets a second fetch only for a partition that it has begun to lead meanwhile, or for a newly assigned topic.
  * Other changes of the assignment wait for the next fetch. In a large group every member that joins changes the assignments of the others,
  * so extra fetches would overload the brokers.
+ *
+ * The first response may use up all the room, so the fastest broker would be the only one served for as long as it has a backlog. Therefore
+ * a broker whose records found no room gets a turn: the next fetch goes to that broker alone.
  */
 export class ShareFetcher {
   readonly #options: FetchingOptions;
@@ -45,13 +53,15 @@ export class ShareFetcher {
    */
   readonly #inFlight = new Map<number, ReadonlyMap<Uuid, TopicInfo>>();
   readonly #fetches = new Set<Promise<void>>();
-  /** By node id, the epoch of the newest fetch. */
-  readonly #epochs = new Map<number, number>();
   /**
    * By node id, how large a response may be. The broker locks records before it sends them, and heartbeats and renewals of locks wait behind
    * the response, so it must cross the link in a small part of a lock's duration.
    */
   readonly #windows = new Map<number, AdaptiveWindow>();
+  /** The brokers whose last records all found no room, in the order of their turns. */
+  readonly #passedOver = new Set<number>();
+  /** Ends the current turn; null if no broker has one. */
+  #turn: Timer | null = null;
   #assigned: readonly pb.TopicPartitions[] = [];
   #ended = false;
   #logsAgainMs = 0;
@@ -68,7 +78,7 @@ export class ShareFetcher {
 
   /** Sends a fetch to every leader that needs one. Call this when there is room, or when the metadata have changed. */
   fetchIfNeeded(): void {
-    if (this.#ended || this.#options.freeCapacity() <= 0) return;
+    if (this.#ended || this.#turn !== null || this.#options.freeCapacity() <= 0) return;
     const { metadata } = this.#options.cluster;
     const topics = new Map<Uuid, TopicInfo>();
     const byLeader = new Map<number, NamedPartition[]>();
@@ -86,45 +96,68 @@ export class ShareFetcher {
         byLeader.set(leader, led);
       }
     }
+    for (const node of this.#passedOver) {
+      this.#passedOver.delete(node);
+      const partitions = byLeader.get(node);
+      if (partitions !== undefined && !this.#inFlight.has(node)) return this.#giveTurn(node, partitions, topics);
+    }
     for (const [node, partitions] of byLeader) {
       const topicsAtLastFetch = this.#inFlight.get(node);
       // Skip a broker that has a fetch in flight, if the metadata of that fetch already shows it as the leader of all these partitions.
       if (partitions.every(({ topicId, partition }) => topicsAtLastFetch?.get(topicId)?.partitions[partition]?.leader === node)) continue;
-      const fetch = this.#fetch(node, partitions).finally(() => {
-        this.#fetches.delete(fetch);
-        // Keep the entry if it belongs to a newer fetch from the same broker.
-        if (this.#inFlight.get(node) === topics) this.#inFlight.delete(node);
-        this.fetchIfNeeded();
-      });
-      this.#fetches.add(fetch);
-      this.#inFlight.set(node, topics);
+      this.#track(node, topics, this.#fetch(node, partitions, WAIT_MS));
     }
+  }
+
+  /** The fetch does not wait for records, because other members may have taken them meanwhile. */
+  #giveTurn(node: number, partitions: readonly NamedPartition[], topics: ReadonlyMap<Uuid, TopicInfo>): void {
+    const { cluster } = this.#options;
+    const turn = cluster.host.clock.after(cluster.withRoundTrips(TURN_MS), () => {
+      this.#turn = null;
+      this.fetchIfNeeded();
+    });
+    this.#turn = turn;
+    const fetch = this.#fetch(node, partitions, 0).finally(() => {
+      turn.cancel();
+      if (this.#turn === turn) this.#turn = null;
+    });
+    this.#track(node, topics, fetch);
+  }
+
+  /** Counts a fetch as in flight until it has ended, and then sends the next ones. */
+  #track(node: number, topics: ReadonlyMap<Uuid, TopicInfo>, fetch: Promise<void>): void {
+    const tracked = fetch.finally(() => {
+      this.#fetches.delete(tracked);
+      // Keep the entry if it belongs to a newer fetch from the same broker.
+      if (this.#inFlight.get(node) === topics) this.#inFlight.delete(node);
+      this.fetchIfNeeded();
+    });
+    this.#fetches.add(tracked);
+    this.#inFlight.set(node, topics);
   }
 
   /** Stops fetching and tells the brokers that this member leaves. Resolves when the fetches in flight have returned. */
   async end(): Promise<void> {
     this.#ended = true;
+    this.#turn?.cancel();
     await Promise.all([this.#options.acknowledger.leave(this.#options.nodes), ...this.#fetches]);
   }
 
-  async #fetch(node: number, partitions: readonly NamedPartition[]): Promise<void> {
+  async #fetch(node: number, partitions: readonly NamedPartition[], maxWaitMs: number): Promise<void> {
     const { cluster, settings, memberId, acknowledger, freeCapacity, onFetch, onRecords } = this.#options;
     const requested = partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition }));
     const window = getOrCreate(this.#windows, node, () => new AdaptiveWindow({ maxBytes: MAX_BYTES }));
     const value = {
       group: settings.group,
       memberId,
-      maxWaitMs: WAIT_MS,
+      maxWaitMs,
       maxRecords: Math.max(1, freeCapacity()),
       maxBytes: window.limitBytes,
       partitions: requested,
     };
     this.#options.nodes.add(node);
     const epoch = onFetch();
-    // After a takeover, the member releases records that the broker may have released already. If this fetch acquired one of them again
-    // first, the late release would take its lock away.
-    if (epoch !== (this.#epochs.get(node) ?? epoch)) await acknowledger.idle(node);
-    this.#epochs.set(node, epoch);
+    await acknowledger.unnamedReleases(node);
     try {
       if (this.#ended) return;
       const silenceMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
@@ -137,7 +170,8 @@ export class ShareFetcher {
       const bytes = limitedBytes(answer, records);
       // A response with much room left may have waited for its records, so its duration says nothing about the link.
       if (bytes >= value.maxBytes / 4) window.complete(window.begin(bytes, sentMs), answeredMs);
-      onRecords(records, answer.lockMs, epoch);
+      const keptCount = onRecords(records, answer.lockMs, epoch);
+      if (records.length > 0 && keptCount === 0) this.#passedOver.add(node);
       if (isRefused) await delay(cluster.host.clock, RETRY_MS);
     } catch (error) {
       if (cluster.closing.aborted || this.#ended) return;
@@ -147,8 +181,6 @@ export class ShareFetcher {
       );
       cluster.metadata.requestRefresh();
       await delay(cluster.host.clock, RETRY_MS);
-      // The response to a release may have been lost too. If the next fetch got that record again, the retry would end the new lock.
-      await acknowledger.idle(node);
     }
   }
 

@@ -22,6 +22,8 @@ export interface HeldRecordId {
   readonly node: number;
   /** The leader epoch in which that broker locked the record; null for an older broker, whose locks cannot be reclaimed. */
   readonly leaderEpoch: number | null;
+  /** The broker's id of the lock; undefined for an older broker. */
+  readonly lockId: number | undefined;
 }
 
 /** A record whose lock this consumer holds, until it acknowledges the record or the lock expires. */
@@ -30,6 +32,7 @@ export class HeldRecord implements Startable {
   readonly offset: number;
   node: number;
   leaderEpoch: number | null;
+  lockId: number | undefined;
   readonly record: RawRecord;
   /** The delivery count, including this delivery. */
   readonly attempt: number;
@@ -40,8 +43,6 @@ export class HeldRecord implements Startable {
   slot = NOT_STARTED;
   /** Whether a new leader has reported that the group has finished the record. */
   isFinished = false;
-  /** Whether this member has got the record again. An outcome of this delivery would then end the lock of the later one. */
-  isSuperseded = false;
   #isLost = false;
   /** Why the callback should stop; null until the lock is lost or the callback has timed out. */
   #abortReason: unknown = null;
@@ -52,6 +53,7 @@ export class HeldRecord implements Startable {
     this.offset = id.offset;
     this.node = id.node;
     this.leaderEpoch = id.leaderEpoch;
+    this.lockId = id.lockId;
     this.record = record;
     this.attempt = attempt;
     this.isLast = isLast;

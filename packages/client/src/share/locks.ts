@@ -1,5 +1,5 @@
 import { createChildSignal, delay, withLastError } from "@ottla/runtime";
-import { pb, ProtocolError } from "@ottla/protocol";
+import { pb, ProtocolError, RECLAIMED_LOCK_ID } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { type HeldRecord, partitionKey } from "./held-record.ts";
 import type { Outcome, Acknowledger } from "./outcomes.ts";
@@ -21,8 +21,6 @@ export class LockRenewer {
   readonly #held = new Set<HeldRecord>();
   /** The records that have run, until a leader has confirmed their outcome. */
   readonly #unconfirmed = new Set<HeldRecord>();
-  /** By {@link recordKey}, the records whose release is not confirmed. The broker may deliver them again meanwhile. */
-  readonly #releasing = new Map<string, HeldRecord>();
   /** One timer for all outcomes that wait, which may be thousands. */
   #pause: Promise<void> | null = null;
   /** Records whose renewal the broker has not granted yet, each with the round in which it was requested. */
@@ -53,12 +51,6 @@ export class LockRenewer {
   }
 
   add(held: HeldRecord): void {
-    const earlier = this.#releasing.size > 0 ? this.#releasing.get(recordKey(held)) : undefined;
-    if (earlier !== undefined) {
-      earlier.isSuperseded = true;
-      this.#unconfirmed.delete(earlier);
-      this.#started.delete(earlier);
-    }
     this.#held.add(held);
     // The response may have been on its way while this member told a new leader which records it has.
     this.#dropUnlessReclaimable(held);
@@ -74,12 +66,7 @@ export class LockRenewer {
     // An untouched release without a pause changes nothing that is stored, so it need not be sent to a new leader.
     const changesNothing = outcome.untouched === true && outcome.pauseMs === undefined;
     if (this.#held.delete(held) && !changesNothing) this.#unconfirmed.add(held);
-    const key = outcome.kind === pb.ShareOutcome_Kind.RELEASE ? recordKey(held) : null;
-    if (key !== null) this.#releasing.set(key, held);
-    // A release names its delivery, because a retry may reach the broker while the next delivery is on its way to this member.
-    const sent = key === null ? outcome : { ...outcome, deliveries: held.attempt };
-    const error = await this.#sendToLeader(held, sent, this.#lockMs, this.#unconfirmed);
-    if (key !== null && this.#releasing.get(key) === held) this.#releasing.delete(key);
+    const error = await this.#sendToLeader(held, outcome, this.#lockMs, this.#unconfirmed);
     this.#unconfirmed.delete(held);
     this.#started.delete(held);
     return held.isFinished ? null : error;
@@ -125,6 +112,12 @@ export class LockRenewer {
    */
   dropLocksOfFormerLeaders(): void {
     for (const held of this.#held) this.#dropUnlessReclaimable(held);
+    const outdated = [...this.#unconfirmed].filter((held) => this.#isFromFormerLeader(held));
+    if (outdated.length === 0) return;
+    // A record has one lock. If it was delivered again before its release was confirmed, only the newest delivery is reclaimed.
+    const oldestFirst = this.all().sort((one, other) => one.sinceMs - other.sinceMs);
+    const newest = new Map(oldestFirst.map((held) => [recordKey(held), held]));
+    for (const held of outdated) if (newest.get(recordKey(held)) !== held) this.#unconfirmed.delete(held);
   }
 
   #dropUnlessReclaimable(held: HeldRecord): void {
@@ -143,6 +136,7 @@ export class LockRenewer {
   onReclaimed(held: HeldRecord, node: number, leaderEpoch: number): void {
     held.node = node;
     held.leaderEpoch = leaderEpoch;
+    held.lockId = RECLAIMED_LOCK_ID;
     this.#started.updateLeaderEpoch(held);
   }
 
@@ -154,7 +148,9 @@ export class LockRenewer {
     for (;;) {
       const { leaderEpoch } = held;
       const isReclaiming = kept.has(held) && leaderEpoch !== null && this.#isFromFormerLeader(held);
-      const error = isReclaiming ? null : await this.#acknowledger.acknowledge(held, outcome, untilMs - clock.monotonicMs());
+      // A release names its lock, because it may reach the broker after the record has been delivered to this member again.
+      const sent = outcome.kind === pb.ShareOutcome_Kind.RELEASE ? { ...outcome, lockId: held.lockId, deliveries: held.attempt } : outcome;
+      const error = isReclaiming ? null : await this.#acknowledger.acknowledge(held, sent, untilMs - clock.monotonicMs());
       if (!isReclaiming && (error === null || leaderEpoch === null)) return error;
       const hasMoved = held.leaderEpoch !== leaderEpoch;
       if (error !== null && !error.retriable && !hasMoved && !this.#isFromFormerLeader(held)) return error;

@@ -37,16 +37,21 @@ export class Membership {
   }
 
   /** Sends heartbeats until the signal aborts.
-   * @param onAssigned called with the partitions to fetch from, when they have changed
+   * @param onAssigned called with the partitions to fetch from, when they may have changed
    * @throws GroupError when the cluster refuses to let the consumer join the group */
   async heartbeatUntilAborted(onAssigned: (topics: readonly pb.TopicPartitions[]) => void, signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#cluster.host;
+    const { metadata, host } = this.#cluster;
+    const { clock, random } = host;
     for (let failures = 0; !signal.aborted;) {
       let pauseMs: number;
       try {
         const { memberEpoch, heartbeatIntervalMs, assignment } = await this.#heartbeat(this.#epoch, HEARTBEAT_SILENCE_MS);
         this.#epoch = memberEpoch;
-        if (assignment !== undefined && !signal.aborted) onAssigned(assignment.topics);
+        if (assignment !== undefined && !signal.aborted) {
+          // The controller also sends the assignment after a leader change, and the new leader waits for this member to reclaim its locks.
+          metadata.refresh().catch(() => {}); // the refresh logs its error
+          onAssigned(assignment.topics);
+        }
         [failures, pauseMs] = [0, heartbeatIntervalMs];
       } catch (error) {
         if (signal.aborted) return;

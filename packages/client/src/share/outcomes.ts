@@ -1,4 +1,4 @@
-import { delay, messageOf } from "@ottla/runtime";
+import { delay, getOrCreate, messageOf } from "@ottla/runtime";
 import { pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { errorOfResponse } from "../response-error.ts";
@@ -14,10 +14,10 @@ const ACK_BYTES = 128;
  * An acknowledgement: accept, release, reject or renew. A release delays the redelivery by `pauseMs`; with `untouched`, the delivery is not
  * counted.
  */
-export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched" | "deliveries">>;
+export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched" | "deliveries" | "lockId">>;
 
 /** A record, with the broker that keeps its lock. */
-type AckTarget = Pick<HeldRecordId, "at" | "offset" | "node"> & { readonly isSuperseded?: boolean };
+type AckTarget = Pick<HeldRecordId, "at" | "offset" | "node">;
 
 /** An acknowledgement that the broker has not confirmed yet. */
 interface PendingAck {
@@ -43,6 +43,8 @@ export class Acknowledger {
   readonly #waiting = new Map<number, PendingAck[]>();
   /** The running send loops, by broker id. */
   readonly #sending = new Map<number, Promise<void>>();
+  /** By broker id, the newest release that names no lock id. */
+  readonly #unnamedReleases = new Map<number, Promise<unknown>>();
   /** By broker id, the retriable error of the last request, if it had one. */
   readonly #lastErrors = new Map<number, ProtocolError>();
   /** No request is retried after this time, because the consumer is closing. */
@@ -60,12 +62,13 @@ export class Acknowledger {
    */
   acknowledge(held: AckTarget, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
     const untilMs = this.#cluster.host.clock.monotonicMs() + withinMs;
-    return new Promise((settle) => {
-      const waiting = this.#waiting.get(held.node) ?? [];
-      waiting.push({ held, node: held.node, outcome, untilMs, settle });
-      this.#waiting.set(held.node, waiting);
-      if (!this.#sending.has(held.node)) this.#sending.set(held.node, this.#send(held.node));
+    const { node } = held;
+    const settled = new Promise<ProtocolError | null>((settle) => {
+      getOrCreate(this.#waiting, node, () => []).push({ held, node, outcome, untilMs, settle });
+      if (!this.#sending.has(node)) this.#sending.set(node, this.#send(node));
     });
+    if (outcome.kind === pb.ShareOutcome_Kind.RELEASE && outcome.lockId === undefined) this.#unnamedReleases.set(node, settled);
+    return settled;
   }
 
   /** Why the acknowledgements for the broker are being retried, if they are. */
@@ -73,9 +76,12 @@ export class Acknowledger {
     return this.#lastErrors.get(node);
   }
 
-  /** Resolves when no acknowledgement for the broker is pending. */
-  async idle(node: number): Promise<void> {
-    await this.#sending.get(node);
+  /**
+   * Wait for this before a fetch. An older broker gives its locks no ids, so a late release would end the lock of a record that the fetch has
+   * acquired again. Undefined for a broker that has always given ids.
+   */
+  unnamedReleases(node: number): Promise<unknown> | undefined {
+    return this.#unnamedReleases.get(node);
   }
 
   /**
@@ -120,9 +126,6 @@ export class Acknowledger {
 
   async #sendBatch(node: number, batch: readonly PendingAck[]): Promise<void> {
     for (let remaining = batch; remaining.length > 0;) {
-      for (const one of remaining) if (one.held.isSuperseded) one.settle(null);
-      remaining = remaining.filter(({ held }) => !held.isSuperseded);
-      if (remaining.length === 0) return;
       try {
         return await this.#sendOnce(node, remaining);
       } catch (error) {
@@ -195,7 +198,7 @@ function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcom
   for (const { held, outcome } of ascending) {
     const { topicId, partition } = held.at;
     const { offset } = held;
-    const { kind, pauseMs = 0, untouched = false, deliveries } = outcome;
+    const { kind, pauseMs = 0, untouched = false, deliveries, lockId } = outcome;
     let ofPartition = partitions.get(partitionKey(held.at));
     if (!ofPartition) {
       ofPartition = { topicId: uuidToBytes(topicId), partition, outcomes: [] };
@@ -203,9 +206,13 @@ function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcom
     }
     const last = ofPartition.outcomes.at(-1);
     const hasSameOutcome =
-      last?.kind === kind && last.pauseMs === pauseMs && last.untouched === untouched && last.deliveries === deliveries;
+      last?.kind === kind &&
+      last.pauseMs === pauseMs &&
+      last.untouched === untouched &&
+      last.deliveries === deliveries &&
+      last.lockId === lockId;
     if (last && hasSameOutcome && last.lastOffset + 1 === offset) last.lastOffset = offset;
-    else ofPartition.outcomes.push({ firstOffset: offset, lastOffset: offset, kind, pauseMs, untouched, deliveries });
+    else ofPartition.outcomes.push({ firstOffset: offset, lastOffset: offset, kind, pauseMs, untouched, deliveries, lockId });
   }
   return [...partitions.values()];
 }

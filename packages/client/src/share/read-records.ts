@@ -22,7 +22,7 @@ interface ReadContext {
 export async function decodeAcquiredRecords(
   { cluster, settings, acknowledger }: ReadContext,
   { at, node }: Pick<HeldRecordId, "at" | "node">,
-  { records, taken, leaderEpoch: lockEpoch }: pb.SharedPartition,
+  { records, taken, leaderEpoch: lockEpoch, lockId }: pb.SharedPartition,
   deliveryLimit: number,
 ): Promise<HeldRecord[]> {
   const { clock, codecs } = cluster.host;
@@ -34,7 +34,7 @@ export async function decodeAcquiredRecords(
   for (const { firstOffset, lastOffset, deliveries } of taken)
     for (let offset = firstOffset; offset <= lastOffset; offset++) attempts.set(offset, deliveries);
   const read: HeldRecord[] = [];
-  const idOf = (offset: number): HeldRecordId => ({ at, node, offset, leaderEpoch: lockEpoch ?? null });
+  const idOf = (offset: number): HeldRecordId => ({ at, node, offset, leaderEpoch: lockEpoch ?? null, lockId });
   // From this time on the consumer holds the records.
   const sinceMs = clock.monotonicMs();
   const releaseUnreadable = (firstOffset: number, lastOffset: number, error: unknown): void => {
@@ -48,7 +48,7 @@ export async function decodeAcquiredRecords(
     for (const offset of attempts.keys()) {
       if (offset < firstOffset || offset > lastOffset) continue;
       attempts.delete(offset);
-      void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS, untouched });
+      void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS, untouched, lockId });
     }
   };
   let start = 0;

@@ -9,6 +9,11 @@ import type { LockRenewer } from "./locks.ts";
 const WAIT_MS = 10_000;
 const RESPONSE_TIMEOUT_MS = 5_000;
 const RETRY_MS = 200;
+/**
+ * A member that is assigned a smaller part of a topic than one in this many belongs to a group of over 200. A new leader cannot tell when
+ * all of those have reported, so the member does not report for the other partitions.
+ */
+const MAX_PARTITIONS_PER_ASSIGNED = 25;
 
 /** A partition under one leader, with the records whose locks that leader does not know yet. */
 interface Leadership {
@@ -29,6 +34,8 @@ export class Reclaimer {
   readonly #locks: LockRenewer;
   /** By node id, the partitions of the newest request in flight. */
   readonly #inFlight = new Map<number, ReadonlyMap<string, Leadership>>();
+  /** By partition, the last leader epoch whose leader has answered. */
+  readonly #reportedEpochs = new Map<string, number>();
   readonly #ended = new AbortController();
   #assigned: readonly pb.TopicPartitions[] = [];
 
@@ -69,7 +76,10 @@ export class Reclaimer {
     this.#ended.abort();
   }
 
-  /** By leader, the partitions that are assigned or have a record in progress. */
+  /**
+   * By leader, the partitions that are assigned or have a record in progress. The other partitions of the topics are included until their
+   * leader has answered once, because it cannot know that this member has no locks there.
+   */
   #leaderships(): Map<number, Map<string, Leadership>> {
     const byLeader = new Map<number, Map<string, Leadership>>();
     const add = (topicId: Uuid, partition: number): Leadership | null => {
@@ -78,7 +88,14 @@ export class Reclaimer {
       const led = getOrCreate(byLeader, leader, () => new Map<string, Leadership>());
       return getOrCreate(led, partitionKey({ topicId, partition }), () => ({ topicId, partition, leaderEpoch, records: [] }));
     };
-    for (const { topicId, partitions } of this.#assigned) for (const partition of partitions) add(uuidFromBytes(topicId), partition);
+    for (const { topicId: idBytes, partitions } of this.#assigned) {
+      const topicId = uuidFromBytes(idBytes);
+      for (const partition of partitions) add(topicId, partition);
+      const all = this.#cluster.metadata.topicById(topicId)?.partitions ?? [];
+      if (all.length > MAX_PARTITIONS_PER_ASSIGNED * partitions.length) continue;
+      for (const [partition, { leaderEpoch }] of all.entries())
+        if (this.#reportedEpochs.get(partitionKey({ topicId, partition })) !== leaderEpoch) add(topicId, partition);
+    }
     for (const held of this.#locks.all()) {
       const leadership = add(held.at.topicId, held.at.partition);
       if (held.leaderEpoch !== null && leadership !== null && held.leaderEpoch < leadership.leaderEpoch) leadership.records.push(held);
@@ -107,7 +124,10 @@ export class Reclaimer {
         const leadership = leaderships.get(partitionKey({ topicId: uuidFromBytes(answered.topicId), partition: answered.partition }));
         if (leadership !== undefined) this.#apply(node, leadership, answered);
       }
-      if (answer.partitions.every(({ errorCode }) => errorCode === 0)) return;
+      if (answer.partitions.every(({ errorCode }) => errorCode === 0)) {
+        for (const [key, { leaderEpoch }] of leaderships) this.#reportedEpochs.set(key, leaderEpoch);
+        return;
+      }
     } catch (error) {
       if (signal.aborted || closing.aborted) return;
       if (error instanceof ProtocolError && !error.retriable) {

@@ -195,13 +195,14 @@ export class ShareRun {
     return mayFetch ? Math.min(this.#concurrency + prefetch - this.#running.size, this.#startsLeft) - this.#queue.length : 0;
   }
 
-  #received(records: readonly HeldRecord[], lockMs: number, epoch: number): void {
+  /** @returns how many of the records were started or queued */
+  #received(records: readonly HeldRecord[], lockMs: number, epoch: number): number {
     if (epoch !== this.#started.epoch) {
       for (const held of records) void this.#release(held);
-      return;
+      return 0;
     }
     this.#started.allowTakeover();
-    if (records.length === 0) return;
+    if (records.length === 0) return 0;
     this.#locks.lockMs = lockMs;
     this.#thread?.update(lockMs, this.#locks.nodes);
     for (const held of records) this.#locks.add(held);
@@ -213,8 +214,10 @@ export class ShareRun {
     // queue is surplus.
     const mayQueue = this.#acceptsRecords && this.#averageCallbackMs < FAST_CALLBACK_MS;
     const maxQueued = mayQueue ? Math.min(MAX_QUEUED_PER_CALLBACK * this.#concurrency, this.#startsLeft) : 0;
-    for (const held of this.#queue.splice(maxQueued)) void this.#release(held);
+    const surplus = this.#queue.splice(maxQueued);
+    for (const held of surplus) void this.#release(held);
     this.#watchQueue();
+    return Math.max(0, records.length - surplus.length);
   }
 
   /** Releases the records that wait behind slow callbacks, so that other members can process them. */

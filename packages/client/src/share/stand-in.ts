@@ -1,5 +1,5 @@
 import { getOrCreate } from "@ottla/runtime";
-import { pb, uuidFromBytes } from "@ottla/protocol";
+import { pb, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import { partitionKey } from "./held-record.ts";
 import type { MemberInfo } from "./lock-thread.ts";
@@ -40,7 +40,7 @@ export class StandIn {
     ]);
   }
 
-  /** Looks for new leaders of the partitions that have started records, and reclaims the locks there. */
+  /** Looks for new leaders, and reclaims the locks of the started records. A leader that has none of them waits for this request too. */
   async followLeaders({ group, memberId, topics }: MemberInfo, isStillBlocked: () => boolean): Promise<void> {
     if (this.#isFollowing || this.#started.list().length === 0) return;
     this.#isFollowing = true;
@@ -51,19 +51,24 @@ export class StandIn {
     await metadata.refresh().catch(() => {});
     this.#isFollowing = false;
     if (!isStillBlocked()) return;
-    const moved = new Map<string, { readonly node: number; readonly value: pb.ReclaimingPartition }>();
-    for (const { topicId, partition, ...lock } of this.#started.list()) {
-      const id = uuidFromBytes(topicId);
-      const { leader: node = -1, leaderEpoch = -1 } = metadata.partition(id, partition) ?? {};
-      const key = partitionKey({ topicId: id, partition });
-      if (node < 0 || lock.leaderEpoch < 0 || lock.leaderEpoch >= leaderEpoch || this.#reclaimedEpochs.get(key) === leaderEpoch) continue;
-      getOrCreate(moved, key, () => ({ node, value: { topicId, partition, leaderEpoch, locks: [] } })).value.locks.push(lock);
-    }
+    const started = this.#started.list();
+    const byLeader = new Map<number, pb.ReclaimingPartition[]>();
+    for (const { id, partitions } of topics.flatMap((name) => metadata.topic(name) ?? []))
+      for (const [partition, { leader, leaderEpoch }] of partitions.entries()) {
+        if (leader < 0 || this.#reclaimedEpochs.get(partitionKey({ topicId: id, partition })) === leaderEpoch) continue;
+        const locks = started.filter(
+          (lock) =>
+            lock.partition === partition && uuidFromBytes(lock.topicId) === id && lock.leaderEpoch >= 0 && lock.leaderEpoch < leaderEpoch,
+        );
+        getOrCreate(byLeader, leader, () => []).push({ topicId: uuidToBytes(id), partition, leaderEpoch, locks });
+      }
     await Promise.allSettled(
-      Array.from(moved, async ([key, { node, value }]) => {
-        const call = { case: "shareReclaim", value: pb.ShareReclaimCall.create({ group, memberId, partitions: [value] }) } as const;
-        const { partitions } = await this.#cluster.call("shareReclaim", call, { node, silenceMs: SILENCE_MS, once: true });
-        if (partitions.every(({ errorCode }) => errorCode === 0)) this.#reclaimedEpochs.set(key, value.leaderEpoch);
+      Array.from(byLeader, async ([node, partitions]) => {
+        const call = { case: "shareReclaim", value: pb.ShareReclaimCall.create({ group, memberId, partitions }) } as const;
+        const answer = await this.#cluster.call("shareReclaim", call, { node, silenceMs: SILENCE_MS, once: true });
+        if (answer.partitions.some(({ errorCode }) => errorCode !== 0)) return;
+        for (const { topicId, partition, leaderEpoch } of partitions)
+          this.#reclaimedEpochs.set(partitionKey({ topicId: uuidFromBytes(topicId), partition }), leaderEpoch);
       }),
     );
   }

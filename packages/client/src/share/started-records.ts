@@ -17,7 +17,7 @@ const NO_FREE_SLOT = -1;
 /** A started record as the thread sees it. Its `leaderEpoch` is -1 if its lock cannot be reclaimed. */
 export type ListedRecord = pb.StartedRecord & pb.ReclaimedLock;
 
-export interface Startable extends HeldRecordId {
+export interface Startable extends Omit<HeldRecordId, "lockId"> {
   /** The delivery count. */
   readonly attempt: number;
   /** Where {@link StartedRecords} lists the record. A field is much faster than a Map with the record as its key. */

@@ -35,6 +35,7 @@ export class Topics {
   readonly #byMetricName = new Map<string, MutableTopic>();
   #partitionCount = 0;
   #changes = 0;
+  #leaderChanges = 0;
   #lastMatch: { readonly pattern: string; readonly changes: number; readonly ids: readonly Uuid[] } | null = null;
 
   get(id: Uuid): Topic | undefined {
@@ -65,6 +66,11 @@ export class Topics {
   /** A counter that rises whenever a topic or a partition is added or removed. */
   get revision(): number {
     return this.#changes;
+  }
+
+  /** A counter that rises whenever the leader epoch of a partition changes. */
+  get leaderRevision(): number {
+    return this.#leaderChanges;
   }
 
   /**
@@ -130,6 +136,7 @@ export class Topics {
       partitions.pop();
     }
     if (!before || !after) this.#changes++;
+    else if (before.leaderEpoch !== after.leaderEpoch) this.#leaderChanges++;
     this.#partitionCount += (after ? 1 : 0) - (before ? 1 : 0);
   }
 

@@ -2,7 +2,7 @@ import { getOrCreate } from "@ottla/host";
 import { Violation } from "./violation.ts";
 
 /** How long a new leader waits for a member, as specified in docs/reference/share-groups.md. */
-const HANDOVER_MS = 5_000;
+const HANDOVER_MS = 15_000;
 
 /** A leader of a partition, in one epoch. */
 export interface Leadership {

@@ -79,6 +79,7 @@ export async function shareFetch(
           records: acquired.records,
           taken: acquired.taken,
           leaderEpoch: sharePartition.leaderEpoch,
+          lockId: acquired.lockId,
         });
         if (acquired.endsFetch) break;
       } catch (cause) {
@@ -120,6 +121,7 @@ function failed(
     records: NO_BYTES,
     taken: [],
     leaderEpoch: undefined,
+    lockId: undefined,
   };
 }
 

@@ -1,6 +1,7 @@
-import { errorName, limits, pb, SHARE_BACKLOG_MARK_MS, uuidToBytes } from "@ottla/protocol";
-import { expect, test } from "vitest";
+import { errorName, kafka, limits, pb, ProtocolError, SHARE_BACKLOG_MARK_MS, uuidToBytes } from "@ottla/protocol";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { kafkaRig } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
+import { ProgressWriter } from "../../share-groups/progress-writer.ts";
 
 /** Sends ShareReclaim for a partition with three records, in which the group has no progress. */
 async function reclaim(offsets: readonly number[], { memberId = "one", epochsAhead = 0 } = {}): Promise<unknown> {
@@ -45,5 +46,29 @@ test("a member gets back the lock of a record that is stored as the backlog of a
   await host.clock.advance(100);
   const partitions = [{ ...place, leaderEpoch, locks: [{ offset: 2, deliveries: 1, leaderEpoch: earlierEpoch }] }];
   const { answer } = await client().call("shareReclaim", pb.ShareReclaimCall.create({ group: "workers", memberId: "one", partitions }));
+  expect(answer).toMatchObject({ value: { partitions: [{ errorCode: 0, lost: [], finished: [] }] } });
+});
+
+test("a member gets its lock back although the new leader's first write was stored and then timed out", async () => {
+  const { controller, topicId, host, client, kafkaClient } = await kafkaRig({ batches: 3 });
+  // The stored progress ends below the start of the log, so the new leader writes as soon as it has loaded it.
+  const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 1 }] }];
+  await kafkaClient.ask(kafka.apis.deleteRecords, 1, { topics, timeoutMs: 1000 });
+  const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
+  const earlierEpoch = controller.brokerEpoch;
+  const leaderEpoch = earlierEpoch + 1;
+  controller.shareProgress = { progress: { ...place, end: 0, reset: 0, leaderEpoch: earlierEpoch, write: 1 }, blocks: [] };
+  const elected = controller.partition(topicId, 0, { leaderEpoch, partitionEpoch: 1, completeSinceEpoch: 0 });
+  controller.commit({ case: "partition", value: elected });
+  await host.clock.advance(100);
+  const write = vi.spyOn(ProgressWriter.prototype, "write").mockImplementationOnce(async function (this: ProgressWriter, partition) {
+    await this.write(partition);
+    throw new ProtocolError("REQUEST_TIMED_OUT", "The response was lost");
+  });
+  onTestFinished(() => write.mockRestore());
+  const partitions = [{ ...place, leaderEpoch, locks: [{ offset: 2, deliveries: 1, leaderEpoch: earlierEpoch }] }];
+  const call = pb.ShareReclaimCall.create({ group: "workers", memberId: "one", partitions });
+  await client().call("shareReclaim", call);
+  const { answer } = await client().call("shareReclaim", call);
   expect(answer).toMatchObject({ value: { partitions: [{ errorCode: 0, lost: [], finished: [] }] } });
 });

@@ -175,6 +175,6 @@ export interface ShareProgress extends TopicPartition {
    * null.
    */
   readonly givenUp: number | null;
-  /** Present while too many unfinished records keep the group from later ones: what they wait for, and the fix. */
+  /** Present while too many unfinished records, or a switch to key order, keep the group from later records: why, and the fix. */
   readonly blockedReason?: string;
 }

@@ -36,9 +36,10 @@ export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): p
   shareMembers.recordHeartbeat(group, member, topics);
   storeSubscriptions(context, group, member.topics);
   const settings = groupConfig(config, entry.state.groupConfigs.of(group));
-  // `topics.revision` counts the changes of topics and partitions. If it has risen, so does the group's epoch, and the members get new
-  // assignments.
-  const epoch = shareMembers.refreshEpoch(group, entry.state.topics.revision);
+  // A change of topics or partitions raises the group's epoch, so that the members get new assignments. So does a leader change: a member
+  // refreshes its metadata with each assignment, and has no other way to notice that a leader which still responds was replaced.
+  const { revision, leaderRevision } = entry.state.topics;
+  const epoch = shareMembers.refreshEpoch(group, revision + leaderRevision);
   const isOutdated = member.epoch !== epoch || memberEpoch !== epoch;
   member.epoch = epoch;
   return {

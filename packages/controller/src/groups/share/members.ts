@@ -16,7 +16,7 @@ interface ShareGroup {
   readonly members: Map<string, ShareMember>;
   /** For each topic, the index of each member among its subscribers. Null when it is out of date; `subscriberPosition` rebuilds it. */
   subscribers: Map<string, Map<string, number>> | null;
-  /** Rises when members or topics change, so that every member gets its partitions again with its next heartbeat. */
+  /** Rises when members, topics or leaders change, so that every member gets its partitions again with its next heartbeat. */
   epoch: number;
   /** The argument `topicChanges` of the last call of `refreshEpoch`; -1 before the first call. */
   topicChanges: number;
@@ -129,7 +129,7 @@ export class ShareMembers {
   }
 
   /** Raises the epoch if topics have changed.
-   * @param topicChanges rises whenever topics are created, extended or deleted, which gives members other partitions
+   * @param topicChanges rises whenever topics are created, extended or deleted, or a partition gets a new leader
    * @returns the group's epoch */
   refreshEpoch(group: string, topicChanges: number): number {
     const shareGroup = this.#groups.get(group);

@@ -7118,9 +7118,11 @@ export interface SharedPartition {
   taken: TakenRecords[];
   /** The epoch of the leader that has locked the records. Absent from older brokers, whose locks cannot be reclaimed. */
   leaderEpoch: number | undefined;
+  /** Identifies the locks that this response has taken, see ShareOutcome.lock_id. Never 0. Absent from older brokers. */
+  lockId: number | undefined;
 }
 export const SharedPartition: MessageType<SharedPartition> = messageType<SharedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", leader: undefined, records: NO_BYTES, taken: [], leaderEpoch: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", leader: undefined, records: NO_BYTES, taken: [], leaderEpoch: undefined, lockId: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("SharedPartition");
@@ -7149,12 +7151,16 @@ export const SharedPartition: MessageType<SharedPartition> = messageType<SharedP
         case 64:
           m.leaderEpoch = r.uint32("SharedPartition.leaderEpoch");
           break;
+        case 72:
+          m.lockId = r.uint64("SharedPartition.lockId");
+          break;
         default:
           r.skip(tag, "SharedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.lockId !== undefined) w.uint64(m.lockId, "SharedPartition.lockId").tag(72);
     if (m.leaderEpoch !== undefined) w.uint32(m.leaderEpoch, "SharedPartition.leaderEpoch").tag(64);
     w.messages(m.taken, TakenRecords, 58, "SharedPartition.taken");
     if (m.records.length !== 0) w.bytes(m.records).tag(50);
@@ -7343,12 +7349,15 @@ export interface ShareOutcome {
   pauseMs: number;
   /** With RELEASE: the delivery does not count, because the member has not begun with the record. */
   untouched: boolean;
-  /** The delivery count with which the member got the records. If it has got one of them again since, the outcome fails with
-   * INVALID_RECORD_STATE, so that a retry cannot end the later delivery. Absent: the outcome is for whichever delivery is in progress. */
+  /** The delivery count with which the member got the records. It is checked like `lock_id`, and is for brokers that do not know that field. It
+   * does not tell deliveries apart if the earlier one was released untouched. */
   deliveries: number | undefined;
+  /** The SharedPartition.lock_id with which the member got the records, or 0 if it has reclaimed them since. If one of them has another lock
+   * now, the outcome fails with INVALID_RECORD_STATE, so that a retry cannot end a later delivery. Absent: the outcome is for any lock of the member. */
+  lockId: number | undefined;
 }
 export const ShareOutcome: MessageType<ShareOutcome> = messageType<ShareOutcome>({
-  empty: () => ({ firstOffset: 0, lastOffset: 0, kind: 0, pauseMs: 0, untouched: false, deliveries: undefined }),
+  empty: () => ({ firstOffset: 0, lastOffset: 0, kind: 0, pauseMs: 0, untouched: false, deliveries: undefined, lockId: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareOutcome");
@@ -7371,12 +7380,16 @@ export const ShareOutcome: MessageType<ShareOutcome> = messageType<ShareOutcome>
         case 48:
           m.deliveries = r.uint32("ShareOutcome.deliveries");
           break;
+        case 56:
+          m.lockId = r.uint64("ShareOutcome.lockId");
+          break;
         default:
           r.skip(tag, "ShareOutcome");
       }
     }
   },
   write: (w, m) => {
+    if (m.lockId !== undefined) w.uint64(m.lockId, "ShareOutcome.lockId").tag(56);
     if (m.deliveries !== undefined) w.uint32(m.deliveries, "ShareOutcome.deliveries").tag(48);
     if (m.untouched) w.bool(m.untouched).tag(40);
     if (m.pauseMs !== 0) w.uint32(m.pauseMs, "ShareOutcome.pauseMs").tag(32);
@@ -7452,7 +7465,7 @@ export const SharePartitionOutcome: MessageType<SharePartitionOutcome> = message
 });
 
 /** Moves a member's locks to the new leader of their partitions. A new leader delivers no record from before its election until every member has sent this,
- * or five seconds have passed. Older brokers reject the call with INVALID_REQUEST. */
+ * or a timeout of 15 to 30 seconds has passed. Older brokers reject the call with INVALID_REQUEST. */
 export interface ShareReclaimCall {
   group: string;
   memberId: string;

@@ -103,6 +103,7 @@ function outcomesOf(batches: readonly Batch[], mayRenew: boolean): pb.ShareOutco
           pauseMs: 0,
           untouched: false,
           deliveries: undefined,
+          lockId: undefined,
         });
     }
   }

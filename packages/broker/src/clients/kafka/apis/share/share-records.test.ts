@@ -175,7 +175,15 @@ test("late acknowledgements are ignored below the start offset only, and only fo
   expect((await one.fetch(9)).taken).toContainEqual([2, 2, 2]);
 
   const outcomes = [
-    { firstOffset: 0, lastOffset: 0, kind: pb.ShareOutcome_Kind.RENEW, pauseMs: 0, untouched: false, deliveries: undefined },
+    {
+      firstOffset: 0,
+      lastOffset: 0,
+      kind: pb.ShareOutcome_Kind.RENEW,
+      pauseMs: 0,
+      untouched: false,
+      deliveries: undefined,
+      lockId: undefined,
+    },
   ];
   const partitions = [{ topicId: uuidToBytes(rig.topicId), partition: 0, outcomes }];
   const { answer } = await rig.client().call("shareAcknowledge", {
