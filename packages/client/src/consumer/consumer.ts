@@ -16,10 +16,11 @@ import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
 import { Commits, type OffsetToStore } from "./commits.ts";
 import type { DatabaseRunOptions } from "./database.ts";
 import { AssignedPartitions } from "./assigned-partitions.ts";
+import { AutoCommit } from "./auto-commit.ts";
+import { AutoStop } from "./auto-stop.ts";
 import { GroupPartitions } from "./group/group-partitions.ts";
 import { offsetsAt } from "./locate.ts";
 import type { Partition } from "./partition.ts";
-import type { PartitionSource } from "./partition-source.ts";
 import type { Partitions } from "./partitions.ts";
 import { Reader } from "./reader.ts";
 import { RestartableSource } from "./restartable-source.ts";
@@ -27,7 +28,6 @@ import { checkTarget, consumerSettings, type ConsumerSettings } from "./settings
 import { StallWatch } from "./stall-watch.ts";
 import type { UnreadBatch } from "./unread-batch.ts";
 
-const LAST_COMMIT_TIMEOUT_MS = 5_000;
 const CALLBACK_TIMEOUT_MS = 30_000;
 const CENTURY_MS = 100 * 365 * 86_400_000;
 
@@ -51,6 +51,9 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #source: RestartableSource;
   /** Delivers the records to the application's loop or `run` callback. */
   readonly #reader: Reader<R>;
+  /** null without the option `autoCommit`. */
+  readonly #autoCommit: AutoCommit | null;
+  readonly #autoStop: AutoStop;
   readonly #stallWatch: StallWatch;
   /** `onAssigned`, `onRevoked` and `onLost`. */
   readonly #rebalanceScope: CallbackScope;
@@ -59,20 +62,13 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   readonly #signal: AbortSignal | undefined;
   /** Makes the client forget this consumer. */
   readonly #onClosed: () => void;
-  /** Makes the client hold this consumer again; returns false if the client is closed. If null, only `close` calls `#onClosed`. */
-  readonly #onRestart: (() => boolean) | null;
-  /** Whether the last loop or run has reached `until: "end"` or `count`, and no seek has followed. */
-  #hasFinishedReading = false;
-  /** The monotonic time at which the consumer last finished reading. */
-  #finishedMs = 0;
-  /** The source does not stop during a commit. */
-  #commitsInProgress = 0;
   #closed: Promise<void> | null = null;
   /** Settles once the last record is committed and the consumer has left its group. */
   #finished: Promise<void> = Promise.resolve();
-  #lastCommitFailed = false;
 
-  /** @internal */
+  /** @internal
+   * @param onRestart makes the client hold this consumer again; returns false if the client is closed. Without it, only `close` calls
+   *   `onClosed` */
   constructor(
     client: ClientContext,
     options: ConsumerOptions | GroupConsumerOptions<string | Topic<unknown, unknown>>,
@@ -90,6 +86,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     this.#rebalanceScope = client.callbacks.child();
     const { group } = this.#settings;
     this.#source = new RestartableSource((signal) => this.#createSource(signal), this.#closing.signal);
+    this.#autoCommit = this.#settings.autoCommit && this.#commits !== null ? new AutoCommit(cluster, this.#commits, this.#source) : null;
     this.#stallWatch = new StallWatch(cluster, this.#settings, this.#source);
     this.#reader = new Reader({
       client,
@@ -100,11 +97,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       onDecodeError: this.#settings.onDecodeError,
       closing: this.#closing.signal,
       signal: options.signal,
-      beforeBegin: () => this.#beforeReading(),
+      beforeBegin: () => this.#autoStop.beforeReading(),
       onActiveChange: (isActive) => {
         // That of an earlier run with a database lasts until now, because the last commit comes after the run.
         if (isActive && this.#commits !== null) this.#commits.metadataOf = null;
-        if (isActive && this.#source.stopped === null) this.#hasFinishedReading = false;
+        if (isActive && this.#source.stopped === null) this.#autoStop.onUnfinished();
         this.#groupPartitions?.setReaderActive(isActive);
         if (isActive && !this.#source.signal.aborted) this.#stallWatch.start();
         else this.#stallWatch.stop();
@@ -114,21 +111,33 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       // The reader calls this after `close`, once the last record is processed, to get that record committed. A group member commits it
       // when it leaves the group, so the reader only waits for that.
       finishClose: () => (this.#groupPartitions === null ? this.#commitLast() : this.#finished),
-      afterEnd: () => this.#afterReading(),
+      afterEnd: () => this.#autoStop.afterReading(),
     });
     this.#signal = options.signal;
     this.#onClosed = () => onClosed(this);
-    this.#onRestart = onRestart === undefined ? null : () => onRestart(this);
+    this.#autoStop = new AutoStop({
+      cluster,
+      settings: this.#settings,
+      source: this.#source,
+      reader: this.#reader,
+      autoCommit: this.#autoCommit,
+      rebalanceScope: this.#rebalanceScope,
+      isClosed: () => this.#closed !== null,
+      close: () => this.close(),
+      onStopped: onRestart === undefined ? () => {} : this.#onClosed,
+      tryRestart: () => this.#signal?.aborted !== true && onRestart?.(this) !== false,
+      onRestarted: () => this.#attach(),
+    });
     this.#attach();
   }
 
   /** @param signal aborts when the source stops, or the consumer closes */
-  #createSource(signal: AbortSignal): PartitionSource {
+  #createSource(signal: AbortSignal): AssignedPartitions | GroupPartitions {
     const source = { cluster: this.#cluster, topicCodecs: this.#client.topicCodecs, settings: this.#settings, signal };
     const { membership: group } = this.#settings;
     const commits = this.#commits;
     if (group === null || commits === null) return new AssignedPartitions({ ...source, commits });
-    const onLeftIdle = (): void => void this.#stopIfFinished();
+    const onLeftIdle = (): void => void this.#autoStop.stopIfFinished();
     return new GroupPartitions({ ...source, commits, group, consumer: this, rebalanceScope: this.#rebalanceScope, onLeftIdle });
   }
 
@@ -143,7 +152,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         stopListening();
       });
     }
-    if (this.#settings.autoCommit) this.#commits?.startTimer(this.#settings.autoCommitIntervalMs, () => this.#commitProcessed());
+    this.#autoCommit?.start(this.#settings.autoCommitIntervalMs, () => void this.#autoStop.stopIfFinished());
     if (this.#client.telemetry !== null) this.reportLag(this.#client.telemetry);
     if (signal?.aborted) void this.close();
   }
@@ -206,7 +215,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       );
     if ("database" in options) {
       // The database may have other offsets by now.
-      if (this.#source.stopped !== null) await this.#restart();
+      if (this.#source.stopped !== null) await this.#autoStop.restart();
       return await this.#reader.runIntoDatabase(options, commits, this.#settings);
     }
     const { random } = this.#cluster.host;
@@ -348,14 +357,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "offsets",
         "Cannot commit while runExactlyOnce processes records: it commits their offsets with its transaction",
       );
-    this.#commitsInProgress++;
-    try {
-      await this.#commit(commits, offsets);
-    } finally {
-      this.#commitsInProgress--;
-    }
-    const left = this.#stopIfFinished();
-    if (left !== null) await this.#rebalanceScope.waitUnlessAwaitedByCallback(left);
+    await this.#autoStop.stopAfter(() => this.#commit(commits, offsets));
   }
 
   async #commit(commits: Commits, offsets: readonly TopicPartitionOffset[] | undefined): Promise<void> {
@@ -407,7 +409,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     const onCommitted = await commits.storeInTransaction(transaction, offsetsToStore);
     return () => {
       onCommitted();
-      void this.#stopIfFinished();
+      void this.#autoStop.stopIfFinished();
     };
   }
 
@@ -416,7 +418,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     if (stopped !== null && this.#groupPartitions !== null && this.#closed === null) {
       if (areCommitted(stopped.partitions, offsets)) return [];
       // Only a member may commit.
-      await this.#restart();
+      await this.#autoStop.restart();
     }
     // Joining again waits for `onRevoked`, which may be waiting for this commit.
     const partitions = this.#groupPartitions?.isReleasing === true ? this.#source.partitions : await this.#startedPartitions();
@@ -485,69 +487,10 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   async #partitionsToSeek(): Promise<Partitions> {
-    this.#hasFinishedReading = false;
-    if (this.#source.stopped !== null) await this.#restart();
+    this.#autoStop.onUnfinished();
+    if (this.#source.stopped !== null) await this.#autoStop.restart();
     this.#groupPartitions?.allowRejoin();
     return await this.#startedPartitions();
-  }
-
-  #beforeReading(): void {
-    if (this.#source.stopped === null) return;
-    // The client has forgotten this consumer, so it has not closed it.
-    if (this.#cluster.closing.aborted) void this.close();
-    // A timer job may use one consumer for all its runs.
-    else if (this.#hasBeenIdle && !this.#reader.hasReachedCount) void this.#restart();
-  }
-
-  /** A member without a reader for `rebalanceTimeoutMs` gives up its partitions with their end offsets, whether it has finished or not. */
-  get #hasBeenIdle(): boolean {
-    const { membership } = this.#settings;
-    return membership !== null && this.#cluster.host.clock.monotonicMs() - this.#finishedMs >= membership.rebalanceTimeoutMs;
-  }
-
-  async #afterReading(): Promise<void> {
-    const source = this.#source;
-    if (this.#closed !== null || this.#reader.isActive || !source.hasStarted || source.stopped !== null) return;
-    this.#hasFinishedReading = this.#reader.hasReachedCount || source.isAtEnd;
-    if (!this.#hasFinishedReading) return;
-    this.#finishedMs = this.#cluster.host.clock.monotonicMs();
-    if (this.#settings.autoCommit) {
-      const limit = deadline(this.#cluster.host.clock, this.#cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit");
-      // After a failure the periodic commits try again, and log their errors.
-      const isCommitted = await this.#storeProcessed(limit.signal).then(
-        () => true,
-        () => false,
-      );
-      limit.cancel();
-      if (!isCommitted) return;
-    }
-    await this.#stopIfFinished();
-  }
-
-  /** Stops the source and makes the client forget the consumer, if it has finished reading and no commit is due.
-   * @returns null if it does not stop; else a promise that resolves once it has left its group, and never rejects */
-  #stopIfFinished(): Promise<void> | null {
-    const source = this.#source;
-    if (!this.#hasFinishedReading || this.#commitsInProgress > 0 || this.#closed !== null || source.stopped !== null) return null;
-    // A member that left now would hand over records that the program is about to commit. With `assign`, it can commit at any time.
-    const waitsForCommit = this.#settings.autoCommit || source.group !== null;
-    if (waitsForCommit && source.partitions.all.some(({ lastDelivered, committed }) => lastDelivered >= Math.max(0, committed)))
-      return null;
-    this.#commits?.stopTimer();
-    return source.stop().then(() => {
-      if (this.#onRestart !== null && source.stopped !== null && this.#closed === null) this.#onClosed();
-    });
-  }
-
-  /** Starts a stopped source again. In `onRevoked` it does nothing, because the consumer still has its partitions there. */
-  async #restart(): Promise<void> {
-    const source = this.#source;
-    if (source.stopped?.hasLeft === false) await this.#rebalanceScope.waitUnlessAwaitedByCallback(source.stopped.left);
-    if (source.stopped?.hasLeft !== true || this.#closed !== null) return;
-    if (this.#signal?.aborted === true || this.#onRestart?.() === false) return await this.close();
-    source.restart({ keepsOffsets: !this.#hasBeenIdle });
-    source.group?.setReaderActive(this.#reader.isActive);
-    this.#attach();
   }
 
   /** The partitions that the consumer reads, or that it had when it stopped. */
@@ -610,7 +553,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   }
 
   async #close(): Promise<void> {
-    this.#commits?.stopTimer();
+    this.#autoCommit?.stop();
     this.#stallWatch.stop();
     const { partitions } = this.#source;
     // The records that wait for their batch to fill count as being processed: the run gets them before reading ends.
@@ -640,28 +583,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     await this.#groupPartitions?.callbacksEnded;
   }
 
-  /**
-   * The last automatic commit. Runs in `close`, and with `assign` again when the reader has finished. Only the first failure is logged, and
-   * as an error, because no periodic commit follows.
-   */
-  async #commitLast(): Promise<void> {
-    if (!this.#settings.autoCommit) return;
-    const { host, logger } = this.#cluster;
-    const limit = deadline(host.clock, this.#cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit");
-    try {
-      await this.#storeProcessed(limit.signal);
-    } catch (error) {
-      if (this.#lastCommitFailed) return;
-      this.#lastCommitFailed = true;
-      const { group } = this.#settings;
-      const why = messageOf(error);
-      logger.error(
-        { group, error: why },
-        `the last offsets of group "${group}" were not stored: ${why}. Records since the last commit will be delivered again`,
-      );
-    } finally {
-      limit.cancel();
-    }
+  #commitLast(): Promise<void> {
+    return this.#autoCommit?.commitLast() ?? Promise.resolve();
   }
 
   #requireCommits(action: string): Commits {
@@ -673,22 +596,6 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   async #startedPartitions(): Promise<Partitions> {
     await this.#source.start();
     return this.#source.partitions;
-  }
-
-  async #storeProcessed(signal?: AbortSignal): Promise<void> {
-    await this.#commits?.commitProcessed(this.#source.partitions.all, { signal });
-  }
-
-  async #commitProcessed(): Promise<void> {
-    try {
-      await this.#storeProcessed();
-      void this.#stopIfFinished();
-    } catch (error) {
-      this.#cluster.logger.warn(
-        { group: this.#settings.group, error: messageOf(error) },
-        "cannot commit offsets; records since the last commit will be delivered again after a restart",
-      );
-    }
   }
 }
 

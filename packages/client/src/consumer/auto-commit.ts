@@ -1,0 +1,76 @@
+import { deadline, messageOf } from "@ottla/runtime";
+import type { Cluster } from "../connection/cluster.ts";
+import type { Commits } from "./commits.ts";
+import type { PartitionSource } from "./partition-source.ts";
+
+const LAST_COMMIT_TIMEOUT_MS = 5_000;
+
+/** The commits of a consumer with the option `autoCommit`. No method rejects. */
+export class AutoCommit {
+  readonly #cluster: Cluster;
+  readonly #commits: Commits;
+  readonly #source: PartitionSource;
+  #lastCommitFailed = false;
+
+  constructor(cluster: Cluster, commits: Commits, source: PartitionSource) {
+    this.#cluster = cluster;
+    this.#commits = commits;
+    this.#source = source;
+  }
+
+  /** Commits the processed records every `intervalMs` until {@link stop}. */
+  start(intervalMs: number, onCommitted: () => void): void {
+    this.#commits.startTimer(intervalMs, async () => {
+      try {
+        await this.#commits.commitProcessed(this.#source.partitions.all);
+        onCommitted();
+      } catch (error) {
+        this.#cluster.logger.warn(
+          { group: this.#commits.group, error: messageOf(error) },
+          "cannot commit offsets; records since the last commit will be delivered again after a restart",
+        );
+      }
+    });
+  }
+
+  stop(): void {
+    this.#commits.stopTimer();
+  }
+
+  /** The commit of a consumer that has finished reading. After a failure the periodic commits try again, and log their errors.
+   * @returns whether it has succeeded */
+  commitAtEnd(): Promise<boolean> {
+    return this.#commitBriefly().then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /**
+   * Runs in `close`, and with `assign` again when the reader has finished. Only the first failure is logged, and as an error, because no
+   * periodic commit follows.
+   */
+  async commitLast(): Promise<void> {
+    try {
+      await this.#commitBriefly();
+    } catch (error) {
+      if (this.#lastCommitFailed) return;
+      this.#lastCommitFailed = true;
+      const { group } = this.#commits;
+      const why = messageOf(error);
+      this.#cluster.logger.error(
+        { group, error: why },
+        `the last offsets of group "${group}" were not stored: ${why}. Records since the last commit will be delivered again`,
+      );
+    }
+  }
+
+  async #commitBriefly(): Promise<void> {
+    const limit = deadline(this.#cluster.host.clock, this.#cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit");
+    try {
+      await this.#commits.commitProcessed(this.#source.partitions.all, { signal: limit.signal });
+    } finally {
+      limit.cancel();
+    }
+  }
+}
