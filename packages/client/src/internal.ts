@@ -37,15 +37,18 @@ export { errorOfResponse } from "./response-error.ts";
 export { AbortedRecords } from "./transport/aborted-records.ts";
 
 // For @ottla/sql.
+export { ensureTopic } from "./admin/topics/ensure-topic.ts";
 export type { ClientContext } from "./client-context.ts";
 export type { ConsumerParts } from "./consumer/database.ts";
 export { DeliveryTracker } from "./consumer/delivery-tracker.ts";
+export { type Candidate, standForElection } from "./consumer/election.ts";
 export type { RawRecord } from "./consumer/partition.ts";
 export { deadLetterHeaders } from "./consumer/run/dead-letters.ts";
 export { backoffAfter, type RetrySettings, retrySettings } from "./consumer/run/retry.ts";
 export { isUnrecoverable } from "./errors.ts";
 export { enumOption, wholeNumberOption } from "./options.ts";
 export { completeRecord, copyOfRecord, type SerializedRecord, serializeRecord, withHeaders } from "./producer/outgoing.ts";
+export { OpenTransaction } from "./producer/transactions/open-transaction.ts";
 export { topicName } from "./topic/topic.ts";
 export { needsExtensionsError } from "./transport/unsupported.ts";
 export { survivingHistory } from "./admin/topics/history.ts";

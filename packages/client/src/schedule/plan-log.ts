@@ -1,9 +1,8 @@
 import { deadline } from "@ottla/runtime";
 import { Admin } from "../admin/admin.ts";
 import type { ClientContext } from "../client-context.ts";
-import type { Cluster } from "../connection/cluster.ts";
 import { Consumer } from "../consumer/consumer.ts";
-import { AdminError, OptionError } from "../errors.ts";
+import { OptionError } from "../errors.ts";
 import type { Transaction } from "../producer/api.ts";
 import { Producer } from "../producer/producer.ts";
 import type { ReceivedRecord } from "../records.ts";
@@ -23,16 +22,7 @@ const MAX_TAKEOVER_RECORDS = 5;
  */
 const MAX_PLAN_DISTANCE = 5;
 
-/** Creates the schedule's topic only if it is missing, so that a user who may not create topics can use an existing one. */
-export async function ensureTopic(cluster: Cluster, name: string, signal: AbortSignal): Promise<void> {
-  cluster.metadata.neverCreated.add(name);
-  const admin = new Admin(cluster);
-  await admin.describeTopics([name], { signal }).catch(async (error: unknown) => {
-    if (!(error instanceof AdminError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
-    const configs = { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" };
-    await admin.createTopic({ name, partitions: 1, configs }, { ifNotExists: true, signal });
-  });
-}
+export const TOPIC_CONFIGS = { "cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime" };
 
 /**
  * The schedule's topic, as its only writer sees it. The topic stores the plan, and the append times of its records tell the cluster's time.

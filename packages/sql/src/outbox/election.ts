@@ -1,6 +1,6 @@
-// Elects the relay: it is the group member that gets partition 0 of the outbox's topic. The election only avoids contention. It is fencing
-// that keeps two relays from sending the same rows.
-import { AdminError, ClosedError, OptionError, type Ottla, type TopicPartition } from "@ottla/client";
+// Only the elected process relays. It is fencing that keeps two relays from sending the same rows (ADR 0028).
+import { ClosedError, OptionError, type Ottla } from "@ottla/client";
+import { type Candidate, ensureTopic, standForElection } from "@ottla/client/internal";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import { abortable, delay, forwardAbort } from "@ottla/runtime";
 import { noEffectError, SqlError } from "../errors.ts";
@@ -11,6 +11,7 @@ import { readRelayRow, type RelayRow } from "./progress.ts";
 import { Relay, type RelayParts } from "./relay.ts";
 import { OutboxRows } from "./rows.ts";
 
+const TOPIC_CONFIGS = { "cleanup.policy": "compact" };
 const PERMANENT: readonly ErrorName[] = [
   "TOPIC_AUTHORIZATION_FAILED",
   "GROUP_AUTHORIZATION_FAILED",
@@ -32,10 +33,10 @@ export async function runRelay<Tx>(parts: RelayParts<Tx>, monitor: Monitor<Tx>, 
   while (!signal.aborted) {
     try {
       const name = await abortable(readName(parts), signal);
-      await createTopic(parts.ottla, name, signal);
+      await ensureTopic(cluster, name, TOPIC_CONFIGS, signal);
       if (!hasStarted) await Promise.all([checkCompaction(parts.ottla, name, signal), abortable(checkRowSecurity(parts), signal)]);
       hasStarted = true;
-      return await standForElection(parts, { name, monitor, outage }, signal);
+      return await standForElection(cluster, candidateOf(parts, { name, monitor, outage }), signal);
     } catch (error) {
       if (signal.aborted || error instanceof ClosedError) return;
       if (isPermanent(error) || (!hasStarted && isMisconfiguration(error))) throw error;
@@ -44,72 +45,39 @@ export async function runRelay<Tx>(parts: RelayParts<Tx>, monitor: Monitor<Tx>, 
   }
 }
 
-/** Resolves when the signal aborts or the client closes. */
-async function standForElection<Tx>(
+function candidateOf<Tx>(
   parts: RelayParts<Tx>,
   { name, monitor, outage }: { name: string; monitor: Monitor<Tx>; outage: Outage },
-  stop: AbortSignal,
-): Promise<void> {
+): Candidate {
   const { ottla, settings } = parts;
-  const { traits, host, logger } = ottla.context.cluster;
-  const ending = new AbortController();
-  using _ = forwardAbort(stop, ending);
-  const failures: unknown[] = [];
-  const supervise = async (work: () => Promise<void>, signal: AbortSignal): Promise<void> => {
-    try {
-      await work();
-    } catch (error) {
-      if (signal.aborted) return;
-      failures.push(error);
-      ending.abort();
-    }
-  };
-  let term = { revoked: new AbortController(), ended: Promise.resolve() };
-  term.revoked.abort();
-  const beginTerm = (): void => {
-    if (!term.revoked.signal.aborted || ending.signal.aborted) return;
-    const revoked = new AbortController();
-    term = { revoked, ended: supervise(() => new Relay(parts, name, revoked.signal).run(() => outage.end()), revoked.signal) };
-  };
-  const hasFirst = (partitions: readonly TopicPartition[]): boolean => partitions.some(({ partition }) => partition === 0);
-  const resign = async (partitions: readonly TopicPartition[]): Promise<void> => {
-    if (!hasFirst(partitions)) return;
-    term.revoked.abort();
-    await term.ended;
-  };
-  const member = ottla.consumer({
-    group: name,
-    topics: [name],
-    autoCommit: false,
-    ...(traits.hasClassicGroups ? { sessionTimeoutMs: settings.transactionTimeoutMs } : {}),
-    onAssigned(partitions) {
-      if (hasFirst(partitions)) beginTerm();
+  const { cluster } = ottla.context;
+  return {
+    name,
+    sessionTimeoutMs: settings.transactionTimeoutMs,
+    createMember: (options) => ottla.consumer(options),
+    async lead(signal) {
+      await new Relay(parts, name, signal).run(() => outage.end());
+      // The end of a term does not end the election.
+      signal.throwIfAborted();
     },
-    onRevoked: resign,
-    onLost: resign,
-  });
-  const watching = supervise(async () => {
-    let before: string | null = null;
-    for (;;) {
-      monitor.checkLater();
-      await delay(host.clock, OVERDUE_MS / 2, ending.signal);
-      // Without this, nobody would be elected again once the topic is deleted.
-      await createTopic(ottla, name, ending.signal);
-      // The elected relay may run on a copy of the database, where it never sees our rows.
-      const backlog: string | null = term.revoked.signal.aborted ? await abortable(readBacklog(parts), ending.signal) : null;
-      if (backlog !== null && backlog === before) {
-        logger.warn({ group: name }, "the elected relay of the outbox sends nothing, and may run on a copy of the database; taking over");
-        beginTerm();
+    async watch(standing, signal) {
+      let before: string | null = null;
+      for (;;) {
+        monitor.checkLater();
+        await delay(cluster.host.clock, OVERDUE_MS / 2, signal);
+        // Without this, nobody would be elected again once the topic is deleted.
+        await ensureTopic(cluster, name, TOPIC_CONFIGS, signal);
+        // The elected relay may run on a copy of the database, where it never sees our rows.
+        const backlog: string | null = standing.isLeading ? null : await abortable(readBacklog(parts), signal);
+        if (backlog !== null && backlog === before) {
+          const text = "the elected relay of the outbox sends nothing, and may run on a copy of the database; taking over";
+          cluster.logger.warn({ group: name }, text);
+          standing.takeOver();
+        }
+        before = backlog;
       }
-      before = backlog;
-    }
-  }, ending.signal);
-  member.pause();
-  await supervise(() => member.run({ signal: ending.signal, eachBatch: () => {} }), ending.signal);
-  ending.abort();
-  term.revoked.abort();
-  await Promise.all([watching, term.ended, member.close()]);
-  if (failures.length > 0) throw failures[0];
+    },
+  };
 }
 
 /** @returns a text that changes whenever a relay works on this database; null if no row waits */
@@ -138,16 +106,6 @@ async function checkRowSecurity<Tx>({ ottla, sql }: RelayParts<Tx>): Promise<voi
   );
   if (active.length > 0)
     logger.error({}, `disable row-level security for ${sql.tables.outbox}, or relay as its owner: a row that a policy hides is never sent`);
-}
-
-/** Creates the topic only if it is missing, so that a user who may not create topics can use an existing one. */
-async function createTopic(ottla: Ottla, name: string, signal: AbortSignal): Promise<void> {
-  ottla.neverAutoCreate(name);
-  const admin = ottla.admin();
-  await admin.describeTopics([name], { signal }).catch(async (error: unknown) => {
-    if (!(error instanceof AdminError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
-    await admin.createTopic({ name, partitions: 1, configs: { "cleanup.policy": "compact" } }, { ifNotExists: true, signal });
-  });
 }
 
 async function checkCompaction(ottla: Ottla, topic: string, signal: AbortSignal): Promise<void> {
