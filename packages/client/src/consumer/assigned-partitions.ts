@@ -22,6 +22,7 @@ export class AssignedPartitions implements PartitionSource {
   readonly #earlyPauseCalls: { chosen: readonly TopicPartition[] | undefined; paused: boolean }[] = [];
   readonly #missing: MissingTopics;
   #started: Promise<void> | null = null;
+  #hasBegunReading = false;
 
   constructor(options: AssignmentOptions) {
     this.#options = options;
@@ -60,7 +61,17 @@ export class AssignedPartitions implements PartitionSource {
         await this.partitions.waitForWake(START_RETRY_MS);
       }
     }
+    // A consumer that only asks for its lag or its offsets does not get here, and so does not write to the group.
+    if (this.hasStarted && !this.#hasBegunReading && !closing.aborted) {
+      this.#hasBegunReading = true;
+      this.#options.commits?.renewal.onReadingBegun();
+    }
     return await this.partitions.next(signal);
+  }
+
+  /** There is no group to leave, so this only finishes the renewal of offsets. Never rejects. */
+  async leave(): Promise<void> {
+    await this.#options.commits?.renewal.finish();
   }
 
   /** Pauses or resumes partitions. A call before the partitions are found is applied once they are. */

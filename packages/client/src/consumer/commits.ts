@@ -8,6 +8,7 @@ import type { OffsetsToCommit, OffsetTransaction } from "../producer/transaction
 import { OffsetRenewal, type StoredOffset } from "./offset-renewal.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
 import type { Partition } from "./partition.ts";
+import { type CommittedOffset, StaleRenewals } from "./stale-renewals.ts";
 import { TransactionOffsets } from "./transaction-offsets.ts";
 import { detailsOf } from "../response-error.ts";
 
@@ -22,8 +23,8 @@ export interface OffsetToStore {
   readonly metadata?: string | undefined;
 }
 
-interface OffsetWithEpoch extends OffsetToStore {
-  readonly leaderEpoch: number;
+interface OffsetWithEpoch extends CommittedOffset {
+  readonly partition: Partition;
 }
 
 /** The group member in whose name offsets are committed. */
@@ -55,9 +56,8 @@ export class Commits {
   /** null for a consumer that is not a member of the group. */
   #committer: Committer | null = null;
   readonly #rollback: OffsetRollback;
-  readonly #renewal: OffsetRenewal;
-  /** The commit that renews offsets, while it is in flight. */
-  #renewing: Promise<unknown> | null = null;
+  readonly renewal: OffsetRenewal;
+  readonly #staleRenewals = new StaleRenewals();
   /** The partitions that the consumer reads. */
   #partitions: () => readonly Partition[] = () => [];
   /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
@@ -80,19 +80,20 @@ export class Commits {
     this.#cluster = cluster;
     this.#group = group;
     this.#rollback = new OffsetRollback(cluster, group, (partitions, limits) => this.#fetch(partitions, limits));
-    this.#renewal = new OffsetRenewal({
+    this.renewal = new OffsetRenewal({
       cluster,
       group,
       partitions: () => this.#partitionsThatCanExpire(),
       fetch: (partitions, limits) => this.#fetch(partitions, limits),
-      commit: (select) => this.#afterEarlierCommits(() => this.#renew(select())),
+      commit: (offsets, kind, limits) => this.#commitOnce(offsets, kind, limits),
+      staleRenewals: this.#staleRenewals,
     });
   }
 
   /** Keeps the committed offsets of the consumer's partitions from expiring, until the signal aborts. */
   renewOffsetsOf(partitions: () => readonly Partition[], signal: AbortSignal): void {
     this.#partitions = partitions;
-    this.#renewal.start(signal);
+    this.renewal.start(signal);
   }
 
   /**
@@ -108,16 +109,15 @@ export class Commits {
   }
 
   /** Makes a single attempt, because the group may have other offsets by the time of a second one. */
-  async #renew(stored: readonly StoredOffset[]): Promise<void> {
-    if (stored.length === 0) return;
+  async #commitOnce(stored: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits): Promise<void> {
     const offsets = stored.map(([partition, { offset, leaderEpoch, metadata }]) =>
       toOffsetCommit({ partition, offset, leaderEpoch, metadata }),
     );
     const member = this.#committer?.identity();
-    const value = { group: this.#group, retentionMs: this.retentionMs, offsets, member, transaction: undefined, renewal: {} };
-    const sent = this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { once: true });
-    this.#renewing = sent.catch(() => {}).then(() => (this.#renewing = null)); // the error is thrown below
-    const refused = (await sent).offsets.find(({ errorCode }) => errorCode !== 0);
+    const renewal = kind === "renewal" ? {} : undefined;
+    const value = { group: this.#group, retentionMs: this.retentionMs, offsets, member, transaction: undefined, renewal };
+    const answer = await this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { ...limits, once: true });
+    const refused = answer.offsets.find(({ errorCode }) => errorCode !== 0);
     if (refused !== undefined) throw new ProtocolError(errorName(refused.errorCode), refused.errorMessage);
   }
 
@@ -163,11 +163,14 @@ export class Commits {
   async storeInTransaction(transaction: OffsetTransaction, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
     if (transaction.followsExpiry && this.#committer === null) await this.#requireNoSuccessor();
+    // A group rejects the renewal of a replaced member, and Ottla ignores one that is outdated.
+    if (this.#committer === null && !this.#cluster.isOttla)
+      for (const { partition } of offsets) this.#staleRenewals.onPossibleTakeover(partition);
     await this.#store(withEpochs, {}, transaction);
     for (const { partition, offset } of offsets) partition.inTransaction = { offset, beganAt: transaction.beganAt };
     if (this.#committer === null) this.#offsetsIn(transaction).add(withEpochs);
     return () => {
-      for (const { partition, offset, leaderEpoch } of withEpochs) this.#noteCommitted(partition, offset, leaderEpoch);
+      for (const each of withEpochs) this.#noteCommitted(each.partition, each);
     };
   }
 
@@ -245,8 +248,8 @@ export class Commits {
    */
   async refreshCommitted(partitions: readonly Partition[], limits: CallLimits): Promise<void> {
     const nowMs = this.#cluster.host.clock.monotonicMs();
-    for (const [partition, { offset, leaderEpoch, pending }] of await this.#fetch(partitions, limits)) {
-      this.#noteCommitted(partition, offset, leaderEpoch);
+    for (const [partition, { offset, leaderEpoch, metadata, pending }] of await this.#fetch(partitions, limits)) {
+      this.#noteCommitted(partition, { offset, leaderEpoch, metadata });
       // Refreshes the metadata if the offset was committed with a newer leader epoch than this client knows.
       this.#cluster.metadata.noteEpoch(partition.topic.id, partition.partition, leaderEpoch);
       partition.unstableSinceMs = pending ? (partition.unstableSinceMs ?? nowMs) : null;
@@ -311,19 +314,16 @@ export class Commits {
     this.#timer = null;
   }
 
-  #noteCommitted(partition: Partition, offset: number, leaderEpoch: number): void {
+  #noteCommitted(partition: Partition, { offset, leaderEpoch, metadata }: CommittedOffset): void {
     partition.noteCommitted(offset, leaderEpoch);
+    this.#staleRenewals.onCommitted(partition, { offset, leaderEpoch, metadata });
     this.#rollback.onCommitted(partition, offset);
   }
 
   async #store(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {
     if (offsets.length === 0) return;
     const partitions = offsets.map(({ partition }) => partition);
-    await this.#renewal.whileCommitting(partitions, async () => {
-      // The offsets of a transaction do not queue behind other commits, but a renewal that arrived after them would discard them.
-      if (this.#renewing !== null) await abortable(this.#renewing, limits.signal);
-      await this.#send(offsets, limits, transaction);
-    });
+    await this.renewal.whileCommitting(partitions, limits.signal, () => this.#send(offsets, limits, transaction));
   }
 
   async #send(offsets: readonly OffsetWithEpoch[], limits: CallLimits, transaction?: OffsetTransaction): Promise<void> {
@@ -340,7 +340,7 @@ export class Commits {
       const { topicId, partition: number, errorCode, errorMessage } = outcome;
       const stored = offsets.find(({ partition }) => partition.partition === number && partition.topic.id === uuidFromBytes(topicId));
       if (stored === undefined) continue;
-      if (errorCode === 0 && transaction === undefined) this.#noteCommitted(stored.partition, stored.offset, stored.leaderEpoch);
+      if (errorCode === 0 && transaction === undefined) this.#noteCommitted(stored.partition, stored);
       if (errorCode !== 0)
         failures.push({
           item: `${stored.partition.label} at offset ${stored.offset}`,
@@ -421,11 +421,11 @@ export class Commits {
   }
 }
 
-function withEpoch({ partition, offset, metadata }: OffsetToStore): OffsetWithEpoch {
+function withEpoch({ partition, offset, metadata = "" }: OffsetToStore): OffsetWithEpoch {
   return { partition, offset, metadata, leaderEpoch: partition.epochBefore(offset) };
 }
 
-function toOffsetCommit({ partition, offset, leaderEpoch, metadata = "" }: OffsetWithEpoch): pb.OffsetCommit {
+function toOffsetCommit({ partition, offset, leaderEpoch, metadata }: OffsetWithEpoch): pb.OffsetCommit {
   return { topicId: partition.topic.idBytes, partition: partition.partition, offset, leaderEpoch, metadata };
 }
 

@@ -1,4 +1,5 @@
 import { pb } from "@ottla/protocol";
+import { delay, silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
@@ -61,4 +62,51 @@ test("an offset is not renewed while an open transaction has a newer one", async
   expect(await cluster.run(during)).toEqual([{ offset: 3, isFresh: false }]);
   await cluster.clock.advance(2 * MINUTE_MS);
   expect(stored(cluster)).toEqual([{ offset: 5, isFresh: true }]);
+});
+
+test.each([
+  { job: "reaches its end", options: { until: "end" } },
+  { job: "reaches its end without automatic commits", options: { until: "end", autoCommit: false } },
+  { job: "is closed after a second", options: {} },
+] as const)("a short job that $job renews the offset of a quiet partition", async ({ options }) => {
+  await using cluster = await FakeCluster.start();
+  const earlier = await startConsumer(cluster);
+  await cluster.run(earlier.commit().then(() => earlier.close()));
+  await cluster.clock.advance(2 * MINUTE_MS);
+  const client = cluster.client();
+  const job = client.consumer({ assign: ["t"], group: "g", ...options });
+  if (!("until" in options)) cluster.clock.after(1_000, () => void job.close());
+  await cluster.run(job.run({ eachRecord() {} }).then(() => client.close()));
+  expect(stored(cluster)).toEqual([{ offset: 5, isFresh: true }]);
+});
+
+test.each(["silent", "GROUP_AUTHORIZATION_FAILED"] as const)("a job whose renewal fails (%s) commits, and logs nothing", async (fault) => {
+  await using cluster = await FakeCluster.start();
+  await cluster.run((await startConsumer(cluster)).close());
+  const faults = [fault];
+  cluster.onCall = (name) => (name === "commitOffsets" ? faults.pop() : undefined);
+  const logged: string[] = [];
+  const log = (_: object, text: string): void => void logged.push(text);
+  const job = cluster.client({ logger: { ...silentLogger, warn: log, error: log } }).consumer({ assign: ["t"], group: "g", until: "end" });
+  await cluster.run(job.run({ eachRecord: () => delay(cluster.clock, 100) }));
+  expect({ stored: stored(cluster), logged }).toEqual({ stored: [{ offset: 5, isFresh: true }], logged: [] });
+});
+
+test.each(["runs on", "closes"])("a commit that a late renewal has undone is repeated if the consumer %s", async (next) => {
+  await using cluster = await FakeCluster.start();
+  const consumer = await startConsumer(cluster);
+  const renewed = [...(cluster.groups.get("g") ?? [])];
+  let isDelayed = false;
+  cluster.onCall = (name) => {
+    if (name !== "commitOffsets" || isDelayed) return undefined;
+    isDelayed = true;
+    return "silent";
+  };
+  await cluster.clock.runUntil(() => isDelayed);
+  await cluster.run(consumer.commit([{ ...partition, offset: 5, metadata: "mine" }]));
+  // The renewal arrives now.
+  cluster.groups.set("g", renewed);
+  if (next === "closes") await cluster.run(consumer.close());
+  else await cluster.clock.advance(MINUTE_MS / 2);
+  expect(cluster.groups.get("g")).toMatchObject([{ offset: 5, metadata: "mine" }]);
 });

@@ -1,15 +1,16 @@
-import { messageOf, type Timer } from "@ottla/runtime";
+import { abortable, deadline, messageOf, type Timer } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { OffsetRetention } from "./offset-retention.ts";
 import type { Partition } from "./partition.ts";
+import type { CommittedOffset, StaleRenewals } from "./stale-renewals.ts";
 
 /**
- * The delay of the first round of renewals, and of the round after one that failed or found no quiet partition. It is short, because the
+ * The time between two looks at whether anything is due, and so the shortest time between two periodic renewals. It is short, because the
  * offsets may be about to expire, and `offsets.retention.minutes` can be as low as 1.
  */
 const MIN_INTERVAL_MS = 20_000;
-/** The longest time between two rounds. It is far below the usual retention, so a stopped consumer's offsets last nearly all of that. */
+/** The longest time between two renewals. It is far below the usual retention, so a stopped consumer's offsets last nearly all of that. */
 const MAX_INTERVAL_MS = 3_600_000;
 /** An offset is renewed at most two intervals after its commit. */
 const INTERVALS_PER_RETENTION = 3;
@@ -17,8 +18,10 @@ const INTERVALS_PER_RETENTION = 3;
 const ASSUMED_RETENTION_MS = 30 * 60_000;
 /** Fewer failures in a row are usual during a failover, and are not logged. */
 const FAILURES_BEFORE_WARNING = 3;
+/** The time for a round that `close` waits for. The last commit may wait for it too, and must have most of its own 5 s left. */
+const BRIEF_ROUND_MS = 2_000;
 
-export type StoredOffset = readonly [Partition, pb.FetchedOffset];
+export type StoredOffset = readonly [Partition, CommittedOffset];
 
 export interface OffsetRenewalOptions {
   readonly cluster: Cluster;
@@ -26,13 +29,21 @@ export interface OffsetRenewalOptions {
   /** The partitions whose offsets can expire. */
   readonly partitions: () => readonly Partition[];
   readonly fetch: (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
-  /** Commits the offsets that `select` returns once all earlier commits of the consumer have ended. */
-  readonly commit: (select: () => readonly StoredOffset[]) => Promise<void>;
+  /** Makes a single attempt. A cluster that knows renewals ignores one unless the offset is unchanged. */
+  readonly commit: (offsets: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits) => Promise<void>;
+  readonly staleRenewals: StaleRenewals;
+}
+
+interface Round {
+  /** Ends the round, except for a commit that is in flight. */
+  readonly signal: AbortSignal;
+  readonly commitLimits: CallLimits;
 }
 
 /**
  * Keeps the committed offsets of a running consumer from expiring on quiet partitions. It commits again what the group has stored, and never
- * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set.
+ * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set. It also repairs
+ * a commit that a renewal has undone.
  */
 export class OffsetRenewal {
   readonly #options: OffsetRenewalOptions;
@@ -44,6 +55,12 @@ export class OffsetRenewal {
   readonly #lastSeen = new WeakMap<Partition, number>();
   readonly #retention: OffsetRetention;
   #failures = 0;
+  /** The monotonic time of the next periodic renewal. */
+  #dueMs = 0;
+  /** Resolves when all rounds so far have ended. They run one after the other. */
+  #rounds: Promise<unknown> = Promise.resolve();
+  /** The commit of a round, while it is in flight. */
+  #inFlight: Promise<unknown> | null = null;
   #timer: Timer | null = null;
 
   constructor(options: OffsetRenewalOptions) {
@@ -54,13 +71,25 @@ export class OffsetRenewal {
   /** Renews offsets until the signal aborts. */
   start(signal: AbortSignal): void {
     signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
-    this.#schedule(MIN_INTERVAL_MS, signal);
+    this.#dueMs = 0;
+    this.#schedule(signal);
+  }
+
+  /** Renews the offsets in the background, because a short job may end before the first periodic renewal. */
+  onReadingBegun(): void {
+    void this.#runBriefly(() => this.#quietPartitions());
+  }
+
+  /** Called before the consumer gives up partitions. Waits for the round in progress, and repairs undone commits. Never rejects. */
+  finish(): Promise<void> {
+    return this.#runBriefly(() => []);
   }
 
   /** Runs a commit of the consumer. Its partitions are not renewed meanwhile, because a renewal could overwrite it with older offsets. */
-  async whileCommitting(partitions: readonly Partition[], commit: () => Promise<void>): Promise<void> {
+  async whileCommitting(partitions: readonly Partition[], signal: AbortSignal | undefined, commit: () => Promise<void>): Promise<void> {
     this.#count(partitions, 1);
     try {
+      if (this.#inFlight !== null) await abortable(this.#inFlight, signal);
       await commit();
     } finally {
       this.#count(partitions, -1);
@@ -76,52 +105,108 @@ export class OffsetRenewal {
     }
   }
 
-  #schedule(delayMs: number, signal: AbortSignal): void {
+  #schedule(signal: AbortSignal): void {
     if (signal.aborted) return;
     const { clock } = this.#options.cluster.host;
-    this.#timer = clock.after(delayMs, () => void this.#runRound(signal).then((nextMs) => this.#schedule(nextMs, signal)));
+    this.#timer = clock.after(MIN_INTERVAL_MS, () => void this.#onTimer(signal).then(() => this.#schedule(signal)));
     this.#timer.unref?.();
   }
 
-  /** @returns the time until the next round */
-  async #runRound(signal: AbortSignal): Promise<number> {
-    const { cluster, group } = this.#options;
-    const quiet = this.#quietPartitions();
+  async #onTimer(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options.cluster.host;
+    const select = (): Partition[] => (clock.monotonicMs() >= this.#dueMs ? this.#quietPartitions() : []);
+    const hasRenewed = await this.#enqueue(select, { signal, commitLimits: {} });
+    if (!hasRenewed) return;
+    const retentionMs = (await this.#retention.readMs(signal)) ?? ASSUMED_RETENTION_MS;
+    // The timer fires up to `MIN_INTERVAL_MS` after this time.
+    this.#dueMs = clock.monotonicMs() + Math.min(retentionMs / INTERVALS_PER_RETENTION, MAX_INTERVAL_MS) - MIN_INTERVAL_MS;
+  }
+
+  /** Runs a round that the closing of the consumer does not interrupt. */
+  async #runBriefly(select: () => readonly Partition[]): Promise<void> {
+    const { cluster } = this.#options;
+    const { signal, cancel } = deadline(cluster.host.clock, cluster.withRoundTrips(BRIEF_ROUND_MS), "Renewing offsets");
+    // This rejects only if the time is over, perhaps while an earlier round still runs.
+    await abortable(this.#enqueue(select, { signal, commitLimits: { signal } }), signal).catch(() => {});
+    cancel();
+  }
+
+  #enqueue(select: () => readonly Partition[], round: Round): Promise<boolean> {
+    const ended = this.#rounds.then(() => this.#runRound(select(), round));
+    this.#rounds = ended;
+    return ended;
+  }
+
+  /** Renews the offsets of the `quiet` partitions, and repairs undone commits. Never rejects.
+   * @returns whether there were quiet partitions, and nothing has failed */
+  async #runRound(quiet: readonly Partition[], round: Round): Promise<boolean> {
+    const { signal } = round;
+    const { cluster, group, partitions, staleRenewals, fetch } = this.#options;
+    const atRisk = partitions().filter((partition) => staleRenewals.isAtRisk(partition));
     this.#recent = new WeakSet();
-    if (quiet.length === 0) return MIN_INTERVAL_MS;
+    if (quiet.length === 0 && atRisk.length === 0) return false;
     try {
-      await this.#renew(quiet, signal);
+      const fetched = [...(await fetch([...new Set([...quiet, ...atRisk])], { signal }))];
+      // A plain commit would discard the pending offset of a transaction, and would end the copying of a mirrored offset.
+      const settled = fetched.filter(([, { pending, copied }]) => !pending && !copied);
+      await this.#repair(settled, round);
+      const isQuiet = new Set(quiet);
+      const ofQuiet = settled.filter(([partition]) => isQuiet.has(partition));
+      await this.#renew(ofQuiet, round);
     } catch (error) {
       const text = `cannot renew the committed offsets of group "${group}"; if this lasts for offsets.retention.minutes, they expire`;
       if (!signal.aborted && ++this.#failures === FAILURES_BEFORE_WARNING) cluster.logger.warn({ group, error: messageOf(error) }, text);
-      return MIN_INTERVAL_MS;
+      return false;
     }
     this.#failures = 0;
-    const retentionMs = (await this.#retention.readMs(signal)) ?? ASSUMED_RETENTION_MS;
-    return Math.min(retentionMs / INTERVALS_PER_RETENTION, MAX_INTERVAL_MS);
+    return quiet.length > 0;
   }
 
   #quietPartitions(): Partition[] {
-    const isQuiet = (partition: Partition): boolean => !this.#recent.has(partition) && !this.#committing.has(partition);
-    return this.#options.partitions().filter((partition) => isQuiet(partition) && !partition.revokedSignal.aborted);
+    return this.#options.partitions().filter((partition) => this.#isQuiet(partition) && !partition.revokedSignal.aborted);
   }
 
-  async #renew(quiet: readonly Partition[], signal: AbortSignal): Promise<void> {
-    const { fetch, commit } = this.#options;
-    const due: StoredOffset[] = [];
-    for (const [partition, stored] of await fetch(quiet, { signal })) {
-      const lastSeen = this.#lastSeen.get(partition) ?? partition.committed;
-      this.#lastSeen.set(partition, stored.offset);
-      // A plain commit would discard the pending offset of a transaction, and would end the copying of a mirrored offset.
-      if (stored.pending || stored.copied) continue;
-      if (stored.offset < 0 && lastSeen >= 0) this.#warnOfMissingOffset(partition);
-      // An offset that somebody else has just committed needs no renewal, and may be about to change again.
-      if (stored.offset >= 0 && (stored.offset === lastSeen || stored.offset === partition.committed)) due.push([partition, stored]);
-    }
-    await commit(() => {
-      const stillQuiet = new Set(signal.aborted ? [] : this.#quietPartitions());
-      return due.filter(([partition]) => stillQuiet.has(partition));
+  #isQuiet(partition: Partition): boolean {
+    return !this.#recent.has(partition) && !this.#committing.has(partition);
+  }
+
+  async #repair(stored: readonly StoredOffset[], { commitLimits }: Round): Promise<void> {
+    const held = new Set(this.#options.partitions());
+    const undone = stored.flatMap(([partition, { offset }]): StoredOffset[] => {
+      const commit = this.#options.staleRenewals.undoneCommit(partition, offset);
+      return commit !== undefined && held.has(partition) && this.#isQuiet(partition) ? [[partition, commit]] : [];
     });
+    // The offsets that were fetched for these partitions are outdated now, and must not be renewed.
+    for (const [partition] of undone) this.#recent.add(partition);
+    await this.#commit(undone, "repair", commitLimits);
+  }
+
+  async #renew(stored: readonly StoredOffset[], { signal, commitLimits }: Round): Promise<void> {
+    const stillQuiet = new Set(signal.aborted ? [] : this.#quietPartitions());
+    const due: StoredOffset[] = [];
+    for (const [partition, commit] of stored) {
+      const { offset } = commit;
+      const lastSeen = this.#lastSeen.get(partition) ?? partition.committed;
+      this.#lastSeen.set(partition, offset);
+      if (offset < 0 && lastSeen >= 0) this.#warnOfMissingOffset(partition);
+      // An offset that somebody else has just committed needs no renewal, and may be about to change again.
+      const isUnchanged = offset === lastSeen || offset === partition.committed;
+      if (offset >= 0 && isUnchanged && stillQuiet.has(partition)) due.push([partition, commit]);
+    }
+    try {
+      await this.#commit(due, "renewal", commitLimits);
+    } catch (error) {
+      for (const [partition, { offset }] of due) this.#options.staleRenewals.onUnanswered(partition, offset);
+      throw error;
+    }
+  }
+
+  async #commit(offsets: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits): Promise<void> {
+    if (offsets.length === 0) return;
+    const sent = this.#options.commit(offsets, kind, limits);
+    this.#inFlight = sent.catch(() => {}).then(() => (this.#inFlight = null)); // the error is thrown below
+    await this.#inFlight;
+    await sent;
   }
 
   /** The offset is not stored again, because an administrator may have deleted it on purpose. */

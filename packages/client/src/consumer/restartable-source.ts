@@ -1,10 +1,13 @@
 import { assert } from "@ottla/protocol";
 import { forwardAbort } from "@ottla/runtime";
 import type { TopicPartition } from "../records.ts";
+import type { AssignedPartitions } from "./assigned-partitions.ts";
 import { GroupPartitions } from "./group/group-partitions.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import type { PartitionSource } from "./partition-source.ts";
 import type { Partitions } from "./partitions.ts";
+
+type Source = AssignedPartitions | GroupPartitions;
 
 /** What is kept of a source that has stopped. */
 interface Stopped {
@@ -20,16 +23,16 @@ interface Stopped {
  * and the client has no timer or listener for it. If the program goes on using the consumer, a new source continues where it has stopped.
  */
 export class RestartableSource implements PartitionSource {
-  readonly #create: (signal: AbortSignal) => PartitionSource;
+  readonly #create: (signal: AbortSignal) => Source;
   readonly #closing: AbortSignal;
   #lifetime: Lifetime;
-  #current: PartitionSource;
+  #current: Source;
   #stopped: Stopped | null = null;
   /** The partitions that were read to their end when {@link next} found the end of `until: "end"`; null if its last call did not. */
   #readToEnd: readonly Partition[] | null = null;
 
   /** @param create its signal aborts when that source stops, or the consumer closes */
-  constructor(create: (signal: AbortSignal) => PartitionSource, closing: AbortSignal) {
+  constructor(create: (signal: AbortSignal) => Source, closing: AbortSignal) {
     this.#create = create;
     this.#closing = closing;
     this.#lifetime = new Lifetime(closing);
@@ -85,7 +88,7 @@ export class RestartableSource implements PartitionSource {
 
   /** Leaves the group, if the consumer is a member. Never rejects. */
   leave(): Promise<void> {
-    return this.#stopped?.left ?? this.group?.leave() ?? Promise.resolve();
+    return this.#stopped?.left ?? this.#current.leave();
   }
 
   /** Ends all fetches and leaves the group. Never rejects. */

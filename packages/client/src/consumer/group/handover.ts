@@ -197,6 +197,7 @@ export class Handover {
     await commits.refreshCommitted(added, { signal });
     for (const [one, partition] of found) one.partition = partition;
     partitions.add(added);
+    commits.renewal.onReadingBegun();
     // Finds the partitions whose records are all new to the group, such as those that were added to a topic after the consumer joined.
     const findNew = (some: readonly Partition[]) => this.#topics.findNewPartitions(some, this.#options.settings.isolation, signal);
     const starting = startPartitions({ ...this.#options, signal, findNewPartitions: findNew }, added);
@@ -232,9 +233,11 @@ export class Handover {
 
   /** Commits the processed offsets, and releases the partitions to other members. */
   async #release(held: readonly HeldPartition[], signal: AbortSignal, commitWithinMs?: number): Promise<void> {
-    const { partitions, settings } = this.#options;
+    const { partitions, settings, commits } = this.#options;
     const leaving = partitionsOf(held);
     if (settings.autoCommit) await this.#commit(leaving, signal, commitWithinMs);
+    await commits.renewal.finish();
+    signal.throwIfAborted();
     await this.#callOnRevoked(leaving, signal);
     partitions.remove(leaving);
     this.#forget(held);

@@ -1,0 +1,45 @@
+import type { pb } from "@ottla/protocol";
+import type { Partition } from "./partition.ts";
+
+export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | "metadata">;
+
+/**
+ * Recognizes that a renewal has undone a commit of this consumer. Kafka applies a renewal like any commit, even if the offset has changed
+ * since it was fetched. Only an offset that such a renewal may carry is suspect, so that other changes, such as a reset, are respected.
+ */
+export class StaleRenewals {
+  /** The consumer's last commit for each partition, or else the offset that it has found at its start. */
+  readonly #latest = new WeakMap<Partition, CommittedOffset>();
+  /** The offset that a renewal may still write. */
+  readonly #suspect = new WeakMap<Partition, number>();
+
+  onCommitted(partition: Partition, committed: CommittedOffset): void {
+    this.#latest.set(partition, committed);
+  }
+
+  /** Called for a renewal that may still arrive, because it got no response. */
+  onUnanswered(partition: Partition, offset: number): void {
+    this.#suspect.set(partition, offset);
+  }
+
+  /**
+   * Called before a commit in a transaction. This process may have fenced another one, which notices that only at its next transaction.
+   * Until then that process renews the offset at which this one has started.
+   */
+  onPossibleTakeover(partition: Partition): void {
+    if (partition.committed >= 0 && !this.#suspect.has(partition)) this.#suspect.set(partition, partition.committed);
+  }
+
+  /** Whether the consumer has made a commit that a renewal can undo. */
+  isAtRisk(partition: Partition): boolean {
+    const suspect = this.#suspect.get(partition);
+    return suspect !== undefined && partition.committed >= 0 && partition.committed !== suspect;
+  }
+
+  /** Returns the commit that a renewal has replaced with the stored offset; undefined if there is none. */
+  undoneCommit(partition: Partition, storedOffset: number): CommittedOffset | undefined {
+    const latest = this.#latest.get(partition);
+    const isUndone = this.isAtRisk(partition) && storedOffset === this.#suspect.get(partition);
+    return isUndone && latest?.offset === partition.committed ? latest : undefined;
+  }
+}
