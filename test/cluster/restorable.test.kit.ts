@@ -1,5 +1,6 @@
 import type { Ottla, OutgoingRecord } from "@ottla/client";
-import { type Logger, type MemoryHost, silentLogger } from "@ottla/host";
+import { type Host, type Logger, type MemoryHost, silentLogger } from "@ottla/host";
+import type { Settings } from "@ottla/node";
 import type { Copy } from "../rigs/directory-copy.ts";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 import { clientAddress } from "./protocol.test.kit.ts";
@@ -11,14 +12,14 @@ const DOWN_MS = 2_000;
  * A cluster in virtual time that is backed up and restored as the manual describes: stop the nodes, copy their data directories, start
  * them.
  */
-export async function restorable(size = 1) {
+export async function restorable(size = 1, settings: Settings = {}) {
   const nodes = new SimulatedNodes();
   const { clock, program: host } = nodes;
   const ids = Array.from({ length: size }, (_, at) => at + 1);
   const bootstrap = ids.map(clientAddress);
   const start = async (copies: readonly Copy[]): Promise<void> => {
     for (const id of ids) await nodes.replace(id, copies[id - 1]);
-    await nodes.start(ids);
+    await nodes.start(ids, ids, settings);
   };
   const stop = async (): Promise<Copy[]> => {
     await nodes.stop(...ids);
@@ -32,7 +33,7 @@ export async function restorable(size = 1) {
   const logged: string[] = [];
   const log = (_: object, text: string): void => void logged.push(text);
   const logger: Logger = { ...silentLogger, warn: log, error: log };
-  const client = (machine: MemoryHost = host, ownLogger = logger): Ottla => nodes.client(bootstrap, { host: machine, logger: ownLogger });
+  const client = (machine: Host = host, ownLogger = logger): Ottla => nodes.client(bootstrap, { host: machine, logger: ownLogger });
   /** Runs `use` with a client that knows nothing of the cluster's past. */
   const fresh = async <T>(use: (ottla: Ottla) => Promise<T>): Promise<T> => {
     const ottla = nodes.client(bootstrap);

@@ -1,4 +1,5 @@
 import { PGlite, type Transaction } from "@electric-sql/pglite";
+import type { Settings } from "@ottla/node";
 import { Database, fromPGlite } from "@ottla/sql";
 import { afterAll, beforeAll } from "vitest";
 import { restorable } from "../cluster/restorable.test.kit.ts";
@@ -14,11 +15,11 @@ export function usePGlite() {
 }
 
 /** A cluster in virtual time with the topics "orders" and "failed", and an empty database with the table "seen". */
-export async function world(nodes = 1) {
+export async function world(nodes = 1, settings: Settings = {}) {
   await pglite.exec("drop schema public cascade; create schema public; create table seen (at serial, value text)");
   const database = fromPGlite(pglite);
   await database.createTables();
-  const cluster = await restorable(nodes);
+  const cluster = await restorable(nodes, settings);
   await cluster.create("orders", "failed");
   const column = async (sql: string) => (await pglite.query<unknown[]>(sql, [], { rowMode: "array" })).rows.map(([first]) => first);
   return {

@@ -1,24 +1,15 @@
 import { json, string, topic } from "@ottla/client";
-import { type MemoryHost, silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/host";
 import { run, stream } from "@ottla/streams";
-import { Gate, heldDialledConnection, heldSession, MessageFlow, ProcessClock } from "@ottla/testbed";
+import { Gate } from "@ottla/testbed";
 import { expect, test } from "vitest";
+import { freezable } from "../cluster/freezable.test.kit.ts";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 import { PROTOCOLS } from "./simulated.test.kit.ts";
 
 /** A session lasts 45 s by default. */
 const BEYOND_SESSION_MS = 60_000;
 const [input, copies, counts] = [topic("in", string()), topic("copies", string()), topic("counts", json<number>())];
-
-/** Makes the timers and messages of a machine wait while the gate is held. */
-function freezable(host: MemoryHost, gate: Gate) {
-  const { network } = host;
-  const [dial, dialFramed] = [network.dial.bind(network), network.dialFramed.bind(network)];
-  const flow = new MessageFlow(host.clock, gate, new Gate());
-  network.dial = async (...args) => heldSession(await dial(...args), flow);
-  network.dialFramed = async (...args) => heldDialledConnection(await dialFramed(...args), flow);
-  return { ...host, clock: new ProcessClock(host.clock, gate) };
-}
 
 const cases = PROTOCOLS.flatMap((protocol) =>
   ["idle", "busy"].flatMap((when) => [
@@ -78,5 +69,45 @@ test.each(cases)(
     expect(errors).toMatchObject([{ error: expect.stringMatching(/^(PRODUCER_FENCED|(FENCED|UNRELEASED)_INSTANCE_ID)$/) }]);
     expect(values.at(-1)).toBe(5);
     expect(guarantee === "exactly-once" ? values : [...new Set(values)]).toEqual([1, 2, 3, 4, 5]);
+  },
+);
+
+test.each(PROTOCOLS)(
+  "a process that is frozen until its transactional id has expired does not repeat the results of its successor: %s",
+  async (protocol) => {
+    await using nodes = new SimulatedNodes();
+    const { clock } = nodes;
+    await nodes.start([1], [1], { "transactional.id.expiration.ms": 60_000, "offsets.retention.check.interval.ms": 1_000 });
+    const ottla = nodes.client();
+    await clock.run(ottla.admin().createTopics([input, counts].map(({ name }) => ({ name, partitions: 1 }))));
+    const start = (name: string, gate: Gate, freezesAt: string[] = []) => {
+      const records = stream(input).peek((value) => void (value === freezesAt[0] && freezesAt.pop() && gate.hold()));
+      const bootstrap = protocol === "grpc" ? "node-1:9093" : "node-1:9092";
+      const machine = { bootstrap, host: freezable(nodes.machine(name), gate), logger: silentLogger, stateDirectory: "/state" };
+      const program = records.group().count({ name: "counts" }).to(counts);
+      return clock.run(run(program, { ...machine, id: "p", instanceId: "pod-1", guarantee: "exactly-once" }));
+    };
+    const send = async (value: string, thenMs = 2_000): Promise<void> => {
+      await clock.run(ottla.producer().send(input, { key: "k", value }));
+      await clock.advance(thenMs);
+    };
+
+    const gate = new Gate();
+    const first = await start("first", gate, ["2"]);
+    await send("1");
+    await send("2", BEYOND_SESSION_MS);
+    const successor = await start("successor", new Gate());
+    await send("3");
+    await clock.run(successor.close());
+    await clock.advance(3 * BEYOND_SESSION_MS);
+    expect(await clock.run(ottla.admin().listTransactions())).toEqual([]);
+    gate.open();
+    await send("4", BEYOND_SESSION_MS);
+    await clock.run(first.close());
+    const values: number[] = [];
+    const reader = ottla.consumer({ assign: [counts], until: "end" });
+    await clock.run(reader.run({ eachRecord: ({ value }) => void values.push(Number(value)) }));
+
+    expect(values).toEqual([1, 2, 3, 4]);
   },
 );

@@ -68,6 +68,8 @@ export class Commits {
   metadataOf: ((partition: Partition) => string | undefined) | null = null;
   #lastCommit: Promise<unknown> = Promise.resolve();
   readonly #released = new WeakSet<Partition>();
+  /** The partitions for which {@link refreshCommitted} has run, so that a `committed` of -1 means that the group had no offset. */
+  readonly #fetched = new WeakSet<Partition>();
   readonly #transactionOffsets = new WeakMap<OffsetTransaction, TransactionOffsets<OffsetWithEpoch>>();
   #timer: Timer | null = null;
   /** The last error that was retried since a commit last got a response. */
@@ -177,18 +179,26 @@ export class Commits {
   /**
    * Once a transactional id has expired, the cluster no longer knows whether another instance had fenced this one. A group rejects the commit
    * of a replaced member anyway. For a consumer with `assign`, only the group's offsets show that another instance has taken over.
-   * @throws GroupError if somebody else has committed beyond this consumer
+   * @throws GroupError if the group is beyond the last commit that the cluster has confirmed to this consumer
    */
   async #requireNoSuccessor(): Promise<void> {
-    const known = this.#partitions().filter(({ committed }) => committed >= 0);
+    const known = this.#partitions().filter((partition) => this.#fetched.has(partition) || partition.committed >= 0);
     if (known.length === 0) return;
-    for (const [{ label, committed, inTransaction }, { offset }] of await this.#fetch(known, {})) {
-      // The offset may be that of an earlier transaction of this consumer, whose outcome was unknown.
-      if (offset <= committed || offset === inTransaction?.offset) continue;
-      const why = `its transactional id has expired, and another instance has moved ${label} from offset ${committed} to ${offset}`;
+    for (const [{ label, committed }, { offset }] of await this.#fetch(known, {})) {
+      if (offset < 0 && committed >= 0) this.#warnOfUnknownSuccessor();
+      if (offset <= committed) continue;
+      const why = `its transactional id has expired, and the group has offset ${offset} for ${label}, which another instance may have committed`;
       const text = `Cannot commit offsets of group "${this.#group}" with this producer: ${why}. Start a new consumer`;
       throw new GroupError("FENCED_INSTANCE_ID", this.#group, text);
     }
+  }
+
+  /** The consumer goes on, because a new one would start at `offsetReset`, and so would skip or repeat records even without a successor. */
+  #warnOfUnknownSuccessor(): void {
+    this.#cluster.warnOnce(
+      { group: this.#group },
+      `the offsets of group "${this.#group}" have expired together with the transactional id, so this consumer continues at its own position. If another instance has run meanwhile, its records are processed again`,
+    );
   }
 
   #offsetsIn(transaction: OffsetTransaction): TransactionOffsets<OffsetWithEpoch> {
@@ -249,6 +259,7 @@ export class Commits {
   async refreshCommitted(partitions: readonly Partition[], limits: CallLimits): Promise<void> {
     const nowMs = this.#cluster.host.clock.monotonicMs();
     for (const [partition, { offset, leaderEpoch, metadata, pending }] of await this.#fetch(partitions, limits)) {
+      this.#fetched.add(partition);
       this.#noteCommitted(partition, { offset, leaderEpoch, metadata });
       // Refreshes the metadata if the offset was committed with a newer leader epoch than this client knows.
       this.#cluster.metadata.noteEpoch(partition.topic.id, partition.partition, leaderEpoch);

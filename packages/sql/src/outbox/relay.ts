@@ -1,5 +1,6 @@
 import { OptionError, type Ottla, ProduceError, type Producer, type ProducerOptions } from "@ottla/client";
-import { type ErrorName, uuidFromBytes } from "@ottla/protocol";
+import { OpenTransaction } from "@ottla/client/internal";
+import { assert, type ErrorName, uuidFromBytes } from "@ottla/protocol";
 import { abortable, type Clock, groupBy, messageOf } from "@ottla/runtime";
 import { noEffectError } from "../errors.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
@@ -112,6 +113,9 @@ export class Relay<Tx> {
     try {
       this.#receiptOffset = await this.#producer.transaction(
         async (tx) => {
+          assert(tx instanceof OpenTransaction, "a transaction is not from this client");
+          // Another relay may have sent these rows while this one was frozen. The next takeover finds out from the last receipt.
+          if (tx.followsExpiry) throw new Error(`the transactional id "${this.#name}" has expired since the last batch`);
           for (const [topic, ofTopic] of groupBy(rows, (row) => row.topic)) void tx.sendAll(topic, ofTopic.map(recordOf));
           // If anything fails, the transaction rejects with the first error, which names the topic at fault.
           const { offset } = await tx.send(this.#name, receiptRecord(receipt)).catch(() => ({ offset: Infinity }));

@@ -1,3 +1,4 @@
+import { silentLogger } from "@ottla/runtime";
 import { expect, test } from "vitest";
 import { fill, read } from "../../consumer/consumer.test.kit.ts";
 import { GroupError } from "../../errors.ts";
@@ -80,4 +81,54 @@ test.each([
   await fill(cluster, "in", ["b"]);
   expect(await cluster.run(ended)).toBe(outcome);
   expect(await readAll(cluster)).toEqual(output);
+});
+
+/** Starts `runExactlyOnce` with `assign`, which copies records from "in" to "t". Resolves with the code of its error, if any. */
+function copy(cluster: FakeCluster, count: number, errors: string[] = []): Promise<unknown> {
+  const client = cluster.client({ logger: { ...silentLogger, error: (_, text) => void errors.push(text) } });
+  return client
+    .consumer({ assign: ["in"], group: "g", offsetReset: "earliest", autoCommit: false, count })
+    .runExactlyOnce({ eachRecord: ({ value }, tx) => tx.send("t", { value }) })
+    .catch((error: unknown) => (error instanceof GroupError ? error.error : error));
+}
+
+test.each([
+  { when: "before its first commit", before: [] },
+  { when: "between adding its offsets and committing", before: ["a"] },
+])("a consumer with assign that was frozen $when does not repeat the batch of a successor whose id has expired", async ({ before }) => {
+  await using cluster = await FakeCluster.start();
+  const { id } = cluster.addTopic("in");
+  cluster.addTopic("t");
+  await fill(cluster, "in", before);
+  const ended = copy(cluster, before.length + 1);
+  await cluster.clock.advance(1_000);
+  cluster.onCall = (name) => {
+    if (name !== "endTransaction") return undefined;
+    cluster.onCall = () => undefined;
+    // While the consumer is frozen, a successor aborts its transaction and commits the same record. Then the id expires.
+    cluster.transactions.abort("g-in");
+    const offsets = [{ topicId: id, partition: 0, offset: before.length + 1, leaderEpoch: -1, metadata: "" }];
+    cluster.storeOffsets({ group: "g", offsets, retentionMs: 0, member: undefined, transaction: undefined });
+    cluster.transactions.byId.clear();
+    return undefined;
+  };
+  await fill(cluster, "in", ["b"]);
+  expect(await cluster.run(ended)).toBe("FENCED_INSTANCE_ID");
+  expect(await readAll(cluster)).toEqual(before);
+});
+
+test("if the group's offset has expired with the id, a consumer with assign continues, and logs that it cannot rule out a successor", async () => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("in");
+  cluster.addTopic("t");
+  await fill(cluster, "in", ["a"]);
+  const errors: string[] = [];
+  const ended = copy(cluster, 2, errors);
+  await cluster.clock.advance(1_000);
+  cluster.transactions.byId.clear();
+  cluster.groups.delete("g");
+  await fill(cluster, "in", ["b"]);
+  expect(await cluster.run(ended)).toBeUndefined();
+  expect(await readAll(cluster)).toEqual(["a", "b"]);
+  expect(errors).toContainEqual(expect.stringContaining("If another instance has run meanwhile"));
 });

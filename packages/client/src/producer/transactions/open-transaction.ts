@@ -51,6 +51,11 @@ export class OpenTransaction implements Transaction {
     return this.#operations > 0;
   }
 
+  /** See {@link OffsetTransaction.followsExpiry}. If it is true, another instance may have run without fencing this producer. */
+  get followsExpiry(): boolean {
+    return this.#options.offsets.followsExpiry;
+  }
+
   send(topic: AnyTopic, record: AnyRecord, options: SendOptions = {}): Promise<RecordMetadata> {
     return this.#runOperation("send", () => {
       this.#countSend();

@@ -242,7 +242,10 @@ export class TransactionalId {
    * @throws TransactionError if another instance has fenced this producer */
   async #abort(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     try {
-      this.#setIdentity(await this.#coordinator.abort(this.#producer, { timeoutMs, signal }));
+      const previous = this.#producer;
+      this.#setIdentity(await this.#coordinator.abort(previous, { timeoutMs, signal }));
+      // With transactions v1, an abort registers an expired id again, and only the new producer id shows that.
+      if (this.identity.producerId !== previous.producerId) this.#hasExpiredSinceCommit = true;
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       if (isUnknownId(error) && (await this.#coordinator.describe({ signal })) === undefined) {

@@ -1,0 +1,12 @@
+import type { Host, MemoryHost } from "@ottla/host";
+import { Gate, heldDialledConnection, heldSession, MessageFlow, ProcessClock } from "@ottla/testbed";
+
+/** Makes the timers and messages of a machine wait while the gate is held. */
+export function freezable(host: MemoryHost, gate: Gate): Host {
+  const { network } = host;
+  const [dial, dialFramed] = [network.dial.bind(network), network.dialFramed.bind(network)];
+  const flow = new MessageFlow(host.clock, gate, new Gate());
+  network.dial = async (...args) => heldSession(await dial(...args), flow);
+  network.dialFramed = async (...args) => heldDialledConnection(await dialFramed(...args), flow);
+  return { ...host, clock: new ProcessClock(host.clock, gate) };
+}
