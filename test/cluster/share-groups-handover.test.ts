@@ -140,7 +140,7 @@ test("an unconfirmed release of a failed attempt does not end the same worker's 
   expect(cluster.runs()).toEqual(["a 1", "a 2"]);
 });
 
-test("when a worker dies with the leader, new jobs start immediately and its own follow, without using an attempt", async () => {
+test("when a worker dies with the leader, new jobs start first, and its job runs again without using an attempt", async () => {
   await using cluster = await withJobs();
   await cluster.send({ value: "old" }, { value: "done" });
   const dying = await cluster.startWorker("dying", { concurrency: 2 });

@@ -3,7 +3,7 @@ import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 import { clientAddress } from "./protocol.test.kit.ts";
 
 export const IDS = [1, 2, 3] as const;
-/** About as long as it takes grpc-js to give up a connection. */
+/** About as long as it takes grpc-js to close a connection that does not respond. */
 const PINGS_UNANSWERED_MS = 2300;
 export const BOOTSTRAP = IDS.map(clientAddress);
 

@@ -167,7 +167,7 @@ A replica that replays its log or catches up judges by the records' timestamps w
 
 ### Late requests with transactions v1
 
-Java's client up to 3.9, librdkafka and kafkajs use transactions v1, in which a request does not say which transaction it belongs to. On Kafka, a request that is delayed until the client has given up on it acts on the next transaction (KAFKA-17754): committed records are lost, or aborted records and offsets are committed. Ottla rejects such an EndTxn, TxnOffsetCommit, AddPartitionsToTxn or AddOffsetsToTxn. Clients need no change; \`--exactly-once\` tests that through a proxy that delays requests.
+Java's client up to 3.9, librdkafka and kafkajs use transactions v1, in which a request does not say which transaction it belongs to. On Kafka, a request that is delayed until the client has stopped waiting for it acts on the next transaction (KAFKA-17754): committed records are lost, or aborted records and offsets are committed. Ottla rejects such an EndTxn, TxnOffsetCommit, AddPartitionsToTxn or AddOffsetsToTxn. Clients need no change; \`--exactly-once\` tests that through a proxy that delays requests.
 
 After a reconnect or a change of coordinator, a current request looks like a late one. The broker then [rejects it once](../internals/adr/0029-a-late-request-is-rejected-once.md), with \`CONCURRENT_TRANSACTIONS\` or \`COORDINATOR_LOAD_IN_PROGRESS\`, and the client retries by itself. kafkajs and @platformatic/kafka wait 500 ms instead, or get \`UNKNOWN_TOPIC_OR_PARTITION\` for their offsets, which kafkajs logs before it retries.
 

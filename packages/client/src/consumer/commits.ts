@@ -133,7 +133,7 @@ export class Commits {
     member.afterHeartbeat = (limits) => this.#rollback.check(limits);
   }
 
-  /** Called when the member has given up partitions. Commits that still wait must not overwrite the offsets of their next owner. */
+  /** Called when the member has revoked partitions. Commits that still wait must not overwrite the offsets of their next owner. */
   onReleased(partitions: readonly Partition[]): void {
     for (const partition of partitions) this.#released.add(partition);
   }
@@ -367,7 +367,7 @@ export class Commits {
 
   #releasedError(offsets: readonly OffsetToStore[]): GroupError {
     const labels = offsets.flatMap(({ partition }) => (this.#released.has(partition) ? partition.label : [])).join(", ");
-    const why = "this consumer gave the partition up before the commit could be sent";
+    const why = "this consumer handed the partition over before the commit could be sent";
     return new GroupError("UNKNOWN_MEMBER_ID", this.#group, `Cannot commit ${labels} for group "${this.#group}": ${why}`);
   }
 

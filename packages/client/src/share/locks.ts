@@ -171,7 +171,7 @@ export class LockRenewer {
     if (error !== null && this.#held.has(held)) this.markLost(held, error);
   }
 
-  /** Gives up a lock. If the record's callback has not ended yet, its signal aborts. */
+  /** Forgets a lock. If the record's callback has not ended yet, its signal aborts. */
   markLost(held: HeldRecord, why: ProtocolError): void {
     this.#unconfirmed.delete(held);
     if (!this.#held.delete(held)) return;

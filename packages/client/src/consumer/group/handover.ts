@@ -103,7 +103,7 @@ export class Handover {
     this.#membership = new AbortController();
   }
 
-  /** Gives up all partitions. A record that is in progress for longer than `withinMs` is delivered again to another member.
+  /** Revokes all partitions. A record that is in progress for longer than `withinMs` is delivered again to another member.
    * @throws an error if the group takes the partitions meanwhile */
   async releaseAll(withinMs: number): Promise<void> {
     const { cluster, partitions, group } = this.#options;

@@ -27,7 +27,7 @@ export function readShareProgress(context: Context, command: pb.ReadShareProgres
   return { progress: record ?? undefined, blocks: [...(blocks?.values() ?? [])], configs, reclaimingMembers };
 }
 
-/** The members that a new leader waits for. The empty id stands for members that are not listed, so the leader waits as long as it may. */
+/** The members that a new leader waits for. The empty id stands for members that are not listed, and makes the leader wait until its time limit. */
 function reclaimingMembersOf({ entry, shareMembers }: Context, { group, topicId }: ProgressKey): string[] {
   const topic = entry.state.topics.get(uuidFromBytes(topicId))?.name ?? "";
   const subscribers = shareMembers.of(group).flatMap(({ memberId, topics }) => (topics.includes(topic) ? memberId : []));

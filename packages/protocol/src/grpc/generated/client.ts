@@ -3854,7 +3854,7 @@ export const GroupState = {
   EMPTY_GROUP: 1,
   PREPARING_REBALANCE: 2,
   COMPLETING_REBALANCE: 3,
-  /** Some members have yet to give up partitions, or to get them. */
+  /** Some members have yet to revoke partitions, or to get them. */
   RECONCILING: 4,
   STABLE_GROUP: 5,
 } as const;
@@ -4100,7 +4100,7 @@ export interface MemberDescription {
   /** A regular expression for the names of topics; empty without one. */
   pattern: string;
   assigned: TopicPartitions[];
-  /** The partitions that it has once others have given them up. The same as `assigned` in a stable group. */
+  /** The partitions that it has once others have revoked them. The same as `assigned` in a stable group. */
   target: TopicPartitions[];
 }
 export const MemberDescription: MessageType<MemberDescription> = messageType<MemberDescription>({
@@ -4334,7 +4334,7 @@ export const GroupEvent_Kind = {
   LEFT: 2,
   /** It was silent for longer than its session timeout. */
   TIMED_OUT: 3,
-  /** It did not join again, or did not give up its partitions, within its rebalance timeout. */
+  /** It did not join again, or did not revoke its partitions, within its rebalance timeout. */
   TOO_SLOW: 4,
   /** Another process took its place under the same instance id. */
   REPLACED: 5,
@@ -4438,7 +4438,7 @@ export interface ConsumerHeartbeatCall {
   memberEpoch: number;
   instanceId: string | undefined;
   rack: string;
-  /** The most time that it needs to give up partitions. Required to join; 0 later on: unchanged. */
+  /** The most time that it needs to revoke partitions. Required to join; 0 later on: unchanged. */
   rebalanceTimeoutMs: number;
   /** Required to join; absent later on: unchanged. */
   subscription: Subscription | undefined;
@@ -4665,7 +4665,7 @@ export interface ConsumerHeartbeatAnswer {
   memberEpoch: number;
   /** The time until the consumer's next heartbeat. */
   heartbeatIntervalMs: number;
-  /** The partitions that the consumer has from now on; absent: unchanged. It gives up all others: it commits what it has processed, and its next heartbeat names the
+  /** The partitions that the consumer has from now on; absent: unchanged. It revokes all others: it commits what it has processed, and its next heartbeat names the
    * partitions that it still has. */
   assignment: HeldPartitions | undefined;
 }
@@ -5900,7 +5900,7 @@ export interface AlterBackupCall {
   /** Makes this cluster the owner of a store that a copy of it uses too. */
   takeOver: boolean;
   acceptLoss: AcceptBackupLoss | undefined;
-  /** Like `take_over`, also if that gives up records that only the copy has uploaded. */
+  /** Like `take_over`, even if that discards records that only the copy has uploaded. */
   takeOverWithLoss: boolean;
 }
 export const AlterBackupCall: MessageType<AlterBackupCall> = messageType<AlterBackupCall>({
@@ -7902,7 +7902,7 @@ export interface ShareActivity {
   taken: number;
   /** Records that wait for a time: sent for later, or failed and in a pause. */
   waiting: number;
-  /** Since this broker leads the partition: how often a record was given out again, and how many were given up. */
+  /** Since this broker leads the partition: how often a record was given out again, and how many records became dead. */
   repeated: number;
   givenUp: number;
   /** Why the group gets no later records from the partition, and the fix. Missing if it does. */
