@@ -36,3 +36,43 @@ test("runExactlyOnce with assign repeats its commit if the renewal of a process 
   await Promise.all([successor.close(), running]);
   expect(await offsets()).toEqual([1]);
 });
+
+test.each(["kafka-3.9", "kafka-4"] as const)(
+  "on %s, runExactlyOnce renews a quiet partition's offset in a transaction, so that a late renewal cannot undo a commit",
+  async (imitate) => {
+    await using kafka = await ImitatedKafka.start(imitate);
+    const { cluster } = kafka.client.context;
+    vi.spyOn(cluster, "isOttla", "get").mockReturnValue(false);
+    const topic = await kafka.createTopic();
+    const { ottla } = kafka.cluster;
+    await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0, metadata: "kept" }]);
+    const stored = async () => {
+      const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
+      return offsets[0];
+    };
+    const before = await stored();
+    // Only a commit in a transaction can succeed.
+    kafka.inject("OffsetCommit", { kind: "error", error: "GROUP_AUTHORIZATION_FAILED" }, 100);
+    await kafka.client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
+    await expect.poll(async () => (await stored()).commitTimeMs).toBeGreaterThan(before.commitTimeMs);
+    expect(await stored()).toMatchObject({ offset: 0, metadata: "kept" });
+  },
+);
+
+test("a consumer that commits in its own transactions logs an error if a renewal has got no response", async () => {
+  await using kafka = await ImitatedKafka.start("kafka-3.9");
+  const topic = await kafka.createTopic();
+  await kafka.cluster.ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+  const { cluster } = kafka.client.context;
+  const logged = vi.spyOn(cluster, "warnOnce");
+  const calls = vi.spyOn(cluster, "call");
+  kafka.inject("OffsetCommit", { kind: "lost-request" });
+  const consumer = kafka.client.consumer({ assign: [topic], group, autoCommit: false });
+  await using producer = kafka.client.producer({ transactionalId: "by-hand" });
+  const running = consumer.run({ eachRecord: () => producer.transaction((tx) => tx.commitOffsets(consumer)) });
+  await expect.poll(() => calls.mock.calls.some(([name]) => name === "commitOffsets")).toBe(true);
+  await kafka.client.producer().send(topic, { value: "a" });
+  await expect.poll(() => kafka.cluster.ottla.admin().fetchGroupOffsets(group)).toMatchObject([{ offset: 1 }]);
+  await Promise.all([consumer.close(), running]);
+  expect(logged.mock.calls.map(([, text]) => text)).toEqual([expect.stringContaining("a renewal of the offsets")]);
+});

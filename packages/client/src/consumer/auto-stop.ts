@@ -103,7 +103,7 @@ export class AutoStop {
     onRestarted();
   }
 
-  /** A member without a reader for `rebalanceTimeoutMs` gives up its partitions with their end offsets, whether it has finished or not. */
+  /** A member without a reader for `rebalanceTimeoutMs` loses its partitions and their end offsets, whether it has finished or not. */
   get #hasBeenIdle(): boolean {
     const { cluster, settings } = this.#options;
     return settings.membership !== null && cluster.host.clock.monotonicMs() - this.#finishedMs >= settings.membership.rebalanceTimeoutMs;

@@ -120,7 +120,13 @@ export class Commits {
     const value = { group: this.#group, retentionMs: this.retentionMs, offsets, member, transaction: undefined, renewal };
     const answer = await this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { ...limits, once: true });
     const refused = answer.offsets.find(({ errorCode }) => errorCode !== 0);
-    if (refused !== undefined) throw new ProtocolError(errorName(refused.errorCode), refused.errorMessage);
+    if (refused !== undefined) throw new ProtocolError(errorName(refused.errorCode), refused.errorMessage, { notAppended: true });
+  }
+
+  /** Undoes how the previous run has set up commits. That must last until now, because commits and renewals continue after a run. */
+  onReaderBegun(): void {
+    this.metadataOf = null;
+    this.renewal.renewInTransaction = null;
   }
 
   get group(): string {
@@ -165,15 +171,24 @@ export class Commits {
   async storeInTransaction(transaction: OffsetTransaction, offsets: readonly OffsetToStore[]): Promise<() => void> {
     const withEpochs = offsets.map(withEpoch);
     if (transaction.followsExpiry && this.#committer === null) await this.#requireNoSuccessor();
-    // A group rejects the renewal of a replaced member, and Ottla ignores one that is outdated.
-    if (this.#committer === null && !this.#cluster.isOttla)
-      for (const { partition } of offsets) this.#staleRenewals.onPossibleTakeover(partition);
     await this.#store(withEpochs, {}, transaction);
+    if (!this.#cluster.isOttla) this.#watchForStaleRenewals(offsets);
     for (const { partition, offset } of offsets) partition.inTransaction = { offset, beganAt: transaction.beganAt };
     if (this.#committer === null) this.#offsetsIn(transaction).add(withEpochs);
     return () => {
       for (const each of withEpochs) this.#noteCommitted(each.partition, each);
     };
+  }
+
+  /** Only for Kafka, because Ottla ignores a renewal that is outdated. */
+  #watchForStaleRenewals(offsets: readonly OffsetToStore[]): void {
+    if (offsets.some(({ partition }) => this.#staleRenewals.hasUnanswered(partition)))
+      this.#cluster.warnOnce(
+        { group: this.#group },
+        `a renewal of the offsets of group "${this.#group}" got no response. If it still arrives, Kafka moves the offsets back. They are then committed again, but if this process ends first, records are processed twice. To rule that out, use runExactlyOnce`,
+      );
+    // A group rejects the renewal of a replaced member.
+    if (this.#committer === null) for (const { partition } of offsets) this.#staleRenewals.onPossibleTakeover(partition);
   }
 
   /**

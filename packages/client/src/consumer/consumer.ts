@@ -99,8 +99,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       signal: options.signal,
       beforeBegin: () => this.#autoStop.beforeReading(),
       onActiveChange: (isActive) => {
-        // That of an earlier run with a database lasts until now, because the last commit comes after the run.
-        if (isActive && this.#commits !== null) this.#commits.metadataOf = null;
+        if (isActive) this.#commits?.onReaderBegun();
         if (isActive && this.#source.stopped === null) this.#autoStop.onUnfinished();
         this.#groupPartitions?.setReaderActive(isActive);
         if (isActive && !this.#source.signal.aborted) this.#stallWatch.start();

@@ -1,5 +1,5 @@
 import { abortable, deadline, messageOf, type Timer } from "@ottla/runtime";
-import type { pb } from "@ottla/protocol";
+import { type pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { OffsetRetention } from "./offset-retention.ts";
 import type { Partition } from "./partition.ts";
@@ -62,6 +62,12 @@ export class OffsetRenewal {
   /** The commit of a round, while it is in flight. */
   #inFlight: Promise<unknown> | null = null;
   #timer: Timer | null = null;
+  /**
+   * If set, this commits the renewals in a transaction. `runExactlyOnce` sets it on Kafka, which would apply a plain renewal even if it came
+   * late or from a fenced process. That would move the offset back, and the records after it would be processed twice.
+   * @param select to be called in the transaction; it leaves out the partitions that an earlier transaction has committed meanwhile
+   */
+  renewInTransaction: ((select: () => readonly StoredOffset[]) => Promise<void>) | null = null;
 
   constructor(options: OffsetRenewalOptions) {
     this.#options = options;
@@ -80,7 +86,7 @@ export class OffsetRenewal {
     void this.#runBriefly(() => this.#quietPartitions());
   }
 
-  /** Called before the consumer gives up partitions. Waits for the round in progress, and repairs undone commits. Never rejects. */
+  /** Called before the consumer revokes partitions. Waits for the round in progress, and repairs undone commits. Never rejects. */
   finish(): Promise<void> {
     return this.#runBriefly(() => []);
   }
@@ -193,10 +199,13 @@ export class OffsetRenewal {
       const isUnchanged = offset === lastSeen || offset === partition.committed;
       if (offset >= 0 && isUnchanged && stillQuiet.has(partition)) due.push([partition, commit]);
     }
+    if (due.length === 0) return;
+    if (this.renewInTransaction !== null) return await this.renewInTransaction(() => due.filter(([partition]) => this.#isQuiet(partition)));
     try {
       await this.#commit(due, "renewal", commitLimits);
     } catch (error) {
-      for (const [partition, { offset }] of due) this.#options.staleRenewals.onUnanswered(partition, offset);
+      const mayStillArrive = !(error instanceof ProtocolError && error.notAppended);
+      if (mayStillArrive) for (const [partition, { offset }] of due) this.#options.staleRenewals.onUnanswered(partition, offset);
       throw error;
     }
   }

@@ -12,6 +12,7 @@ export class StaleRenewals {
   readonly #latest = new WeakMap<Partition, CommittedOffset>();
   /** The offset that a renewal may still write. */
   readonly #suspect = new WeakMap<Partition, number>();
+  readonly #unanswered = new WeakSet<Partition>();
 
   onCommitted(partition: Partition, committed: CommittedOffset): void {
     this.#latest.set(partition, committed);
@@ -20,6 +21,11 @@ export class StaleRenewals {
   /** Called for a renewal that may still arrive, because it got no response. */
   onUnanswered(partition: Partition, offset: number): void {
     this.#suspect.set(partition, offset);
+    this.#unanswered.add(partition);
+  }
+
+  hasUnanswered(partition: Partition): boolean {
+    return this.#unanswered.has(partition);
   }
 
   /**

@@ -8,6 +8,7 @@ import { OpenTransaction } from "../../producer/transactions/open-transaction.ts
 import type { ConsumerBatch } from "../../records.ts";
 import type { Commits } from "../commits.ts";
 import type { DeliveryTracker } from "../delivery-tracker.ts";
+import type { StoredOffset } from "../offset-renewal.ts";
 import type { Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import type { ExactlyOnceSettings } from "./settings.ts";
@@ -53,6 +54,7 @@ export class ExactlyOnceRun {
   #failures = 0;
   /** How many of these failures were transaction timeouts. */
   #timeouts = 0;
+  #hasEnded = false;
 
   constructor(options: ExactlyOnceRunOptions) {
     this.#options = options;
@@ -65,7 +67,7 @@ export class ExactlyOnceRun {
   /** Resolves at the end of the records, or after a signal has aborted.
    * @throws the error of a callback, or a non-retriable error of the cluster; ProtocolError when no broker answers at the start */
   async run(): Promise<void> {
-    const { client, signals, source, delivery, onFenced, transactionalId, settings } = this.#options;
+    const { client, signals, source, delivery, commits, onFenced, transactionalId, settings } = this.#options;
     const { signal } = this.#ending;
     const end = (): void => {
       this.#ending.abort();
@@ -78,6 +80,7 @@ export class ExactlyOnceRun {
       await client.cluster.connect({ signal }).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
+      if (!client.cluster.isOttla) commits.renewal.renewInTransaction = (select) => this.#renew(select);
       // A former process with this id may have left a transaction open, whose offsets are still pending. An empty transaction fences that
       // process and aborts its transaction.
       await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
@@ -91,8 +94,24 @@ export class ExactlyOnceRun {
       }
     } finally {
       for (const stop of stopListening) stop();
+      // A short job may end while its first renewal still needs the producer.
+      if (commits.renewal.renewInTransaction !== null) await commits.renewal.finish();
+      this.#hasEnded = true;
       await this.#producer.close();
     }
+  }
+
+  /** Commits the stored offsets of quiet partitions again, so that they do not expire. After the run, nothing is renewed. */
+  async #renew(select: () => readonly StoredOffset[]): Promise<void> {
+    if (this.#hasEnded) return;
+    await this.#producer.transaction(async (tx) => {
+      assert(tx instanceof OpenTransaction, "a transaction is not from this client");
+      const offsets = select()
+        .filter(([partition, { offset }]) => offset === partition.committed && !partition.revokedSignal.aborted)
+        .map(([partition, { offset, metadata }]) => ({ partition, offset, metadata }));
+      if (offsets.length === 0) return;
+      await tx.commitOffsets({ commitWithin: (transaction) => this.#options.commits.storeInTransaction(transaction, offsets) });
+    });
   }
 
   /** @param batch null for a record that cannot be decoded: only its offset is committed */
