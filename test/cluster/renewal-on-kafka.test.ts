@@ -48,7 +48,7 @@ test.each(["kafka-3.9", "kafka-4"] as const)(
     await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0, metadata: "kept" }]);
     const stored = async () => {
       const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
-      return offsets[0];
+      return offsets[0]!;
     };
     const before = await stored();
     // Only a commit in a transaction can succeed.
