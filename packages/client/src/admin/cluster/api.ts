@@ -73,6 +73,19 @@ export interface LogDirPartition {
   readonly logEndOffset: number;
   /** Damaged offsets, which cannot be read: from `from` up to `until`, exclusive. */
   readonly damaged: readonly { readonly from: number; readonly until: number }[];
+  /** The ranges of `damaged` and those that were given up, with details. Left out by Kafka and by older brokers. */
+  readonly gaps?: readonly {
+    readonly from: number;
+    /** Exclusive. */
+    readonly until: number;
+    /**
+     * "damaged": other replicas may still have the records. "lost": no replica had them. "given-up": an operator has accepted their loss,
+     * so consumers skip them.
+     */
+    readonly state: "damaged" | "lost" | "given-up";
+    /** The segment file with the damaged bytes; null if this replica has only copied the gap from its leader. */
+    readonly file: string | null;
+  }[];
   /** Why this replica cannot follow its leader at present, or lead although it is elected; empty if it follows or leads. */
   readonly hindered: string;
   /**

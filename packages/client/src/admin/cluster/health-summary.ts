@@ -26,7 +26,8 @@ export function summarizeCluster(
   const unready = withUnreadyLeader(topics, directories);
   const troubleCounts = countTroubles(partitions.filter((one) => !unready.has(one)));
   const logs = directories.flatMap((directory) => directory.partitions);
-  const damaged = logs.filter((one) => one.damaged.length > 0).length;
+  const damagedLogs = logs.filter((one) => one.damaged.length > 0);
+  const damagedPartitions = new Set(damagedLogs.map(({ topicId, partition }) => `${topicId} ${partition}`)).size;
   const inDoubt = logs.filter((one) => one.inDoubt !== undefined).length;
   const lowOnSpace = directories.filter((disk) => disk.freeBytes < disk.leastFreeBytes).map(({ nodeId }) => nodeId);
   // Before version 4.0, Kafka does not list a fenced broker, but partitions still name it as a replica.
@@ -50,7 +51,7 @@ export function summarizeCluster(
       "has a leader that is not ready (see backup status)",
       "have leaders that are not ready (see backup status)",
     ),
-    ...partitionCountTexts(damaged, "has damaged records (see topic describe)", "have damaged records (see topic describe)"),
+    ...partitionCountTexts(damagedPartitions, "has damaged records", "have damaged records"),
     ...partitionCountTexts(
       inDoubt,
       "has a transaction in doubt (see transaction list --in-doubt)",
@@ -80,7 +81,7 @@ export function summarizeCluster(
     belowMinIsr: troubleCounts["below-min-isr"],
     underReplicated: troubleCounts["under-replicated"],
     reassigning,
-    damaged,
+    damaged: damagedLogs.length,
     fenced,
     silent,
     lowOnSpace,
