@@ -127,7 +127,7 @@ test.each(["stopped", "killed"] as const)(
       const damaged = found.flatMap((text, offset) => (text === `record ${offset}` ? [] : [offset]));
       expect(damaged.length).toBe(1);
       expect(found[damaged[0] ?? -1]).toContain(segment);
-      expect(found[damaged[0] ?? -1]).toContain("ottla recover --accept-loss");
+      expect(found[damaged[0] ?? -1]).toContain("ottla cluster status");
       expect((await command(["topic", "describe", "orders"], node)).stdout).toContain(`offsets ${damaged[0]} to ${damaged[0]} are damaged`);
       expect((await command(["cluster", "status"], node)).stdout).toMatch(/damaged/i);
       const consumed = await command(["consume", "orders", "--format", "%o\\n"], node);

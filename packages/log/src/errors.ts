@@ -27,7 +27,7 @@ export class LogDamagedError extends ProtocolError {
     super(
       "KAFKA_STORAGE_ERROR",
       `Cannot read offsets ${from} to ${until - 1} of log ${log}: their bytes in ${file} are damaged. Offsets before and after them can be read. ` +
-        `Restore the file from a copy, or give up the records with ottla recover --accept-loss`,
+        "Run ottla cluster status for the next step",
       { details: { damagedOffsets: { fromOffset: from, untilOffset: until } } },
     );
     this.name = "LogDamagedError";

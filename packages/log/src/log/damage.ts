@@ -67,6 +67,6 @@ export function clipDamage(ranges: readonly DamageRange[], segments: readonly Se
 export function logDamage(logger: Logger, log: { readonly name: string; readonly path: string }, range: DamageRange): void {
   logger.error(
     { log: log.name, file: `${log.path}/${segmentName(range.segmentBase)}`, ...range },
-    "A segment is damaged; the offsets between `from` and `until` cannot be read. They will be repaired from other replicas that have the records",
+    `Offsets ${range.from} to ${range.until - 1} of log ${log.name} are damaged on this node. If another replica has these records, they are repaired automatically. Run ottla cluster status to see whether you must act`,
   );
 }

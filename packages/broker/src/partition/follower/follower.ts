@@ -246,7 +246,7 @@ export class Follower {
         `The leader says that ${this.replica.name} diverges at offset ${endOffset} of epoch ${epoch}, but there is nothing to truncate: this log ends at offset ${log.endOffset} in epoch ${log.lastBatchEpoch}`,
       );
     }
-    this.#changeLog(() => truncateLog(this.replica, offset, this, isRefetch));
+    this.#changeLog(() => truncateLog(this.replica, offset, this, { isRefetch }));
   }
 
   /** Appends the leader's batches at the log end, byte for byte (invariant P5 in docs/internals/invariants.md).
@@ -346,7 +346,7 @@ export class Follower {
     const { log } = this.replica;
     const [damaged] = log.damagedRanges;
     if (damaged === undefined) return false;
-    if (outOfSync) this.#changeLog(() => truncateLog(this.replica, Math.max(damaged.from, log.startOffset), this));
+    if (outOfSync) this.#changeLog(() => truncateLog(this.replica, Math.max(damaged.from, log.startOffset), this, { isRefetch: true }));
     else this.#retry.schedule("its log is damaged, and its leader still relies on it");
     return outOfSync;
   }

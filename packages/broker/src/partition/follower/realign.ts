@@ -15,13 +15,13 @@ export interface ProducerSnapshotAt {
   readonly bytes: Uint8Array;
 }
 
-/** Truncates a follower's log at `offset`, because it differs from the leader's log from there on.
- * @param isRefetch whether the leader has the same history, and sends it again */
+/** Truncates a follower's log at `offset`, because from there on it is damaged or differs from the leader's log.
+ * @param isRefetch whether the leader has the same history, and sends it again. Nothing is lost by the truncation then */
 export async function truncateLog(
   replica: Replica,
   offset: number,
   { leader, epoch, topicId }: Following,
-  isRefetch = false,
+  { isRefetch }: { readonly isRefetch: boolean },
 ): Promise<void> {
   const { log, producers, environment, index, name, highWatermark } = replica;
   const fromEnd = log.endOffset;
@@ -39,7 +39,7 @@ export async function truncateLog(
   replica.metrics.recordTruncation(fromEnd - toEnd);
   environment.logger.warn(
     { partition: name, leader, leaderEpoch: epoch, fromEnd, toEnd },
-    `Truncated the log of ${name} from offset ${fromEnd} to ${toEnd}, because it differed from its leader's`,
+    `Truncated the log of ${name} from offset ${fromEnd} to ${toEnd}, ${isRefetch ? "in order to fetch these offsets again from its leader" : "because it differed from its leader's"}`,
   );
   environment.peers.reportTruncation({ topicId, partition: index, leaderEpoch: epoch, fromEnd, toEnd });
 }
@@ -74,6 +74,6 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
   replica.producers.onGap(gap);
   environment.logger.warn(
     { partition: name, leader, from: gap.from, until: gap.until },
-    `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which ${gap.accepted ? "an operator has given up" : "no replica has any more; reading them fails"}`,
+    `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which ${gap.accepted ? "an operator has given up" : "no replica has any more. Reading them fails. Run ottla cluster status for the next step"}`,
   );
 }

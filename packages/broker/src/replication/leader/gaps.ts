@@ -24,7 +24,7 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
       leader.failLostBatches(nextOffset, error.until);
       environment.logger.error(
         { partition: name, from: nextOffset, until: error.until, file: error.file },
-        `Offsets ${nextOffset} to ${error.until - 1} of ${name} are lost: they are damaged in ${error.file}, and no other replica has them; reading them fails`,
+        `Offsets ${nextOffset} to ${error.until - 1} of ${name} are lost: they are damaged in ${error.file}, and no other replica has them. Reading them fails until you restore them or give them up. Run ottla cluster status for the next step`,
       );
     }
   }
