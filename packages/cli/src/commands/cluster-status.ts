@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { type ClusterView, fetchClusterView, summarizeCluster } from "@ottla/client/internal";
 import { MissingRightError } from "../acls/missing-right.ts";
+import { damageNotice } from "../damage/damage-notice.ts";
 import { clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
 import { statusColumns, statusText } from "./cluster-status-text.ts";
@@ -17,7 +18,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
         const status = summarizeCluster(view, Date.now());
         if (cluster.json)
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
-        else await context.terminal.write(statusText(status, view));
+        else await context.terminal.write(statusText(status, view) + damageNotice(view, options));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
         if (options.exitCode && status.healthy === null) throw healthUnknownError(view);
       });

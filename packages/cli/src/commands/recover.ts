@@ -8,32 +8,37 @@ import type { CommandContext } from "../invocation.ts";
 import { collectRepeated } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
 import { printItems } from "../output/show.ts";
+import { acceptLossCommands, describeChoices, describeTransactions, type Findings, startAdvice } from "../recover/advice.ts";
+import { ChosenLogs } from "../recover/chosen-logs.ts";
 import { lockDataDirectory, withLogs } from "../recover/data-directory.ts";
-import {
-  describeTransactions,
-  type GivenOutcomes,
-  parseOutcomes,
-  type TransactionAtGap,
-  TransactionsAtGaps,
-} from "../recover/transactions-at-gaps.ts";
+import { type GivenOutcomes, parseOutcomes, type TransactionAtGap, TransactionsAtGaps } from "../recover/transactions-at-gaps.ts";
 import { nodeEnvironment } from "../security-flags.ts";
 import { readValueFile } from "../text-files.ts";
 
 interface DamagedLog extends DamagedOffsets {
   readonly log: string;
+  /** False if the replica has only copied the gap from its leader, so that `file` does not exist. */
+  readonly hasFile: boolean;
 }
 
 interface Options extends GivenOutcomes {
   dataDir?: string;
+  log: string[];
   acceptLoss: boolean;
   json: boolean;
 }
 
 export function recoverCommand(context: CommandContext): Command {
   return new Command("recover")
-    .description("read everything in the data directory of a stopped node, list the damaged offsets, and give them up with --accept-loss")
+    .description("list the damaged offsets in the data directory of a stopped node, and give them up with --accept-loss")
     .option("--data-dir <path>", "default: data.dir")
-    .option("--accept-loss", "give up the damaged offsets: a copy of each file is kept beside it, readers skip the gap", false)
+    .option(
+      "--log <log[=topic]>",
+      "read only this directory of log/, as ottla cluster status prints it; may be repeated (default: all logs)",
+      collectRepeated,
+      [],
+    )
+    .option("--accept-loss", "give up the damaged offsets: their records are lost for good, and consumers skip them", false)
     .option("--commit <log:offset>", "with --accept-loss: this listed transaction was committed; may be repeated", collectRepeated, [])
     .option("--abort <log:offset>", "with --accept-loss: this listed transaction was aborted; may be repeated", collectRepeated, [])
     .option("--json", "print JSON, for programs", false)
@@ -54,32 +59,51 @@ async function recover(options: Options, context: CommandContext): Promise<void>
   const host = nodeHost();
   const lock = await lockDataDirectory(host.disk, dataDir);
   try {
+    const chosen = new ChosenLogs(options.log);
+    const flags = ["--data-dir", dataDir, ...options.log.flatMap((value) => ["--log", value])];
     let found: DamagedLog[] = [];
     let transactions: TransactionAtGap[] = [];
-    await withLogs(host, config, join(dataDir, "log"), async (logs) => {
+    let mayBeRepaired = false;
+    await withLogs(host, config, join(dataDir, "log"), async (all) => {
+      const logs = chosen.among(all, dataDir);
       found = await damageIn(logs, dataDir, context);
+      mayBeRepaired = logs.some((log) => log.isDamaged);
       const atGaps = await TransactionsAtGaps.find(logs, host.disk);
-      if (options.acceptLoss) await atGaps.acceptLoss(outcomes, host.clock.wallMs());
+      if (options.acceptLoss && !(await atGaps.acceptLoss(outcomes, host.clock.wallMs())))
+        throw missingOutcomesError({ flags, logs: chosen, transactions: atGaps.list(new Map()) });
       transactions = atGaps.list(outcomes);
       // If anything is damaged, `withLogs` does not mark the directory as cleanly shut down, so the next start recovers the logs.
       return found.length > 0;
     });
     const items = found.map((range) => ({ ...range, transactions: transactions.filter(({ log }) => log === range.log) }));
+    const isWholeDirectory = options.log.length === 0;
     await printItems(terminal, options.json, items, {
-      emptyMessage: `Nothing is damaged in ${dataDir}`,
-      columns: [{ title: "LOG" }, { title: "FROM", align: "right" }, { title: "UNTIL", align: "right" }, { title: "FILE" }, { title: "" }],
-      row: ({ log, from, until, file }) => [log, from, until, file, options.acceptLoss ? "given up" : "damaged"],
+      emptyMessage: `Nothing is damaged in ${isWholeDirectory ? dataDir : `the given logs of ${dataDir}`}`,
+      columns: [{ title: "PARTITION" }, { title: "OFFSETS" }, { title: "STATE" }, { title: "FILE" }],
+      row: ({ log, from, until, file, hasFile }) => [
+        chosen.labelOf(log),
+        `${from} to ${until - 1}`,
+        options.acceptLoss ? "given up" : "damaged",
+        hasFile ? file : null,
+      ],
     });
-    if (transactions.length > 0) terminal.error(`${describeTransactions(transactions)}\n`);
-    if (found.length === 0) return;
-    terminal.error("A transaction with records at these offsets is incomplete without them\n");
-    if (!options.acceptLoss)
-      terminal.error(
-        "Reading these offsets is an error until they are restored from a copy, or given up with --accept-loss. If the partition has other replicas, start all nodes first: they repair what they have, but may drop what is given up here\n",
-      );
+    const files = found.filter(({ hasFile }) => hasFile).map(({ file }) => file);
+    const findings = { flags, logs: chosen, files, mayBeRepaired, transactions };
+    const advice = describeTransactions(findings);
+    if (found.length > 0 && options.acceptLoss)
+      advice.push("A transaction that had records at these offsets stays incomplete.", startAdvice);
+    else if (found.length > 0) advice.push(...describeChoices(findings));
+    else if (transactions.some(({ state }) => state === "in doubt")) advice.push(...acceptLossCommands(findings));
+    else if (!isWholeDirectory) advice.push(startAdvice);
+    if (advice.length > 0) terminal.error(`\n${advice.join("\n")}\n`);
   } finally {
     await lock.release();
   }
+}
+
+function missingOutcomesError(findings: Pick<Findings, "flags" | "logs" | "transactions">): Error {
+  const advice = [...describeTransactions(findings), ...acceptLossCommands(findings)];
+  return new Error(`Nothing was given up, because the outcome of a transaction is missing.\n${advice.join("\n")}`);
 }
 
 async function damageIn(logs: readonly Log[], dataDir: string, { terminal, signal }: CommandContext): Promise<DamagedLog[]> {
@@ -91,7 +115,7 @@ async function damageIn(logs: readonly Log[], dataDir: string, { terminal, signa
   );
   for (const log of logs) {
     const ranges = await scan(log, signal, (records, bytes) => progress.add(records, bytes));
-    found.push(...ranges.map((range) => ({ log: log.name, ...range })));
+    found.push(...ranges.map((range) => ({ log: log.name, ...range, hasFile: log.damageAt(range.from)?.bytes !== 0 })));
   }
   progress.end();
   return found;

@@ -1,6 +1,7 @@
 import type { Admin, LogDirDescription, LogDirPartition, Ottla, PartitionDescription } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 import { troubleOf } from "@ottla/client/internal";
+import { describeDamage, findDamagedPartitions, type ReplicaLog } from "../damage/damaged-partitions.ts";
 import type { CommandContext } from "../invocation.ts";
 import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
@@ -49,12 +50,16 @@ export async function describeTopics(
   if (directories === null) terminal.error("Sizes are left out: they need the permission Describe on the cluster\n");
   // Kafka's log directories have no offsets.
   const offsets = directories === null || (await ottla.protocol()) === "kafka" ? await listedOffsets(admin, topics, signal) : null;
+  const damage = new Map(findDamagedPartitions(topics, directories ?? []).map((one) => [`${one.topic} ${one.partition}`, one.logs]));
   const described = topics.map((topic, at) => ({
     ...topic,
     partitions: topic.partitions.map((partition) => ({
       ...partition,
       ...leaderLog(directories ?? [], topic.name, partition),
       ...offsets?.(topic.name, partition.partition),
+      damagedReplicas: (damage.get(`${topic.name} ${partition.partition}`) ?? []).flatMap(({ nodeId, damaged }) =>
+        damaged.length > 0 ? { nodeId, damaged } : [],
+      ),
     })),
     configs:
       configs[at]?.filter(({ source }) => source === "topic").map(({ name, value, withoutEffect }) => ({ name, value, withoutEffect })) ??
@@ -69,6 +74,8 @@ export async function describeTopics(
       await terminal.write(`  ${name}=${value}${withoutEffect ? "  (stored, without effect here)" : ""}\n`);
     await terminal.write(partitionTable(topic.partitions));
     await terminal.write(`${recordTotal(topic.partitions, { isCompacted })}\n`);
+    if (topic.partitions.some(({ damagedReplicas }) => damagedReplicas.length > 0))
+      await terminal.write("For the next step with the damaged records, run ottla cluster status\n");
   }
 }
 
@@ -93,7 +100,7 @@ function leaderLog(directories: readonly LogDirDescription[], topic: string, { p
   return { start: found.logStartOffset, end: found.highWatermark, size: found.sizeBytes, damaged: found.damaged };
 }
 
-function partitionTable(partitions: readonly (PartitionDescription & LeaderLog)[]): string {
+function partitionTable(partitions: readonly (PartitionDescription & LeaderLog & { damagedReplicas: readonly ReplicaLog[] })[]): string {
   return table(
     [
       { title: "PARTITION", align: "right" },
@@ -109,13 +116,7 @@ function partitionTable(partitions: readonly (PartitionDescription & LeaderLog)[
       one.start,
       one.end,
       one.size === null ? null : formatBytes(one.size),
-      [
-        troubleOf(one) ?? "",
-        describeReassignment(one),
-        ...one.damaged.map(({ from, until }) => `offsets ${from} to ${until - 1} are damaged`),
-      ]
-        .filter((text) => text !== "")
-        .join("; "),
+      [troubleOf(one) ?? "", describeReassignment(one), describeDamage(one.damagedReplicas)].filter((text) => text !== "").join("; "),
     ]),
   );
 }

@@ -32,6 +32,10 @@ export async function listInDoubt(ottla: Ottla, { terminal, signal }: CommandCon
     .filter(({ leader }) => leader < 0);
   if (leaderless.length > 0)
     terminal.error(`Partitions without a leader cannot be checked: ${leaderless.length} (see ottla cluster status)\n`);
+  if (directories.some(({ partitions }) => partitions.some(({ damaged }) => damaged.length > 0)))
+    terminal.error(
+      "Some records are damaged. A transaction whose end marker is among them may be missing from this list. Run ottla cluster status for the next step\n",
+    );
   await printItems(terminal, json, rows, {
     emptyMessage: "No transaction is in doubt",
     columns: [

@@ -23,21 +23,6 @@ export interface TransactionAtGap extends TransactionPart {
   readonly state: PartState;
 }
 
-/** Lists the transactions, and asks for the outcomes of those in doubt. */
-export function describeTransactions(transactions: readonly TransactionAtGap[]): string {
-  const lines = transactions.map(
-    ({ name, producerId, firstOffset, lastOffset, state }) =>
-      `  ${name}  producer ${producerId}, offsets ${firstOffset} to ${lastOffset}: ${state}`,
-  );
-  if (transactions.some(({ state }) => state === "in doubt"))
-    lines.push(
-      "Read those in doubt with read_uncommitted, and compare them with your application's results. Then give --accept-loss with --commit LOG:OFFSET or --abort LOG:OFFSET for each",
-    );
-  if (transactions.some(({ state }) => state === "open"))
-    lines.push("The node ends the open ones when it starts, or lists them in ottla transaction list --in-doubt");
-  return ["The end markers of these transactions may be among offsets that are damaged or given up:", ...lines].join("\n");
-}
-
 /** The transactions whose end markers may be among the damaged offsets of some logs. */
 export class TransactionsAtGaps {
   readonly #markers: ReadonlyMap<Log, GapMarkers>;
@@ -63,18 +48,19 @@ export class TransactionsAtGaps {
   }
 
   /** Writes the markers that the gaps need, and gives up their other offsets.
-   * @throws Error before anything is changed, if an outcome is missing or impossible, or names no transaction of the list */
-  async acceptLoss(given: ReadonlyMap<string, Outcome>, nowMs: number): Promise<void> {
+   * @returns false if an outcome is missing. Nothing is changed then
+   * @throws Error before anything is changed, if an outcome is impossible, or names no transaction of the list */
+  async acceptLoss(given: ReadonlyMap<string, Outcome>, nowMs: number): Promise<boolean> {
     const transactions = this.list(given);
     const unknown = [...given.keys()].find((wanted) => !transactions.some(({ name }) => name === wanted));
     if (unknown !== undefined)
       throw new UsageError(
         `Nothing was changed: ottla recover lists no transaction ${JSON.stringify(unknown)}. An earlier attempt may have ended it`,
       );
-    const inDoubt = transactions.filter(({ state }) => state === "in doubt");
-    if (inDoubt.length > 0) throw new Error(`Nothing was changed. ${describeTransactions(inDoubt)}`);
+    if (transactions.some(({ state }) => state === "in doubt")) return false;
     const writes = [...this.#markers].map(([log, markers]) => markers.plan(outcomesIn(log, markers, given), nowMs));
     for (const write of writes) await write();
+    return true;
   }
 }
 

@@ -1,0 +1,49 @@
+import type { LogDirDescription, LogDirPartition, PartitionDescription, TopicDescription } from "@ottla/client";
+
+export type TopicPartitions = Pick<TopicDescription, "name" | "id" | "partitions">;
+
+/** One replica's log, as its broker describes it. */
+export interface ReplicaLog extends Pick<LogDirPartition, "damaged" | "gaps" | "inDoubt"> {
+  readonly nodeId: number;
+}
+
+/** A partition that has damaged records on some replica, or a transaction in doubt. */
+export interface DamagedPartition extends Pick<
+  PartitionDescription,
+  "partition" | "leader" | "replicas" | "inSyncReplicas" | "adding" | "removing"
+> {
+  readonly topic: string;
+  readonly topicId: string;
+  /** The logs of the replicas whose brokers have responded, in the order of `replicas`. */
+  readonly logs: readonly ReplicaLog[];
+}
+
+export function findDamagedPartitions(topics: readonly TopicPartitions[], directories: readonly LogDirDescription[]): DamagedPartition[] {
+  const described = new Map<string, ReplicaLog>();
+  for (const { nodeId, partitions } of directories)
+    for (const log of partitions) described.set(`${log.topicId} ${log.partition} ${nodeId}`, { ...log, nodeId });
+  return topics.flatMap(({ name, id, partitions }) =>
+    partitions.flatMap((state) => {
+      const logs = state.replicas.flatMap((nodeId) => described.get(`${id} ${state.partition} ${nodeId}`) ?? []);
+      const isAffected = logs.some(({ damaged, inDoubt }) => damaged.length > 0 || inDoubt !== undefined);
+      return isAffected ? { ...state, topic: name, topicId: id, logs } : [];
+    }),
+  );
+}
+
+/** A log can have thousands of damaged ranges, so only this many are named. */
+const NAMED_RANGES_MAX = 3;
+
+/** Says which offsets are damaged on which nodes, such as "offsets 5 to 9 are damaged on nodes 1, 2". Empty if none are. */
+export function describeDamage(logs: readonly ReplicaLog[]): string {
+  const nodesByOffsets = new Map<string, number[]>();
+  for (const { nodeId, damaged } of logs) {
+    if (damaged.length === 0) continue;
+    const named = damaged.slice(0, NAMED_RANGES_MAX).map(({ from, until }) => `${from} to ${until - 1}`);
+    const offsets = `${named.join(", ")}${damaged.length > named.length ? " and more" : ""}`;
+    nodesByOffsets.set(offsets, [...(nodesByOffsets.get(offsets) ?? []), nodeId]);
+  }
+  return [...nodesByOffsets]
+    .map(([offsets, nodeIds]) => `offsets ${offsets} are damaged on ${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`)
+    .join("; ");
+}

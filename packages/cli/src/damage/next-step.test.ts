@@ -1,0 +1,81 @@
+import { expect, test } from "vitest";
+import type { DamagedPartition, ReplicaLog } from "./damaged-partitions.ts";
+import { nextStep, type Step } from "./next-step.ts";
+
+type Gap = NonNullable<ReplicaLog["gaps"]>[number];
+type Log = Omit<ReplicaLog, "nodeId">;
+
+const logWith = (...gaps: Gap[]): Log => ({ gaps, damaged: gaps.filter(({ state }) => state !== "given-up") });
+const gap = (state: Gap["state"], file: string | null = null, from = 5, until = 10): Gap => ({ from, until, state, file });
+
+const intact = logWith();
+const justFound = logWith(gap("damaged", "0.log"));
+const lostWithFile = logWith(gap("lost", "0.log"));
+const lost = logWith(gap("lost"));
+const givenUp = logWith(gap("given-up", "0.log"));
+const olderIntact: Log = { damaged: [] };
+const olderDamaged: Log = { damaged: [{ from: 5, until: 10 }] };
+const inDoubt = [{ producerId: 7, firstOffset: 3, lastOffset: 4 }];
+const down = null;
+
+/** A partition on the nodes 1, 2 and so on. Node 1 leads, and all replicas are in sync. */
+function partitionWith(logs: readonly (Log | null)[], changes: Partial<DamagedPartition> = {}): DamagedPartition {
+  const replicas = logs.map((_, at) => at + 1);
+  const described = logs.flatMap((log, at) => (log === null ? [] : { ...log, nodeId: at + 1 }));
+  const state = { leader: 1, replicas, inSyncReplicas: replicas, adding: [], removing: [] };
+  return { topic: "orders", topicId: "id", partition: 0, ...state, logs: described, ...changes };
+}
+
+test.each<[string, DamagedPartition, Step]>([
+  ["a node is down: start it", partitionWith([justFound, down, lost]), { kind: "start", nodeIds: [2] }],
+  ["the damage was just found: wait", partitionWith([justFound, intact, intact]), { kind: "wait" }],
+  ["a replica is catching up: wait", partitionWith([lostWithFile, lost, intact], { inSyncReplicas: [1, 2] }), { kind: "wait" }],
+  ["no leader is elected yet: wait", partitionWith([lostWithFile, lost], { leader: -1 }), { kind: "wait" }],
+  ["a reassignment is running: wait", partitionWith([givenUp, lost], { removing: [2] }), { kind: "wait" }],
+  ["the only replica is damaged: decide there", partitionWith([justFound]), { kind: "decide", nodeId: 1 }],
+  ["no replica has the records: decide where the file is", partitionWith([lost, lost, lostWithFile]), { kind: "decide", nodeId: 3 }],
+  [
+    "one of two ranges is restored on a node: decide there again",
+    partitionWith([logWith(gap("lost", "0.log"), gap("lost", null, 20, 30)), lost]),
+    { kind: "decide", nodeId: 2 },
+  ],
+  ["older brokers name no files: decide on the first", partitionWith([olderDamaged, olderDamaged]), { kind: "decide", nodeId: 1 }],
+  [
+    "a follower is restored: the damaged leader copies it first",
+    partitionWith([lost, lost, intact]),
+    { kind: "copy", sourceId: 3, nodeId: 1, withoutNode: [3, 2], withNode: [1, 2, 3] },
+  ],
+  [
+    "only followers are left: they copy the leader",
+    partitionWith([givenUp, lost, lost]),
+    { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1, 3], withNode: [1, 2, 3] },
+  ],
+  [
+    "the preferred leader is damaged too: it does not lead during the copy",
+    partitionWith([lost, lost, givenUp], { leader: 2 }),
+    { kind: "copy", sourceId: 3, nodeId: 2, withoutNode: [3, 1], withNode: [3, 1, 2] },
+  ],
+  [
+    "the given-up offsets are two adjoining gaps of the follower: it copies",
+    partitionWith([givenUp, logWith(gap("given-up", null, 5, 7), gap("lost", null, 7, 10))]),
+    { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1], withNode: [1, 2] },
+  ],
+  [
+    "the follower has one record that the leader has given up: it is not replaced",
+    partitionWith([logWith(gap("given-up", "0.log", 5, 11)), lost]),
+    { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1], withNode: [1, 2] },
+  ],
+  [
+    "an older broker does not tell what it has given up: the follower is not replaced",
+    partitionWith([olderIntact, lost]),
+    { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1], withNode: [1, 2] },
+  ],
+  ["damage and a transaction in doubt: the damage comes first", partitionWith([{ ...justFound, inDoubt }]), { kind: "decide", nodeId: 1 }],
+  [
+    "only a transaction is in doubt: resolve it",
+    partitionWith([{ ...givenUp, inDoubt }, down]),
+    { kind: "resolve", firstOffset: 3, lastOffset: 4 },
+  ],
+])("%s", (_, partition, step) => {
+  expect(nextStep(partition)).toEqual(step);
+});
