@@ -28,6 +28,7 @@ export interface Gap {
 }
 
 export interface SegmentSummary {
+  readonly baseOffset: number;
   /** Exclusive. */
   readonly endOffset: number;
   readonly sizeBytes: number;
@@ -97,6 +98,7 @@ export class LogStatus {
   /** Oldest first. */
   segmentSummaries(): SegmentSummary[] {
     return this.#core.segments.map((segment) => ({
+      baseOffset: segment.base,
       endOffset: segment.endOffset,
       sizeBytes: segment.sizeBytes,
       newestMs: newestMs(segment),

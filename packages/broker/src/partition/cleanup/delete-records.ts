@@ -4,12 +4,18 @@ import type { Leader } from "../leader/leader.ts";
 import { logNotWritable } from "../errors.ts";
 import { isMirror } from "../mirror.ts";
 
+/** A smaller active segment is not closed for a partial deletion, so that frequent deletions do not create a file each. */
+const WORTH_CLOSING_BYTES = 1 << 20;
+
 /**
- * Deletes the records below `offset` at this replica. If that is the whole log, a new segment is rolled first, so that the file of the
- * active segment can be deleted too.
+ * Deletes the records below `offset` at this replica. The active segment cannot be deleted, so it is closed first if the deletion reaches
+ * into it. If all of its records are deleted, its file goes at once. Otherwise the next deletion beyond its end removes the file; while
+ * producers keep writing, no deletion would ever reach the end of a segment that stays active.
  */
 export async function deleteUpTo(log: Log, offset: number): Promise<void> {
-  if (offset === log.endOffset && log.failure === null) await log.roll();
+  const active = log.segmentSummaries().at(-1);
+  const reachesLargeActive = active !== undefined && offset > active.baseOffset && active.sizeBytes >= WORTH_CLOSING_BYTES;
+  if ((offset === log.endOffset || reachesLargeActive) && log.failure === null) await log.roll();
   await log.deleteRecordsTo(offset);
 }
 
