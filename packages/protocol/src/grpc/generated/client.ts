@@ -4912,9 +4912,11 @@ export const Feature: MessageType<Feature> = messageType<Feature>({
 export interface DescribeLogDirsCall {
   /** Empty: every partition the answering broker holds. */
   partitions: TopicPartition[];
+  /** Asks for the segments of the described partitions too. */
+  withSegments?: SegmentsWanted | undefined;
 }
 export const DescribeLogDirsCall: MessageType<DescribeLogDirsCall> = messageType<DescribeLogDirsCall>({
-  empty: () => ({ partitions: [] }),
+  empty: () => ({ partitions: [], withSegments: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeLogDirsCall");
@@ -4922,14 +4924,30 @@ export const DescribeLogDirsCall: MessageType<DescribeLogDirsCall> = messageType
         case 10:
           r.push(m.partitions, r.message(TopicPartition, "DescribeLogDirsCall.partitions"), "DescribeLogDirsCall.partitions");
           break;
+        case 18:
+          m.withSegments = r.message(SegmentsWanted, "DescribeLogDirsCall.withSegments");
+          break;
         default:
           r.skip(tag, "DescribeLogDirsCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.withSegments !== undefined) w.message(m.withSegments, SegmentsWanted, "DescribeLogDirsCall.withSegments").tag(18);
     w.messages(m.partitions, TopicPartition, 10, "DescribeLogDirsCall.partitions");
   },
+});
+
+export type SegmentsWanted = Record<never, never>;
+export const SegmentsWanted: MessageType<SegmentsWanted> = messageType<SegmentsWanted>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("SegmentsWanted");
+      r.skip(tag, "SegmentsWanted");
+    }
+  },
+  write: () => {},
 });
 
 export interface DescribeLogDirsAnswer {
@@ -4941,9 +4959,11 @@ export interface DescribeLogDirsAnswer {
   certificateEndsMs: number | undefined;
   /** The limits of this node that are used to 80 % or more. Empty from older brokers. */
   nearLimits: NearLimit[];
+  /** Present only if the call has `with_segments`. Absent from older brokers, and if the partitions have more than 100,000 segments. */
+  segments?: SegmentListing | undefined;
 }
 export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = messageType<DescribeLogDirsAnswer>({
-  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [] }),
+  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [], segments: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeLogDirsAnswer");
@@ -4966,18 +4986,123 @@ export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = message
         case 50:
           r.push(m.nearLimits, r.message(NearLimit, "DescribeLogDirsAnswer.nearLimits"), "DescribeLogDirsAnswer.nearLimits");
           break;
+        case 58:
+          m.segments = r.message(SegmentListing, "DescribeLogDirsAnswer.segments");
+          break;
         default:
           r.skip(tag, "DescribeLogDirsAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.segments !== undefined) w.message(m.segments, SegmentListing, "DescribeLogDirsAnswer.segments").tag(58);
     w.messages(m.nearLimits, NearLimit, 50, "DescribeLogDirsAnswer.nearLimits");
     if (m.certificateEndsMs !== undefined) w.uint64(m.certificateEndsMs, "DescribeLogDirsAnswer.certificateEndsMs").tag(40);
     w.messages(m.partitions, LogDirPartition, 34, "DescribeLogDirsAnswer.partitions");
     if (m.freeBytes !== 0) w.uint64(m.freeBytes, "DescribeLogDirsAnswer.freeBytes").tag(24);
     if (m.totalBytes !== 0) w.uint64(m.totalBytes, "DescribeLogDirsAnswer.totalBytes").tag(16);
     if (m.directory !== "") w.string(m.directory).tag(10);
+  },
+});
+
+export interface SegmentListing {
+  partitions: PartitionSegments[];
+}
+export const SegmentListing: MessageType<SegmentListing> = messageType<SegmentListing>({
+  empty: () => ({ partitions: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("SegmentListing");
+      switch (tag) {
+        case 10:
+          r.push(m.partitions, r.message(PartitionSegments, "SegmentListing.partitions"), "SegmentListing.partitions");
+          break;
+        default:
+          r.skip(tag, "SegmentListing");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.partitions, PartitionSegments, 10, "SegmentListing.partitions");
+  },
+});
+
+/** The segment files of one replica. A broker frees disk space only by deleting whole segments. */
+export interface PartitionSegments {
+  topicId: Uint8Array;
+  partition: number;
+  /** Oldest first, without empty segments. */
+  segments: LogSegment[];
+}
+export const PartitionSegments: MessageType<PartitionSegments> = messageType<PartitionSegments>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0, segments: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("PartitionSegments");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("PartitionSegments.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("PartitionSegments.partition");
+          break;
+        case 26:
+          r.push(m.segments, r.message(LogSegment, "PartitionSegments.segments"), "PartitionSegments.segments");
+          break;
+        default:
+          r.skip(tag, "PartitionSegments");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.segments, LogSegment, 26, "PartitionSegments.segments");
+    if (m.partition !== 0) w.uint32(m.partition, "PartitionSegments.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+export interface LogSegment {
+  baseOffset: number;
+  /** Exclusive. */
+  endOffset: number;
+  sizeBytes: number;
+  /** The age that retention.ms is compared with, by the broker's clock. Negative if a record has a timestamp in the future. */
+  ageMs: number;
+  /** Whether new records are appended to this segment. */
+  active: boolean;
+}
+export const LogSegment: MessageType<LogSegment> = messageType<LogSegment>({
+  empty: () => ({ baseOffset: 0, endOffset: 0, sizeBytes: 0, ageMs: 0, active: false }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("LogSegment");
+      switch (tag) {
+        case 8:
+          m.baseOffset = r.uint64("LogSegment.baseOffset");
+          break;
+        case 16:
+          m.endOffset = r.uint64("LogSegment.endOffset");
+          break;
+        case 24:
+          m.sizeBytes = r.uint64("LogSegment.sizeBytes");
+          break;
+        case 32:
+          m.ageMs = r.sint64("LogSegment.ageMs");
+          break;
+        case 40:
+          m.active = r.bool("LogSegment.active");
+          break;
+        default:
+          r.skip(tag, "LogSegment");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.active) w.bool(m.active).tag(40);
+    if (m.ageMs !== 0) w.sint64(m.ageMs, "LogSegment.ageMs").tag(32);
+    if (m.sizeBytes !== 0) w.uint64(m.sizeBytes, "LogSegment.sizeBytes").tag(24);
+    if (m.endOffset !== 0) w.uint64(m.endOffset, "LogSegment.endOffset").tag(16);
+    if (m.baseOffset !== 0) w.uint64(m.baseOffset, "LogSegment.baseOffset").tag(8);
   },
 });
 

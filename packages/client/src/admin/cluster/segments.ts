@@ -1,0 +1,21 @@
+import type { pb } from "@ottla/protocol";
+import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { resolvedTopic, withTopics } from "../topics/resolve.ts";
+
+/** The segment files that one broker holds of one topic, and the space on its disk. */
+export interface BrokerSegments {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  readonly partitions: readonly { readonly partition: number; readonly segments: readonly pb.LogSegment[] }[];
+}
+
+/** @returns null if the broker does not list the segments: it runs an older version, or has too many */
+export function describeSegments(cluster: Cluster, topic: string, nodeId: number, limits: CallLimits): Promise<BrokerSegments | null> {
+  return withTopics(cluster, "describe the segments of", [{ topic, partition: null }], limits, async (topics) => {
+    const { idBytes: topicId, partitions } = resolvedTopic(topics, topic);
+    const value = { partitions: partitions.map((_, partition) => ({ topicId, partition })), withSegments: {} };
+    const call = { case: "describeLogDirs", value } as const;
+    const { freeBytes, totalBytes, segments } = await cluster.call("describeLogDirs", call, { ...limits, node: nodeId });
+    return segments === undefined ? null : { freeBytes, totalBytes, partitions: segments.partitions };
+  });
+}
