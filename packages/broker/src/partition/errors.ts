@@ -101,7 +101,7 @@ export function lowSpaceError(
 ): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot ${action}: ${freeBytes} bytes are free at ${path}, and log.min.free.bytes is ${limitBytes}${cause === null ? "" : `; ${cause}`}. Free some space, and writes resume automatically; reads are not affected`,
+    `Cannot ${action}: ${freeBytes} bytes are free at ${path}, and log.min.free.bytes is ${limitBytes}${cause === null ? "" : `; ${cause}`}. The broker's disk is full: run \`ottla cluster status\`, which names the broker and how to free space. Writes then resume automatically; reads are not affected`,
     { notAppended: true },
   );
 }

@@ -1,5 +1,6 @@
 import type { ClusterSummary } from "@ottla/client";
 import { type ClusterView, troubleOf } from "@ottla/client/internal";
+import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { counted, formatAge, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";
@@ -37,6 +38,7 @@ export function statusText(status: ClusterSummary, view: ClusterView): string {
     `${status.headline}${status.troubles.length > 0 ? `: ${status.troubles.join(", ")}` : ""}\n`,
     // One line for each right that the user lacks to see the whole status.
     ...view.missingRights.map((missing) => `${missing}\n`),
+    ...fullDiskNotices(view),
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
     ...(status.nearLimits ?? []).map(({ message }) => `${message}\n`),
     ...longTransactionNotice(status),

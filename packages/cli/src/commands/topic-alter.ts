@@ -1,4 +1,5 @@
 import { Command } from "commander";
+import { retentionNotice } from "../disk-space/retention-notice.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { collectRepeated, parseKeyValues, settingChanges, parseWholeNumber } from "../option-values.ts";
@@ -16,7 +17,7 @@ export function alterCommand(context: CommandContext): Command {
     .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collectRepeated, [])
     .option("--append <name=value>", "add to a list setting", collectRepeated, [])
     .option("--subtract <name=value>", "remove from a list setting", collectRepeated, [])
-    .option("--validate-only", "check, change nothing", false)
+    .option("--validate-only", "check, change nothing; also shows what a lower retention would free", false)
     .action(
       async (
         name: string,
@@ -51,11 +52,13 @@ export function alterCommand(context: CommandContext): Command {
         await withClient(cluster, async (ottla) => {
           if (factor !== null) await requireGrpc(ottla, "--replication-factor of ottla topic alter");
           const admin = ottla.admin();
+          const notice = await retentionNotice(ottla, name, changes.set, context.signal);
           if (options.partitions !== undefined)
             await admin.createPartitions(name, parseWholeNumber("--partitions", options.partitions, 1), request);
           if (changesSettings) await admin.alterConfigs([changes], request);
           if (factor !== null) await admin.alterReplicationFactor(name, factor, { ...request, ...rate });
           await describeTopics(ottla, [name], cluster.json, context);
+          for (const line of notice) context.terminal.error(`${line}\n`);
         });
       },
     );

@@ -2,13 +2,16 @@ import type { Admin, CreatedTopic, Protocol } from "@ottla/client";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { describedTopics } from "../described-topics.ts";
+import { type TopicSize, withSizes } from "../disk-space/topic-sizes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { parseKeyValues, collectRepeated, parseWholeNumber } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
+import { formatBytes } from "../output/size.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { alterCommand } from "./topic-alter.ts";
 import { describeColumns, describeTopics } from "./topic-describe.ts";
 import { sendBackCommand } from "./topic-send-back.ts";
+import { trimCommand } from "./topic-trim.ts";
 
 /** When to tell the user why the creation of topics is slow. It takes longer than this only when the controllers wait for a broker. */
 const explainAfterMs = 1_000;
@@ -97,24 +100,37 @@ async function withWaitNotice<T>(admin: Admin, { terminal, signal }: CommandCont
 }
 
 function listCommand(context: CommandContext): Command {
-  return new Command("list").description("the topics of the cluster").action(async (options: ClusterFlags) => {
-    const cluster = clusterOptions(options, context);
-    await withClient(cluster, async (ottla) => {
-      const admin = ottla.admin();
-      const names = await admin.listTopics({ signal: context.signal });
-      if (names.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
-      const topics = names.length === 0 ? [] : await describedTopics(ottla, names.sort(), context.signal);
-      await printItems(context.terminal, cluster.json, topics, {
-        // Kafka cannot be asked whether it hides topics.
-        emptyMessage:
-          (await ottla.protocol()) === "kafka"
-            ? "No topics yet, or this user lacks the permission Describe on them; create one with: ottla topic create NAME"
-            : "No topics yet; create one with: ottla topic create NAME",
-        columns: [{ title: "TOPIC" }, { title: "PARTITIONS", align: "right" }, { title: "REPLICAS", align: "right" }],
-        row: ({ name, partitions }) => [name, partitions.length, partitions[0]?.replicas.length ?? null],
+  return new Command("list")
+    .description("the topics of the cluster, with their sizes on the brokers' disks")
+    .action(async (options: ClusterFlags) => {
+      const cluster = clusterOptions(options, context);
+      await withClient(cluster, async (ottla) => {
+        const admin = ottla.admin();
+        const names = await admin.listTopics({ signal: context.signal });
+        if (names.length === 0) await throwIfListIsHidden(admin, "topic", context.signal);
+        const described = names.length === 0 ? [] : await describedTopics(ottla, names.sort(), context.signal);
+        const { topics, notes } = await withSizes(ottla, described, context.signal);
+        await printItems(context.terminal, cluster.json, topics, {
+          // Kafka cannot be asked whether it hides topics.
+          emptyMessage:
+            (await ottla.protocol()) === "kafka"
+              ? "No topics yet, or this user lacks the permission Describe on them; create one with: ottla topic create NAME"
+              : "No topics yet; create one with: ottla topic create NAME",
+          columns: [
+            { title: "TOPIC" },
+            { title: "PARTITIONS", align: "right" },
+            { title: "REPLICAS", align: "right" },
+            { title: "SIZE OF ALL REPLICAS", align: "right" },
+          ],
+          row: (topic) => [topic.name, topic.partitions.length, topic.partitions[0]?.replicas.length ?? null, sizeCell(topic)],
+        });
+        for (const note of notes) context.terminal.error(`${note}\n`);
       });
     });
-  });
+}
+
+function sizeCell({ sizeBytes, sizeIsComplete }: TopicSize): string | null {
+  return sizeBytes === null ? null : `${sizeIsComplete ? "" : "at least "}${formatBytes(sizeBytes)}`;
 }
 
 function describeCommand(context: CommandContext): Command {
@@ -147,37 +163,6 @@ function deleteCommand(context: CommandContext): Command {
         );
       });
     });
-}
-
-function trimCommand(context: CommandContext): Command {
-  return new Command("trim")
-    .description("delete the records before an offset, in all partitions or in one")
-    .argument("<name>")
-    .option("--partition <number>", "only this partition")
-    .requiredOption("--before <offset>", "the first offset to keep, or end")
-    .action(async (name: string, options: ClusterFlags & { partition?: string; before: string }) => {
-      const cluster = clusterOptions(options, context);
-      const only = options.partition === undefined ? null : parseWholeNumber("--partition", options.partition, 0);
-      const before = options.before === "end" ? ("end" as const) : parseWholeNumber("--before", options.before, 0);
-      await withClient(cluster, async (ottla) => {
-        const admin = ottla.admin();
-        const { signal } = context;
-        const partitions = only === null ? await partitionsOf(admin, name, signal) : [only];
-        const deleted = await admin.deleteRecords(
-          partitions.map((partition) => ({ topic: name, partition, before })),
-          { signal },
-        );
-        await printItems(context.terminal, cluster.json, deleted, {
-          columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "STARTS AT", align: "right" }],
-          row: (one) => [one.topic, one.partition, one.logStartOffset],
-        });
-      });
-    });
-}
-
-async function partitionsOf(admin: Admin, name: string, signal: AbortSignal): Promise<number[]> {
-  const [topic] = await admin.describeTopics([name], { signal });
-  return (topic?.partitions ?? []).map(({ partition }) => partition);
 }
 
 /** Warns about new topics with two replicas if min.insync.replicas is 2: writes then stop when either broker is down. */

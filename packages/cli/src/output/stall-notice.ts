@@ -1,5 +1,6 @@
 import type { Admin } from "@ottla/client";
 import { messageOf } from "@ottla/host";
+import { minFreeBytesOf } from "../disk-space/min-free-bytes.ts";
 import type { Terminal } from "../terminal.ts";
 
 /** Seconds without an acknowledgement before the notice is printed: longer than an election takes. */
@@ -75,11 +76,11 @@ export class StallNotice implements Disposable {
 }
 
 /**
- * Returns a sentence that names the brokers that do not respond. DescribeLogDirs serves as the probe, because it is sent to every live
+ * Returns a sentence that names the brokers that do not respond, or else those whose disks are full. DescribeLogDirs serves as the probe, because it is sent to every live
  * broker.
  */
 export async function describeUnresponsiveBrokers(
-  admin: Pick<Admin, "describeCluster" | "describeLogDirs">,
+  admin: Pick<Admin, "describeCluster" | "describeConfigs" | "describeLogDirs">,
   signal: AbortSignal,
 ): Promise<string> {
   const options = { silenceMs: PROBE_SILENCE_MS, signal };
@@ -87,7 +88,12 @@ export async function describeUnresponsiveBrokers(
     const [{ nodes }, answers] = await Promise.all([admin.describeCluster(options), admin.describeLogDirs(options)]);
     const brokers = nodes.filter(({ broker }) => broker);
     const silent = brokers.filter(({ nodeId }) => !answers.some((answer) => answer.nodeId === nodeId));
-    if (silent.length === 0) return "All brokers answer; for more: ottla cluster status";
+    if (silent.length === 0) {
+      const limits = await Promise.all(answers.map((disk) => minFreeBytesOf(admin, disk, options)));
+      const full = answers.filter(({ freeBytes }, at) => freeBytes < (limits[at] ?? -Infinity)).map(({ nodeId }) => nodeId);
+      const finding = full.length === 0 ? "All brokers answer" : `The disk is full on broker ${full.join(", ")}`;
+      return `${finding}; for more: ottla cluster status`;
+    }
     const names = silent.map(({ nodeId, host, port }) => `${nodeId} (${host}:${port})`).join(", ");
     return `${silent.length} of ${brokers.length} brokers do not answer: ${names}`;
   } catch (error) {

@@ -132,8 +132,8 @@ export class FreeSpace {
       logger.warn(
         { path: directory, freeBytes, limitBytes },
         low
-          ? "The free space is below log.min.free.bytes: appends are refused until there is more"
-          : "There is enough free space again: appends are accepted",
+          ? `The disk is almost full: ${freeBytes} bytes are free at ${directory}, and log.min.free.bytes is ${limitBytes}. Brokers refuse writes from producers below that limit. Grow the disk, or run \`ottla cluster status\` to see which topics fill it`
+          : `The disk has enough space again: ${freeBytes} bytes are free at ${directory}`,
       );
     const full = freeBytes < fullBelow(limitBytes) || (this.#space.full && low);
     this.#space = { freeBytes, limitBytes, low, full };
@@ -160,7 +160,7 @@ export class FreeSpace {
     this.#hasWarnedOfFullDisk = true;
     this.#options.logger.warn(
       { path: this.#options.directory },
-      "The disk is full; space that was kept in reserve is used now, so that topics and records can still be deleted. Free some space",
+      "The disk is full. The node now uses the space that it kept in reserve, so that topics and records can still be deleted. Grow the disk, or run `ottla cluster status` to see which topics fill it",
     );
   }
 }

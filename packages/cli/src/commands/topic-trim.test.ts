@@ -1,0 +1,218 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { BrokerCluster, TestNode } from "@ottla/testbed";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { formatBytes } from "../output/size.ts";
+import { run } from "../program.ts";
+import { command } from "./command.test.kit.ts";
+
+type Cluster = Pick<TestNode, "bootstrap" | "ottla">;
+
+const KIB = 1024;
+const DAY_MS = 86_400_000;
+/** A segment of this size holds three of the records that {@link fill} writes. */
+const SMALL_SEGMENTS = { "segment.bytes": String(350 * KIB) };
+
+let node: TestNode;
+
+beforeAll(async () => {
+  node = await TestNode.start({ "log.retention.check.interval.ms": "50" });
+});
+
+afterAll(() => node[Symbol.asyncDispose]());
+
+async function ottla(cluster: Pick<Cluster, "bootstrap">, line: string): Promise<{ code: number; output: string; errors: string }> {
+  const { code, printed } = command(cluster, ...line.replace(/^ottla /, "").split(" "));
+  return { code: await code, ...printed };
+}
+
+/** Writes records of 100 KiB to partition 0, each in a batch of its own. */
+async function fill(cluster: Cluster, topic: string, count: number, timestamp = Date.now()): Promise<void> {
+  await using producer = cluster.ottla.producer({ compression: "none" });
+  for (let n = 0; n < count; n++) await producer.send(topic, { value: "x".repeat(100 * KIB), partition: 0, timestamp });
+}
+
+async function createFilled(topic: string, count: number, configs: Record<string, string> = {}, timestamp = Date.now()): Promise<void> {
+  await node.ottla.admin().createTopic({ name: topic, partitions: 1, configs });
+  await fill(node, topic, count, timestamp);
+}
+
+async function sizeOf(cluster: Cluster, topic: string): Promise<number> {
+  const replicas = (await cluster.ottla.admin().describeLogDirs()).flatMap(({ partitions }) => partitions);
+  return replicas.filter((replica) => replica.topic === topic).reduce((total, { sizeBytes }) => total + sizeBytes, 0);
+}
+
+async function startOf(cluster: Cluster, topic: string): Promise<number | undefined> {
+  const [listed] = await cluster.ottla.admin().listOffsets([{ topic, partition: 0, at: "earliest" }]);
+  return listed?.offset;
+}
+
+describe("topic trim", () => {
+  test("a dry run within the active segment says that nothing is freed, names the trim that frees it, and deletes nothing", async () => {
+    await createFilled("active", 5);
+    const { code, output } = await ottla(node, "topic trim active --before 4 --dry-run");
+    expect(code).toBe(0);
+    expect(output).toContain("This trim deletes 4 of the 5 records of topic active and frees no disk space.\n");
+    const size = formatBytes(await sizeOf(node, "active"));
+    expect(output).toContain(`ottla topic trim active --before end  # deletes all records of the topic, frees ${size} more\n`);
+    expect(await startOf(node, "active")).toBe(0);
+  });
+
+  test("the trim frees what it has announced, and so does the command that it suggests", async () => {
+    await createFilled("rolled", 9, SMALL_SEGMENTS);
+    const segmentBytes = (await sizeOf(node, "rolled")) / 3;
+    const { errors } = await ottla(node, "topic trim rolled --before 4");
+    expect(errors).toContain(`deletes 4 of the 9 records of topic rolled and frees ${formatBytes(segmentBytes)}.\n`);
+    expect(errors).toContain(`Freed ${formatBytes(segmentBytes)}.\n`);
+    expect(await sizeOf(node, "rolled")).toBe(2 * segmentBytes);
+    const suggested = "ottla topic trim rolled --partition 0 --before 6";
+    expect(errors).toContain(`${suggested}  # deletes 2 more records, leaves 3 in the partition, frees ${formatBytes(segmentBytes)} more`);
+    await ottla(node, suggested);
+    expect(await sizeOf(node, "rolled")).toBe(segmentBytes);
+  });
+
+  test("with --json, standard output has only the new start offsets", async () => {
+    await createFilled("scripted", 2);
+    const { code, output } = await ottla(node, "topic trim scripted --before 1 --json");
+    expect([code, JSON.parse(output)]).toEqual([0, [{ topic: "scripted", partition: 0, logStartOffset: 1 }]]);
+  });
+
+  test("a trim into a large active segment closes it, so that a later trim frees it although producers have written on", async () => {
+    await createFilled("closed", 12);
+    const recordBytes = (await sizeOf(node, "closed")) / 12;
+    await ottla(node, "topic trim closed --before 11");
+    await fill(node, "closed", 1);
+    await ottla(node, "topic trim closed --before 12");
+    expect(await sizeOf(node, "closed")).toBe(recordBytes);
+  });
+
+  test("a trim to the end frees the active segment while a producer keeps writing", async () => {
+    await using cluster = await BrokerCluster.start(3, {});
+    await cluster.ottla.admin().createTopic({ name: "busy", partitions: 1 });
+    await fill(cluster, "busy", 20);
+    const filledBytes = await sizeOf(cluster, "busy");
+    const stop = new AbortController();
+    const writers = Array.from({ length: 4 }, async () => {
+      await using producer = cluster.ottla.producer({ lingerMs: 0 });
+      while (!stop.signal.aborted) await producer.send("busy", { value: "x" });
+    });
+    const { code } = await ottla(cluster, "topic trim busy --before end");
+    stop.abort();
+    await Promise.all(writers);
+    expect(code).toBe(0);
+    await vi.waitFor(async () => expect(await sizeOf(cluster, "busy")).toBeLessThan(filledBytes / 3), 10_000);
+  });
+
+  test("a dry run on a compacted topic fails as the trim would, and names the setting", async () => {
+    await node.ottla.admin().createTopic({ name: "keys", configs: { "cleanup.policy": "compact" } });
+    for (const flags of ["", " --dry-run"])
+      expect(await ottla(node, `topic trim keys --before end${flags}`)).toMatchObject({
+        code: 1,
+        errors: expect.stringMatching(/^ottla: .*cleanup.policy=compact,delete/s),
+      });
+  });
+
+  test("over the Kafka protocol the trim says that the freed space is unknown, and deletes", async () => {
+    await createFilled("kafka", 2);
+    const { code, errors } = await ottla({ bootstrap: node.kafkaBootstrap }, "topic trim kafka --before 1");
+    expect(errors).toContain("deletes 1 of the 2 records of topic kafka. How much disk space that frees is unknown: the Kafka protocol");
+    expect([code, await startOf(node, "kafka")]).toEqual([0, 1]);
+  });
+});
+
+describe("topic alter", () => {
+  test("a retention.ms that only part of the active segment exceeds is said to free nothing", async () => {
+    await createFilled("mixed", 4, {}, Date.now() - DAY_MS);
+    await fill(node, "mixed", 1);
+    const { errors } = await ottla(node, "topic alter mixed --set retention.ms=3600000");
+    expect(errors).toContain("this retention deletes no records of topic mixed and frees no disk space.\n");
+    expect(errors).toContain("ottla topic trim mixed --before end");
+  });
+
+  test.each([
+    { setting: "retention.ms=3600000", segments: 1 },
+    { setting: `retention.bytes=${400 * KIB}`, segments: 1 },
+    { setting: "retention.bytes=1", segments: 2 },
+  ])("the broker frees what was announced for $setting", async ({ setting, segments }) => {
+    const topic = setting.replace("=", "-");
+    await createFilled(topic, 4, SMALL_SEGMENTS, Date.now() - DAY_MS);
+    await fill(node, topic, 5);
+    const segmentBytes = (await sizeOf(node, topic)) / 3;
+    const { errors } = await ottla(node, `topic alter ${topic} --set ${setting}`);
+    expect(errors).toContain(
+      `deletes ${3 * segments} of the 9 records of topic ${topic} and frees ${formatBytes(segments * segmentBytes)}.`,
+    );
+    await vi.waitFor(async () => expect(await sizeOf(node, topic)).toBe((3 - segments) * segmentBytes), 10_000);
+  });
+
+  test("a lower retention of a compacted topic is said to free nothing, and a higher retention gets no notice", async () => {
+    await node.ottla.admin().createTopic({ name: "table", configs: { "cleanup.policy": "compact" } });
+    expect((await ottla(node, "topic alter table --set retention.ms=1000")).errors).toMatch(/frees no disk space: .*policy=compact/);
+    expect((await ottla(node, "topic alter table --set retention.ms=1001")).errors).toBe("");
+  });
+});
+
+test("on a full disk, the status names the largest topic, and a terminal is asked before a trim that leaves the disk full", async () => {
+  // The disk in memory has 2^40 bytes.
+  const minFreeBytes = 2 ** 40 - 12 * KIB * KIB;
+  await using full = await TestNode.start({ "log.min.free.bytes": String(minFreeBytes) });
+  const admin = full.ottla.admin();
+  await admin.createTopics([{ name: "large" }, { name: "little" }]);
+  await fill(full, "little", 1);
+  while ((await admin.describeLogDirs()).every(({ freeBytes }) => freeBytes >= minFreeBytes)) await fill(full, "large", 1);
+  const { output } = await ottla(full, "cluster status");
+  expect(output).toMatch(/The disk of broker 1 .* is full.*\n.*The largest topics on broker 1: large \(.*\), little \(/);
+  expect(output).toContain("ottla topic trim large --before end --dry-run\n");
+
+  const questions: string[] = [];
+  const ask = async (question: string): Promise<string> => (questions.push(question), "n");
+  const terminal = { interactive: false, showsOutput: true, write: async () => {}, error: () => {}, ask };
+  const trim = (...flags: string[]): Promise<number> =>
+    run(["topic", "trim", "large", ...flags], {
+      terminal,
+      env: { OTTLA_BOOTSTRAP: full.bootstrap.join() },
+      signal: new AbortController().signal,
+    });
+  await trim("--before", "1");
+  expect([questions.length, await startOf(full, "large")]).toEqual([1, 0]);
+  await trim("--before", "1", "--execute");
+  expect([questions.length, await startOf(full, "large")]).toEqual([1, 1]);
+  await trim("--before", "end");
+  expect([questions.length, await sizeOf(full, "large")]).toEqual([1, 0]);
+  expect((await ottla(full, "cluster status")).output).not.toContain("is full");
+});
+
+test("topic list sums the sizes of all replicas, and says so if a broker is missing from the sum", async () => {
+  await using cluster = await BrokerCluster.start(3, {});
+  await cluster.ottla.admin().createTopic({ name: "orders", partitions: 1 });
+  await fill(cluster, "orders", 1);
+  const sizeBytes = await sizeOf(cluster, "orders");
+  expect(JSON.parse((await ottla(cluster, "topic list --json")).output)).toMatchObject([{ sizeBytes, sizeIsComplete: true }]);
+  await cluster.broker(3).stop();
+  expect(await ottla(cluster, "topic list")).toEqual({
+    code: 0,
+    output: expect.stringContaining(`at least ${formatBytes((sizeBytes * 2) / 3)}\n`),
+    errors: "The sizes leave out the replicas on broker 3, which did not report them\n",
+  });
+});
+
+test("a user who may not describe the cluster can list and trim topics, and is told why sizes are unknown", async () => {
+  await using secured = await TestNode.start({
+    "sasl.initial.users": "admin=secret,dora=secret",
+    "authorizer.class.name": "acl",
+    "super.users": "User:admin",
+  });
+  const passwordFile = join(secured.directory, "password");
+  await writeFile(passwordFile, "secret");
+  const as = (user: string, line: string): ReturnType<typeof ottla> =>
+    ottla(secured, `${line} --user ${user} --password-file ${passwordFile}`);
+  await as("admin", "topic create orders");
+  await as("admin", "acl allow dora delete topic:orders");
+  const expected = {
+    code: 0,
+    output: expect.stringContaining("orders"),
+    errors: expect.stringContaining("permission Describe on the cluster"),
+  };
+  expect(await as("dora", "topic list")).toEqual(expected);
+  expect(await as("dora", "topic trim orders --before end")).toEqual(expected);
+});

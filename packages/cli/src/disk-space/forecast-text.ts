@@ -1,0 +1,86 @@
+// Tells the user what a deletion of records frees, and which commands free more.
+import { ottlaCommand } from "@ottla/protocol";
+import { counted, formatBytes, formatCount } from "../output/size.ts";
+import { type Before, type DiskForecast, type Forecast, staysFull, sum } from "./forecast.ts";
+import { hasCleanupPolicy, type TopicSettings, type TopicStorage } from "./topic-storage.ts";
+
+const FURTHER_TRIMS_MAX = 3;
+const WHOLE_SEGMENTS = "A broker frees disk space only when it can delete a whole segment file";
+
+export interface Deletion {
+  /** Begins a sentence, such as "This trim". */
+  readonly subject: string;
+  readonly storage: TopicStorage;
+  /** Null if the user may not see them. */
+  readonly settings: TopicSettings | null;
+  readonly forecast: Forecast;
+  /** Set if only this partition is concerned. */
+  readonly partition: number | null;
+}
+
+/** @param partition null for all partitions */
+export function trimCommandLine(topic: string, partition: number | null, before: Before, ...flags: readonly string[]): string {
+  const only = partition === null ? [] : ["--partition", String(partition)];
+  return ottlaCommand("topic trim", [topic], [...only, "--before", String(before), ...flags]);
+}
+
+/** The lines that say how many records a deletion removes, and what that frees on each broker. */
+export function forecastLines(deletion: Deletion): string[] {
+  const { subject, storage, forecast, partition } = deletion;
+  const deletes = `${subject} deletes ${recordCount(deletion)} of ${partition === null ? "" : `partition ${partition} of `}topic ${storage.topic}`;
+  const reasons = storage.unknown.join("; ");
+  if (forecast.disks.length === 0) return [`${deletes}. How much disk space that frees is unknown: ${reasons}.`];
+  const freedBytes = sum(forecast.disks.map((disk) => disk.freedBytes));
+  const where = reasons === "" ? "" : " on the brokers below";
+  return [
+    `${deletes} and frees ${freedBytes === 0 ? "no disk space" : formatBytes(freedBytes)}${where}.`,
+    ...forecast.disks.map((disk) => `  ${diskLine(disk)}`),
+    ...(reasons === "" ? [] : [`What it frees on other brokers is unknown: ${reasons}.`]),
+  ];
+}
+
+/** The lines that say why the deletion does not free more, and which commands would. Empty if nothing is left to free. */
+export function furtherTrimLines({ storage, forecast, partition }: Deletion): string[] {
+  const { topic } = storage;
+  const trimAll = trimCommandLine(topic, partition, "end");
+  if (forecast.disks.length === 0)
+    return [`${WHOLE_SEGMENTS} (segment.bytes, 1 GiB by default), so this may free nothing. To delete all records: ${trimAll}`];
+  const { furtherTrims } = forecast;
+  if (furtherTrims.length === 0) return [];
+  const keptBytes = sum(forecast.disks.map((disk) => disk.keptBytes));
+  // A trim of one partition is left out if it frees everything, because the last command does the same.
+  const partial = furtherTrims.filter(({ before, moreBytes }) => before !== "end" || moreBytes < keptBytes).slice(0, FURTHER_TRIMS_MAX);
+  return [
+    `${WHOLE_SEGMENTS}. Each of these commands frees more:`,
+    ...partial.map(
+      (trim) =>
+        `  ${trimCommandLine(topic, trim.partition, trim.before)}  # deletes ${counted(trim.moreRecords, "more record")}, leaves ${formatCount(trim.leftRecords)} in the partition, frees ${formatBytes(trim.moreBytes)} more`,
+    ),
+    `  ${trimAll}  # deletes all records of the ${partition === null ? "topic" : "partition"}, frees ${formatBytes(keptBytes)} more`,
+  ];
+}
+
+export function tieredAdvice(topic: string): string {
+  const alter = ottlaCommand("topic alter", [topic], ["--set", "local.retention.bytes=1048576"]);
+  return `Topic ${topic} is tiered, so this also deletes the records from the object store. To remove the uploaded records only from the disks, and lose none: ${alter}`;
+}
+
+function recordCount({ storage, settings, forecast }: Deletion): string {
+  if (forecast.partitions.some(({ records }) => records === null)) return "an unknown number of records (a leader does not answer)";
+  const records = sum(forecast.partitions.map((one) => one.records ?? 0));
+  if (records === 0) return "no records";
+  const total = sum(storage.partitions.map(({ offsets }) => (offsets === null ? 0 : offsets.end - offsets.start)));
+  // The offsets of a compacted topic have gaps.
+  if (settings === null || hasCleanupPolicy(settings, "compact")) return `at most ${counted(records, "record")}`;
+  return records === total ? `all ${counted(total, "record")}` : `${formatCount(records)} of the ${counted(total, "record")}`;
+}
+
+function diskLine(disk: DiskForecast): string {
+  const { nodeId, freeBytes, freedBytes, minFreeBytes } = disk;
+  const line = `Broker ${nodeId}: frees ${formatBytes(freedBytes)}, and then has ${formatBytes(freeBytes + freedBytes)} free`;
+  if (minFreeBytes === null || freeBytes >= minFreeBytes) return `${line}.`;
+  const needs = `it needs ${formatBytes(minFreeBytes)} (log.min.free.bytes)`;
+  return staysFull(disk)
+    ? `${line}. That is NOT enough to accept writes again: ${needs}.`
+    : `${line}. That is enough to accept writes again.`;
+}

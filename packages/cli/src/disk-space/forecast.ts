@@ -1,0 +1,124 @@
+// Computes what a deletion of records frees. A replica deletes a segment file once the log start offset has reached the segment's end.
+import type { pb } from "@ottla/protocol";
+import type { BrokerDisk, StoredPartition, TopicStorage } from "./topic-storage.ts";
+
+/** The first offset to keep, or "end" to keep no record. */
+export type Before = number | "end";
+
+export interface PartitionForecast {
+  readonly partition: number;
+  /** The number of offsets that are deleted; null if the leader does not answer. */
+  readonly records: number | null;
+  /** The sum over the replicas whose segments are known. */
+  readonly freedBytes: number;
+}
+
+export interface DiskForecast extends BrokerDisk {
+  readonly freedBytes: number;
+  /** The bytes that the partitions still take on this disk afterwards. */
+  readonly keptBytes: number;
+}
+
+/** The smallest trim of one partition that frees more space on all of its replicas. */
+export interface FurtherTrim {
+  readonly partition: number;
+  readonly before: Before;
+  readonly moreRecords: number;
+  readonly moreBytes: number;
+  /** The records that the partition has afterwards. */
+  readonly leftRecords: number;
+}
+
+export interface Forecast {
+  readonly partitions: readonly PartitionForecast[];
+  readonly disks: readonly DiskForecast[];
+  /** The trim that frees the most comes first. */
+  readonly furtherTrims: readonly FurtherTrim[];
+}
+
+/** A negative value means no limit. */
+export interface RetentionLimits {
+  readonly ms: number;
+  readonly bytes: number;
+}
+
+export function forecastDeletion(storage: TopicStorage, beforeOf: (partition: StoredPartition) => Before): Forecast {
+  const deletions = storage.partitions.map((stored) => {
+    const before = beforeOf(stored);
+    return { stored, offset: before === "end" ? Infinity : before };
+  });
+  return {
+    partitions: deletions.map(({ stored, offset }) => ({
+      partition: stored.partition,
+      records: stored.offsets === null ? null : recordsBefore(stored.offsets, offset),
+      freedBytes: bytesBefore(segmentsOf(stored), offset),
+    })),
+    disks: storage.disks.map((disk) => {
+      const freedBytes = sum(deletions.map(({ stored, offset }) => bytesBefore(segmentsOf(stored, disk.nodeId), offset)));
+      const sizeBytes = sum(deletions.map(({ stored }) => bytesBefore(segmentsOf(stored, disk.nodeId), Infinity)));
+      return { ...disk, freedBytes, keptBytes: sizeBytes - freedBytes };
+    }),
+    furtherTrims: deletions
+      .flatMap(({ stored, offset }) => furtherTrim(stored, offset) ?? [])
+      .toSorted((a, b) => b.moreBytes - a.moreBytes),
+  };
+}
+
+/**
+ * The offset up to which the leader's next retention check deletes. This is the rule of `startAfterRetention` in `@ottla/log`: whole
+ * segments go, oldest first, and the active segment goes only because of its age.
+ */
+export function offsetAfterRetention({ leader, replicas, offsets }: StoredPartition, { ms, bytes }: RetentionLimits): number {
+  const segments = replicas.find(({ nodeId }) => nodeId === leader)?.segments ?? [];
+  let excessBytes = bytesBefore(segments, Infinity) - bytes;
+  let offset = 0;
+  for (const { endOffset, sizeBytes, ageMs, active } of segments) {
+    const isExpired = ms >= 0 && ageMs > ms;
+    const exceedsSize = bytes >= 0 && excessBytes >= sizeBytes && !active;
+    if ((!isExpired && !exceedsSize) || endOffset > (offsets?.end ?? Infinity)) break;
+    excessBytes -= sizeBytes;
+    offset = endOffset;
+  }
+  return offset;
+}
+
+/** Whether the broker refuses writes now, and still will after the deletion. */
+export function staysFull({ freeBytes, freedBytes, minFreeBytes }: DiskForecast): boolean {
+  return minFreeBytes !== null && freeBytes + freedBytes < minFreeBytes;
+}
+
+export function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}
+
+function furtherTrim(stored: StoredPartition, offset: number): FurtherTrim | null {
+  const { partition, offsets, replicas } = stored;
+  const nextEnds = replicas.flatMap(({ segments }) => segments.find(({ endOffset }) => endOffset > offset)?.endOffset ?? []);
+  if (offsets === null || nextEnds.length === 0) return null;
+  // Each replica begins its segments by itself, so their ends may differ.
+  const next = Math.max(...nextEnds);
+  const segments = segmentsOf(stored);
+  // An active segment grows until the user runs the command, so only "end" is sure to reach its end.
+  const needsEnd = next > offsets.end || segments.some(({ active, endOffset }) => active && nextEnds.includes(endOffset));
+  const until = needsEnd ? Infinity : next;
+  return {
+    partition,
+    before: needsEnd ? "end" : next,
+    moreRecords: recordsBefore(offsets, until) - recordsBefore(offsets, offset),
+    moreBytes: bytesBefore(segments, until) - bytesBefore(segments, offset),
+    leftRecords: recordsBefore(offsets, Infinity) - recordsBefore(offsets, until),
+  };
+}
+
+/** The segments of all known replicas, or of the replica on one broker. */
+function segmentsOf({ replicas }: StoredPartition, onlyNodeId?: number): pb.LogSegment[] {
+  return replicas.filter(({ nodeId }) => onlyNodeId === undefined || nodeId === onlyNodeId).flatMap(({ segments }) => segments);
+}
+
+function bytesBefore(segments: readonly pb.LogSegment[], offset: number): number {
+  return sum(segments.filter(({ endOffset }) => endOffset <= offset).map(({ sizeBytes }) => sizeBytes));
+}
+
+function recordsBefore({ start, end }: { readonly start: number; readonly end: number }, offset: number): number {
+  return Math.max(0, Math.min(offset, end) - start);
+}

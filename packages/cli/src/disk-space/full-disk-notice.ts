@@ -1,0 +1,43 @@
+import type { ClusterView } from "@ottla/client/internal";
+import { formatBytes } from "../output/size.ts";
+import { trimCommandLine } from "./forecast-text.ts";
+import { sum } from "./forecast.ts";
+import { bytesByTopic } from "./topic-sizes.ts";
+
+const LARGEST_TOPICS_MAX = 3;
+
+type Disk = ClusterView["directories"][number];
+
+/** For `ottla cluster status`: a paragraph for each broker that refuses writes because its disk is full, with the next step. */
+export function fullDiskNotices({ cluster, directories }: Pick<ClusterView, "cluster" | "directories">): string[] {
+  return directories
+    .filter(({ freeBytes, leastFreeBytes }) => freeBytes < leastFreeBytes)
+    .map((disk) => {
+      const { nodeId, directory, freeBytes, totalBytes, leastFreeBytes } = disk;
+      const node = cluster.nodes.find((one) => one.nodeId === nodeId);
+      const address = node === undefined ? "" : ` (${node.host}:${node.port})`;
+      const space = `${formatBytes(freeBytes)} of ${formatBytes(totalBytes)} are free at ${directory}`;
+      const headline = `The disk of broker ${nodeId}${address} is full: ${space}. The broker refuses writes until ${formatBytes(leastFreeBytes)} are free.`;
+      return `${[headline, ...nextSteps(disk)].join("\n  ")}\n`;
+    });
+}
+
+function nextSteps(disk: Disk): string[] {
+  const { nodeId, freeBytes, totalBytes, leastFreeBytes, partitions } = disk;
+  const recordBytes = sum(partitions.map(({ sizeBytes }) => sizeBytes));
+  const usage = `Records take ${formatBytes(recordBytes)} of it, and other files ${formatBytes(Math.max(0, totalBytes - freeBytes - recordBytes))}.`;
+  const grow =
+    "Next: grow that disk, or remove files that are not Ottla's from it. Never remove files from the node's data directory. Writes resume without a restart.";
+  if (freeBytes + recordBytes < leastFreeBytes) return [`${usage} Deleting records cannot free enough.`, grow];
+  const largest = [...bytesByTopic([disk])]
+    .filter(([, bytes]) => bytes > 0)
+    .toSorted(([, a], [, b]) => b - a)
+    .slice(0, LARGEST_TOPICS_MAX);
+  const [first] = largest;
+  if (first === undefined) return [usage, grow];
+  return [
+    `${usage} The largest topics on broker ${nodeId}: ${largest.map(([topic, bytes]) => `${topic} (${formatBytes(bytes)})`).join(", ")}.`,
+    grow,
+    `If you must delete records instead, this shows what that would free, and deletes nothing: ${trimCommandLine(first[0], null, "end", "--dry-run")}`,
+  ];
+}

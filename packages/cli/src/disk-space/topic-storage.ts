@@ -1,0 +1,110 @@
+// Collects what the brokers know about the files of one topic. Whatever they do not tell becomes a sentence in `unknown`, and never an
+// error, because a deletion must work without this information.
+import type { Admin, Ottla, TopicDescription } from "@ottla/client";
+import { type pb, ProtocolError } from "@ottla/protocol";
+import { listedOffsets } from "../described-topics.ts";
+import { minFreeBytesOf } from "./min-free-bytes.ts";
+
+const BROKER_SILENCE_MS = 3_000;
+
+export interface BrokerDisk {
+  readonly nodeId: number;
+  readonly freeBytes: number;
+  /** The broker refuses writes below this free space. Null if the user may not see the setting. */
+  readonly minFreeBytes: number | null;
+}
+
+export interface StoredReplica {
+  readonly nodeId: number;
+  /** Oldest first. */
+  readonly segments: readonly pb.LogSegment[];
+}
+
+export interface StoredPartition {
+  readonly partition: number;
+  readonly leader: number;
+  /** The log start offset and the high watermark; null if the leader does not answer. */
+  readonly offsets: { readonly start: number; readonly end: number } | null;
+  /** Only the replicas whose brokers have listed their segments. */
+  readonly replicas: readonly StoredReplica[];
+}
+
+export interface TopicStorage {
+  readonly topic: string;
+  readonly partitions: readonly StoredPartition[];
+  /** The disks of the brokers that have listed their segments. */
+  readonly disks: readonly BrokerDisk[];
+  /** Why the segments of some or all replicas are unknown; empty if all are known. */
+  readonly unknown: readonly string[];
+}
+
+/** The effective settings of a topic, by name. */
+export type TopicSettings = ReadonlyMap<string, string | null>;
+
+type BrokerReport = { readonly unknown: string } | { readonly disk: BrokerDisk; readonly segments: Map<number, readonly pb.LogSegment[]> };
+
+/** @param topic the topic with the partitions that are of interest */
+export async function fetchTopicStorage(ottla: Ottla, topic: TopicDescription, signal: AbortSignal): Promise<TopicStorage> {
+  const [offsetsOf, reports] = await Promise.all([listedOffsets(ottla.admin(), [topic], signal), brokerReports(ottla, topic, signal)]);
+  const known = reports.filter((report) => "disk" in report);
+  return {
+    topic: topic.name,
+    partitions: topic.partitions.map(({ partition, leader }) => {
+      const { start, end } = offsetsOf(topic.name, partition);
+      const replicas = known.flatMap(({ disk: { nodeId }, segments }) => {
+        const held = segments.get(partition);
+        return held === undefined ? [] : { nodeId, segments: held };
+      });
+      return { partition, leader, offsets: start === null || end === null ? null : { start, end }, replicas };
+    }),
+    disks: known.map(({ disk }) => disk),
+    unknown: [...new Set(reports.flatMap((report) => ("unknown" in report ? report.unknown : [])))],
+  };
+}
+
+/** @returns null if the cluster does not show the settings to this user */
+export async function fetchTopicSettings(admin: Admin, topic: string, signal: AbortSignal): Promise<TopicSettings | null> {
+  try {
+    const [described] = await admin.describeConfigs([{ topic }], { signal, silenceMs: BROKER_SILENCE_MS });
+    return new Map(described?.configs.map(({ name, value }) => [name, value]));
+  } catch (error) {
+    if (error instanceof ProtocolError) return null;
+    throw error;
+  }
+}
+
+export function hasCleanupPolicy(settings: TopicSettings, policy: "compact" | "delete"): boolean {
+  return settings.get("cleanup.policy")?.includes(policy) === true;
+}
+
+export function isMirror(settings: TopicSettings): boolean {
+  return (settings.get("mirror.source") ?? "") !== "";
+}
+
+export function isTiered(settings: TopicSettings): boolean {
+  return settings.get("remote.storage.enable") === "true";
+}
+
+async function brokerReports(ottla: Ottla, { name, partitions }: TopicDescription, signal: AbortSignal): Promise<BrokerReport[]> {
+  if ((await ottla.protocol()) === "kafka")
+    return [{ unknown: "the Kafka protocol does not describe segments (Ottla does on its gRPC listener, port 9093 by default)" }];
+  const nodeIds = [...new Set(partitions.flatMap(({ replicas }) => replicas))].toSorted((a, b) => a - b);
+  return await Promise.all(nodeIds.map((nodeId) => reportOf(ottla.admin(), name, nodeId, signal)));
+}
+
+async function reportOf(admin: Admin, topic: string, nodeId: number, signal: AbortSignal): Promise<BrokerReport> {
+  const options = { signal, silenceMs: BROKER_SILENCE_MS };
+  try {
+    const listed = await admin.segmentsOf(topic, nodeId, options);
+    if (listed === null) return { unknown: `broker ${nodeId} runs an older version, or has too many segments to list them` };
+    const { freeBytes, totalBytes, partitions } = listed;
+    return {
+      disk: { nodeId, freeBytes, minFreeBytes: await minFreeBytesOf(admin, { nodeId, totalBytes }, options) },
+      segments: new Map(partitions.map(({ partition, segments }) => [partition, segments])),
+    };
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    const isDenied = error.error === "CLUSTER_AUTHORIZATION_FAILED";
+    return { unknown: isDenied ? "this user lacks the permission Describe on the cluster" : `broker ${nodeId} does not answer` };
+  }
+}
