@@ -324,7 +324,37 @@ test("with --numbers a CSV column becomes numbers only if it has nothing but num
     '{"id":2,"price":null,"size":"4"}',
     '{"id":3,"price":-2e3,"size":"XL"}',
   ]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/^Warning: all cells of column "size" are stored as strings, because .*in2.txt, line 2 has "XL", which/),
+    expect.stringMatching(/^Hint: to store a column as numbers, make each of its cells either empty/),
+  ]);
+});
+
+test("with --numbers a column of names causes no warning, even if one name is a number", async () => {
+  await values(numbers, "name,city\nAnn,Oslo\n1984,Oslo\nBob,Oslo\n");
   expect(warnings).toEqual([]);
+});
+
+test("with --numbers a column in which most cells are the same placeholder causes a warning that counts them", async () => {
+  await values(numbers, "total\nn/a\nn/a\n5\nn/a\n");
+  expect(warnings[0]).toMatch(/"total".*line 2 has "n\/a".*the first of 3 such cells/);
+});
+
+test.each([
+  [5, []],
+  [6, ["Warning: the same applies to 1 more column\n"]],
+  [500, ["Warning: the same applies to 495 more columns\n"]],
+])("with --numbers and text in %i numeric columns, the warnings describe five columns and count the others", async (count, more) => {
+  const row = (cell: (at: number) => string): string => Array.from({ length: count }, (_, at) => cell(at)).join();
+  await values(numbers, [row((at) => `c${at}`), row(() => "1"), row(() => "-")].join("\n"));
+  expect(warnings.slice(5, -1)).toEqual(more);
+  expect(warnings[4]).toContain('"c4"');
+});
+
+test("with --numbers the warning shortens a long cell, and escapes the control characters of the cell and of the column's name", async () => {
+  await values(numbers, `a\u009bb,c\n1,1\n"\u001b[2J\n${"x".repeat(1_000)}",1\n`);
+  expect(warnings[0]).toContain('column "a\\u009bb"');
+  expect(warnings[0]).toContain(`has "\\u001b[2J\\n${"x".repeat(35)}…", which`);
 });
 
 test.each(["007", "+5", "1,5", ".5", " 5", "0x10", "1e999", "12345678901234567890", "0.12345678901234567890", "NaN"])(

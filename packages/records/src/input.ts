@@ -109,12 +109,15 @@ export async function* inputRecords(
   const sources = files.length > 0 ? files : [STANDARD_INPUT];
   const columns = new NumberColumns();
   const findsNumbers = format.format === "csv" && format.csv.numbers === true;
-  if (findsNumbers) await findNumbers(sources, format, signal, columns);
+  if (findsNumbers) {
+    await findNumbers(sources, format, signal, columns);
+    if (!signal.aborted) columns.warnings.forEach((warning) => warn(warning));
+  }
   const { numbers } = format.csv;
   const declaredNumeric = new Set(typeof numbers === "object" ? numbers : []);
   const read = await readerOf(format, warn, (column, cell, place) => {
     if (declaredNumeric.has(column)) return numericCellJson(column, cell, place);
-    return findsNumbers ? columns.toJson(column, cell) : columns.observe(column, cell);
+    return findsNumbers ? columns.toJson(column, cell) : columns.observe(column, cell, place);
   });
   // Each source continues the line numbers from the last entry of the source before it.
   let linesBefore = 0;
@@ -169,7 +172,7 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
   const read = await readerOf(
     format,
     () => {},
-    (column, cell) => columns.observe(column, cell),
+    (column, cell, place) => columns.observe(column, cell, place),
   );
   for (const source of sources) {
     const forFirstPass = typeof source === "string" || source.reopen === undefined ? source : { ...source, bytes: source.reopen() };
