@@ -217,7 +217,7 @@ export class Broker implements AsyncDisposable {
     );
     // The last argument returns the cluster id or, in `notYet`, why this broker cannot serve clients.
     this.#clients = new ClientConnections(this.#operationComponents(), options.kafka, () =>
-      this.#membership.isReady && image.clusterId !== null ? image.clusterId : { notYet: "is starting" },
+      this.#membership.isReady && image.clusterId !== null ? image.clusterId : { notYet: this.#membership.startingState },
     );
     void this.ready.then(() => {
       this.#clients.open();

@@ -97,12 +97,12 @@ test("when two of three lost their disks all say that no leader can be elected, 
   for (const nodeId of [2, 3]) await cluster.start(nodeId);
   await cluster.clock.advance(6000);
   expect(cluster.node(1).controller.status.concerns).toEqual([
-    "controllers 2, 3 came back without the directories with which they voted, so the voters 1, 2, 3 have no majority and can elect no leader; " +
-      "stop these nodes and run ottla controller recover on one that has kept its controller directory, such as this one",
+    "controllers 2, 3 have restarted with new controller directories, so the voters 1, 2, 3 have no majority and can elect no leader; " +
+      "a controller can vote only with its previous directory, so put that back if it still exists; otherwise stop all controllers, and run ottla controller recover on a node that has kept its controller directory, such as this node",
   ]);
   for (const nodeId of [2, 3])
     expect(cluster.node(nodeId).controller.status.waitingFor.join("\n")).toContain(
-      "controllers 2, 3 are empty, so controller 1 may have no majority to elect a leader",
+      "controllers 2, 3 have empty controller directories, so controller 1 may have no majority to elect a leader",
     );
   for (const nodeId of [1, 2, 3]) cluster.crash(nodeId);
   await startRecovered(cluster, 1);

@@ -24,6 +24,12 @@ function problemsOf(controller: Controller): string[] {
   if (controller.inspect() === null) return ["the controller is rebuilding its state, or shutting down"];
   const { clusterId, leader, waitingFor } = controller.status;
   if (waitingFor.length > 0) return [...waitingFor];
-  if (clusterId === null) return ["the controller belongs to no cluster yet"];
+  // A restarted controller may learn its cluster's id only from a leader, so this does not mean that its directory is empty.
+  if (clusterId === null)
+    return [
+      leader === -1
+        ? "the controllers have no leader yet; a majority of them must run and reach each other, so start those that are down"
+        : "the controller has not received the cluster's metadata yet",
+    ];
   return leader === -1 ? ["the controllers have no leader"] : [];
 }

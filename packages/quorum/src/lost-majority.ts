@@ -14,9 +14,9 @@ export function lostMajorityAdvice(voters: Voters, running: ReadonlyMap<number, 
   if (2 * lost.length < voters.length) return null;
   const cause =
     lost.length === 1
-      ? `controller ${lost.join()} came back without the directory with which it voted`
-      : `controllers ${lost.join(", ")} came back without the directories with which they voted`;
-  return `${cause}, so the voters ${voters.map(({ nodeId }) => nodeId).join(", ")} have no majority and can elect no leader; stop these nodes and run ottla controller recover on one that has kept its controller directory, such as this one`;
+      ? `controller ${lost.join()} has restarted with a new controller directory`
+      : `controllers ${lost.join(", ")} have restarted with new controller directories`;
+  return `${cause}, so the voters ${voters.map(({ nodeId }) => nodeId).join(", ")} have no majority and can elect no leader; a controller can vote only with its previous directory, so put that back if it still exists; otherwise stop all controllers, and run ottla controller recover on a node that has kept its controller directory, such as this node`;
 }
 
 /**
@@ -28,5 +28,5 @@ export function emptyMajorityAdvice(nodeId: number, listed: readonly Peer[], con
   const nonEmpty = listed.filter((peer) => connected.get(peer.nodeId)?.empty === false).map((peer) => peer.nodeId);
   const empty = listed.filter((peer) => peer.nodeId === nodeId || connected.get(peer.nodeId)?.empty === true).map((peer) => peer.nodeId);
   if (nonEmpty.length === 0 || 2 * empty.length < listed.length) return null;
-  return `controllers ${empty.join(", ")} are empty, so controller ${nonEmpty.join(", ")} may have no majority to elect a leader; if it reports a lost majority, stop the empty nodes and run ottla controller recover on a controller that is not empty`;
+  return `controllers ${empty.join(", ")} have empty controller directories, so controller ${nonEmpty.join(", ")} may have no majority to elect a leader; check the log of controller ${nonEmpty.join(", ")}, which says what to do if the majority is lost`;
 }

@@ -51,7 +51,7 @@ export class ControllerContact {
     const seconds = (this.#silentMs / 1000).toFixed(1);
     throw new ProtocolError(
       "NOT_CONTROLLER",
-      `Node ${this.#nodeId} has heard nothing from the controllers for ${seconds} s: ask another broker. If all brokers report this, no majority of the controllers runs`,
+      `Node ${this.#nodeId} has heard nothing from the controllers for ${seconds} s. Either this node is cut off from them, or no majority of the controllers runs; ottla cluster status tells which`,
       // Tells the client that the request has had no effect.
       { notAppended: true },
     );

@@ -63,6 +63,7 @@ export class ControllerLink {
   /** The highest Raft term of a controller leader that was seen in the metadata. */
   #term = 0;
   #roundTripMs: number | null = null;
+  #hasLoggedNoLeader = false;
 
   constructor(options: ControllerLinkOptions) {
     const { clock, timeouts, heartbeatIntervalMs, nodeId, sessionTimeoutMs } = options;
@@ -212,9 +213,12 @@ export class ControllerLink {
         served = true;
         if (message.leaderless) {
           leaderlessSinceMs ??= clock.monotonicMs();
+          this.#logIfLeaderIsOverdue();
           if (this.#shouldLeave(nodeId, clock.monotonicMs() - leaderlessSinceMs)) throw this.#notLeaderError(-1);
         } else {
           leaderlessSinceMs = null;
+          if (this.#hasLoggedNoLeader) logger.info({ controller: nodeId }, "This broker has contact with an active controller again");
+          this.#hasLoggedNoLeader = false;
           this.contact.recordMessage(session.traffic);
           this.#roundTripMs = Math.max(session.traffic.roundTripMs, message.quorumRoundTripMs);
         }
@@ -226,6 +230,16 @@ export class ControllerLink {
       this.#session = null;
       this.#heartbeat?.cancel();
     }
+  }
+
+  /** Warns once when the controllers have had no leader for longer than an election takes. A starting node logs its own reasons. */
+  #logIfLeaderIsOverdue(): void {
+    if (this.#hasLoggedNoLeader || this.brokerEpoch === null || !this.contact.lost) return;
+    this.#hasLoggedNoLeader = true;
+    this.#options.logger.warn(
+      {},
+      "This broker finds no active controller. A majority of the controllers must run and reach each other: run ottla cluster status to see which nodes are missing, and start them",
+    );
   }
 
   /**

@@ -162,6 +162,13 @@ export class Membership {
     return unreachable;
   }
 
+  /** What a client is told while this broker is not ready. It completes the sentence "Node 3 …". */
+  get startingState(): string {
+    return this.controllerLink.contact.lost
+      ? "is starting, and cannot finish until it reaches an active controller (a majority of the controllers must run, so start those that are down)"
+      : "is starting";
+  }
+
   /** Whether another broker is alive and could take over the leadership of this broker's partitions. */
   get hasPeers(): boolean {
     const { image, nodeId } = this.#options;

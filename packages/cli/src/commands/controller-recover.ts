@@ -57,14 +57,17 @@ async function recover(settings: readonly string[], options: Options, { terminal
     if (options.json) return await showJson(terminal, { nodeId, address: formatAddress(address), ...found });
     const others = found.formerVoters.filter((voter) => voter !== nodeId);
     const lines = [
-      `Node ${nodeId} is the only controller of cluster ${found.clusterId} now, with entries up to ${found.keptIndex} of ${found.lastIndex}; others reach it at ${formatAddress(address)}`,
-      `The former directory is kept in ${found.aside}`,
+      `Node ${nodeId} is the only controller of cluster ${found.clusterId} now. Other nodes reach it at ${formatAddress(address)}.`,
+      `It has kept the controllers' log up to entry ${found.keptIndex}; the last entry on its disk was ${found.lastIndex}.`,
+      `Its previous controller directory is saved in ${found.aside}`,
       ...(others.length === 0
         ? []
         : [
-            `Before nodes ${others.join(", ")} start again, remove their controller directories (<data.dir>/controller), and nothing else: their records stay`,
-            "Start this node first. If the other nodes lost their records too, run `ottla partition elect-leader --all --unclean` before you start them",
-            `Then start them, and make them voters: ottla controller add ${others.join(", ottla controller add ")}`,
+            "Next steps:",
+            `  1. Start node ${nodeId}.`,
+            `  2. On each other controller node (${others.join(", ")}) that still has a data directory, remove <data.dir>/controller and nothing else, so that its records stay. Do not start these nodes yet.`,
+            "  3. If brokers have lost their records too, run `ottla partition elect-leader --all --unclean` before you start them. Otherwise an empty replica could become a leader.",
+            `  4. Start the other nodes, and make them voters again: ottla controller add ${others.join(", then ottla controller add ")}`,
           ]),
     ];
     await terminal.write(`${lines.join("\n")}\n`);
