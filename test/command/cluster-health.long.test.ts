@@ -176,6 +176,27 @@ test("without a majority of the controllers a command names that as the reason",
   for (const nodeId of [2, 3]) await cluster.nodes.killNode(nodeId);
   const stderr = expect.stringContaining("no majority of the controllers runs");
   // If the survivor was the leader, it takes a while until it steps down.
-  for (const line of ["topic delete nosuch", "controller list"])
-    await expect.poll(() => cluster.run(`${line} --timeout 3000`)).toMatchObject({ code: 1, stderr });
+  await expect.poll(() => cluster.run("topic delete nosuch --timeout 3000")).toMatchObject({ code: 1, stderr });
+});
+
+test("without a majority of the controllers the status shows which nodes answer and what to do, and no leaders", async () => {
+  const { stdout } = await cluster.run("cluster status");
+  expect(stdout).toMatch(/^Unhealthy: the controllers have lost their majority\n.*out of date.*Start nodes 2, 3 again/s);
+  expect(stdout).toMatch(/^ +1 .* {2}answering/m);
+  expect(stdout).not.toMatch(/LEAD|offline/);
+  expect(await cluster.json("cluster status")).toMatchObject({
+    healthy: false,
+    controllerOutage: { cause: "no-majority", answering: [1] },
+  });
+});
+
+test.each([
+  ["cluster events", 1],
+  ["controller list", 1],
+  ["group list", 1],
+  ["partition list", 0],
+  ["topic describe orders", 0],
+])("without a majority of the controllers %s explains that, and does not wait for its timeout", async (line, code) => {
+  const stderr = expect.stringMatching(/^Warning: the controllers have lost their majority.*out of date.*Start nodes 2, 3 again/s);
+  expect(await cluster.run(`${line} --timeout 3600000`)).toMatchObject({ code, stderr });
 });

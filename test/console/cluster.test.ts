@@ -39,6 +39,25 @@ test.skipIf(browserPath === null)("the overview names an eight-minute open trans
   expect(browsing.problems).toEqual([]);
 });
 
+test.skipIf(browserPath === null)(
+  "during an outage of the controllers the overview gives the next steps, and shows no leaders",
+  async () => {
+    await using shown = await ShownNode.start({});
+    await using ottla = new Ottla({ bootstrap: shown.node.bootstrap });
+    await using browsing = await Browsing.start();
+    const page = await browsing.open(shown.url);
+    await page.getByRole("columnheader", { name: "Leaders" }).waitFor();
+    // A single node cannot lose its controller and still respond.
+    const controllerOutage = { explanation: "Nodes 2, 3 are down.", nextSteps: ["Start nodes 2, 3."] };
+    const result = { ...(await ottla.admin().describeHealth()), controllerOutage };
+    await page.route("**/api/admin/describeHealth", (route) => route.fulfill({ json: { result } }));
+    await page.getByText(/Nodes 2, 3 are down.*out of date/).waitFor();
+    await page.getByText("Start nodes 2, 3.").waitFor();
+    expect(await page.getByRole("columnheader", { name: "Leaders" }).count()).toBe(0);
+    expect(await page.locator(".controller-badge").count()).toBe(0);
+  },
+);
+
 test.skipIf(browserPath === null)("the overview shows the backup, and leads to the partition that blocks it", async () => {
   await using store = await temporaryDirectory();
   await using shown = await ShownNode.start({ "remote.storage.url": store.path, "remote.backup.interval.ms": "500" });

@@ -3,6 +3,7 @@ import { type Logger, silentLogger } from "@ottla/host";
 import type { Command } from "commander";
 import { type ConnectionFlags, withConnectionOptions } from "./connection/connection-flags.ts";
 import { type Connection, renewingSecurity, resolveConnection } from "./connection/resolve-connection.ts";
+import { explainingControllerOutage } from "./controller-outage.ts";
 import { initialConnection } from "./initial-connection.ts";
 import { parseWholeNumber } from "./option-values.ts";
 import type { Terminal } from "./terminal.ts";
@@ -21,11 +22,27 @@ export interface ClusterOptions extends Connection {
   readonly json: boolean;
   readonly timeoutMs: number;
   readonly context: CommandContext;
+  /** Whether {@link withClient} explains a loss of the controllers and ends its waits early, which is safe only for commands that read. */
+  readonly explainsOutage?: boolean;
 }
+
+/** The names of the subcommands that only read from the cluster and then end, such as `topic list` and `offsets group`. */
+const readingSubcommands: ReadonlySet<string> = new Set([
+  "list",
+  "describe",
+  "status",
+  "members",
+  "history",
+  "explain",
+  "groups",
+  "group",
+  "topic",
+]);
 
 /** Adds the options that all commands for a cluster share. */
 export function withClusterOptions(command: Command): Command {
   return withConnectionOptions(command)
+    .setOptionValue("onlyReads", readingSubcommands.has(command.name()))
     .option("--context <name>", "a connection saved with ottla context add (OTTLA_CONTEXT)")
     .option("--timeout <ms>", "how long one request may take", "30000")
     .option("--json", "print JSON, for programs", false);
@@ -36,6 +53,8 @@ export interface ClusterFlags extends ConnectionFlags {
   readonly context?: string;
   readonly timeout: string;
   readonly json: boolean;
+  /** Not a flag: it follows from the name of the subcommand. */
+  readonly onlyReads?: boolean;
 }
 
 /** @throws UsageError */
@@ -45,6 +64,7 @@ export function clusterOptions(options: ClusterFlags, context: CommandContext): 
     json: options.json,
     timeoutMs: parseWholeNumber("--timeout", options.timeout, 1),
     context,
+    explainsOutage: options.onlyReads === true,
   };
 }
 
@@ -56,7 +76,7 @@ export async function withClient<T>(options: ClusterOptions, work: (ottla: Ottla
     options,
     async (ottla) => {
       await connection.connect(ottla);
-      return await work(ottla);
+      return await (options.explainsOutage ? explainingControllerOutage(ottla, options.context, () => work(ottla)) : work(ottla));
     },
     connection.logger,
   );

@@ -24,6 +24,7 @@ export type {
   ClusterHealth,
   ClusterNode,
   ClusterSummary,
+  ControllerOutage,
   DrainProgress,
   ElectedPartition,
   Feature,

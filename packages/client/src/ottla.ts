@@ -1,6 +1,7 @@
 import { type Address, errorLogger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
+import { guardAgainstOutage, type OutageGuardOptions } from "./admin/cluster/outage-guard.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
 import { CallbackScope } from "./callback-scope.ts";
 import type { ClientContext } from "./client-context.ts";
@@ -149,6 +150,12 @@ export class Ottla implements AsyncDisposable {
    * @internal */
   get context(): ClientContext {
     return this.#client;
+  }
+
+  /** For commands that only read: see {@link guardAgainstOutage}.
+   * @internal */
+  guardAgainstOutage<T>(options: OutageGuardOptions, work: () => Promise<T>): Promise<T> {
+    return guardAgainstOutage(this.#cluster, this.admin(), options, work);
   }
 
   /** The protocol that this client speaks, whether it was named or detected.

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Admin, ClusterEvent } from "@ottla/client";
 import { escapeControlCharacters } from "@ottla/protocol";
 import { Command } from "commander";
+import { explainingControllerOutage } from "../controller-outage.ts";
 import { type ClusterFlags, clusterOptions, type ClusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
@@ -29,7 +30,9 @@ export function clusterEventsCommand(context: CommandContext): Command {
         await requireGrpc(ottla, "ottla cluster events");
         const admin = ottla.admin();
         // The limit applies to events of the chosen kinds, so with --kind all events are fetched (limit 0) and filtered first.
-        const all = await admin.describeEvents({ limit: kinds === null ? limit : 0, signal: context.signal });
+        const all = await explainingControllerOutage(ottla, context, () =>
+          admin.describeEvents({ limit: kinds === null ? limit : 0, signal: context.signal }),
+        );
         const events = wanted(all).slice(-limit);
         if (!options.follow && cluster.json) return showJson(context.terminal, events);
         await write(events, cluster, context);

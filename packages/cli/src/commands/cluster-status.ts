@@ -4,6 +4,7 @@ import { MissingRightError } from "../acls/missing-right.ts";
 import { damageNotice } from "../damage/damage-notice.ts";
 import { clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
+import { outageStatusText } from "./cluster-status-outage.ts";
 import { statusColumns, statusText } from "./cluster-status-text.ts";
 
 export function clusterStatusCommand(context: CommandContext): Command {
@@ -13,11 +14,13 @@ export function clusterStatusCommand(context: CommandContext): Command {
     .addHelpText("after", `\n${statusColumns}`)
     .action(async (options: { bootstrap?: string; timeout: string; json: boolean; exitCode: boolean }) => {
       const cluster = clusterOptions(options, context);
-      await withClient(cluster, async (ottla) => {
+      // The status has its own, fuller report of an outage.
+      await withClient({ ...cluster, explainsOutage: false }, async (ottla) => {
         const view = await fetchClusterView(ottla.admin(), { signal: context.signal });
         const status = summarizeCluster(view, Date.now());
         if (cluster.json)
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
+        else if (view.outage) await context.terminal.write(outageStatusText(view.outage, view));
         else await context.terminal.write(statusText(status, view) + damageNotice(view, options));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
         if (options.exitCode && status.healthy === null) throw healthUnknownError(view);

@@ -8,17 +8,25 @@ export interface CallOptions {
   /** For the command line, which reports a broker that is down within seconds but waits for a distant one. See `CallLimits.silenceMs`.
    * @internal */
   readonly silenceMs?: number;
+  /** The broker that must answer a call which any broker could answer. See `CallLimits.node`.
+   * @internal */
+  readonly atBroker?: number;
+  /** Makes a single attempt, to learn the state of a broker from its error.
+   * @internal */
+  readonly once?: boolean;
 }
 
 /** Validates the options of an admin call, and converts them for `Cluster.call`.
  * @throws OptionError when `timeoutMs` is out of range */
-export function callLimits({ timeoutMs, silenceMs, signal }: CallOptions): CallLimits {
+export function callLimits({ timeoutMs, silenceMs, signal, atBroker, once }: CallOptions): CallLimits {
   // The third argument of `wholeNumberOption` is the default value, which is never used here.
   return {
     timeoutMs:
       timeoutMs === undefined ? undefined : wholeNumberOption("timeoutMs", timeoutMs, timeoutMs, { min: 1, max: 86_400_000, unit: "ms" }),
     silenceMs,
     signal,
+    ...(atBroker !== undefined && { node: atBroker }),
+    ...(once !== undefined && { once }),
   };
 }
 

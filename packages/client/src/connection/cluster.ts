@@ -98,6 +98,8 @@ export class Cluster {
   connectionFailureCount = 0;
   /** While no broker can be reached, calls and records fail at this age, even if their own timeout is longer. */
   outageTimeoutMs = Number.POSITIVE_INFINITY;
+  /** An upper bound on {@link CallLimits.silenceMs} for every call, including those in progress. It is set while retries cannot succeed. */
+  maxSilenceMs = Number.POSITIVE_INFINITY;
   /** Called, perhaps repeatedly, once another cluster has taken the place of this one. Only a new client can use it. */
   onReplaced: (() => void) | null = null;
   readonly #options: ClusterOptions;
@@ -243,7 +245,8 @@ export class Cluster {
   /** Like {@link call}, for any method of a transport. */
   async retry<T>(name: string, limits: CallLimits, attemptOn: (transport: Transport, limits: AttemptLimits) => Promise<T>): Promise<T> {
     const { clock, random } = this.host;
-    const { timeoutMs = this.requestTimeoutMs, silenceMs = Number.POSITIVE_INFINITY, attemptMs = ATTEMPT_MS, node, once = false } = limits;
+    const { timeoutMs = this.requestTimeoutMs, attemptMs = ATTEMPT_MS, node, once = false } = limits;
+    const silenceMs = (): number => Math.min(limits.silenceMs ?? Number.POSITIVE_INFINITY, this.maxSilenceMs);
     // A child of the caller's signal, so that the listeners of many calls do not pile up on that signal.
     using child = createChildSignal(limits.signal);
     const { signal } = child;
@@ -253,7 +256,9 @@ export class Cluster {
     let connectedMs: number | null = null;
     const timeLeftMs = (): number => {
       const giveUpMs =
-        connectedMs === null ? Math.max(startedMs, this.#connections.advancedMs) + this.withRoundTrips(silenceMs) : connectedMs + silenceMs;
+        connectedMs === null
+          ? Math.max(startedMs, this.#connections.advancedMs) + this.withRoundTrips(silenceMs())
+          : connectedMs + silenceMs();
       return Math.min(untilMs, giveUpMs) - clock.monotonicMs();
     };
     let failure: ProtocolError | null = null;
@@ -263,7 +268,7 @@ export class Cluster {
       if (this.closing.aborted) throw new ClosedError(`call ${name}`, "this client");
       signal?.throwIfAborted();
       let leftMs = timeLeftMs();
-      if (leftMs <= 0) throw this.#timeoutError(name, clock.monotonicMs() < untilMs ? silenceMs : timeoutMs, failure);
+      if (leftMs <= 0) throw this.#timeoutError(name, clock.monotonicMs() < untilMs ? silenceMs() : timeoutMs, failure);
       const expired = limits.outlastsOutage ? null : this.expiredByOutage;
       if (expired !== null && startedMs <= expired.startedByMs) throw expired.error;
       let connection: BrokerConnection | undefined;

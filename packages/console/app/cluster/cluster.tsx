@@ -71,7 +71,10 @@ function kafkaAddresses({ endpoints }: ClusterNode): string[] {
   return endpoints.filter(({ listener }) => isKafkaListener(listener)).map(({ host, port }) => `${host}:${port}`);
 }
 
-function Nodes({ health: { cluster, brokers, silent }, samples }: { health: ClusterHealth; samples: readonly Sample[] }): JSX.Element {
+function Nodes({ health, samples }: { health: ClusterHealth; samples: readonly Sample[] }): JSX.Element {
+  const { cluster, brokers, silent, controllerOutage } = health;
+  // During an outage of the controllers, the active controller and the leaders are only the last known ones.
+  const isCurrent = controllerOutage === undefined;
   const title = useTarget().kind === "kafka" ? "Brokers" : "Nodes";
   const usage = new Map(brokers.map((broker) => [broker.nodeId, broker]));
   const number = (
@@ -107,14 +110,14 @@ function Nodes({ health: { cluster, brokers, silent }, samples }: { health: Clus
         <>
           {broker ? <a href={linkTo(["brokers", nodeId])}>Broker {nodeId}</a> : `Controller ${nodeId}`}
           <wbr />
-          {nodeId === cluster.controllerId ? <span class="badge controller-badge">active controller</span> : null}
+          {isCurrent && nodeId === cluster.controllerId ? <span class="badge controller-badge">active controller</span> : null}
         </>
       ),
     },
     { title: "State", cell: (node) => <NodeState node={node} isSilent={silent.includes(node.nodeId)} /> },
     ...addresses,
     ...optional("Rack", "rack"),
-    number("Leaders", (nodeId) => usage.get(nodeId)?.leads, count),
+    ...(isCurrent ? [number("Leaders", (nodeId) => usage.get(nodeId)?.leads, count)] : []),
     number("Replicas", (nodeId) => usage.get(nodeId)?.replicas, count),
     number("Records in/s", (nodeId) => ratesOf(samples, "recordsIn", nodeId).at(-1), count),
     number("Size", (nodeId) => usage.get(nodeId)?.sizeBytes, bytes),

@@ -1,4 +1,4 @@
-import type { ClusterHealth } from "@ottla/client";
+import type { ClusterHealth, ControllerOutage } from "@ottla/client";
 import type { JSX } from "preact";
 import { count, durationText, plural, timeText } from "../format.ts";
 import { useTarget } from "../target.ts";
@@ -50,8 +50,22 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
           ))}
         </ul>
       )}
-      <DownNodesFix health={health} />
+      {health.controllerOutage === undefined ? <DownNodesFix health={health} /> : <OutageAdvice outage={health.controllerOutage} />}
     </div>
+  );
+}
+
+function OutageAdvice({ outage }: { outage: ControllerOutage }): JSX.Element {
+  return (
+    <>
+      <p>
+        {outage.explanation} The console's view of the cluster is out of date: the leaders and in-sync replicas on its other pages are only
+        the last known ones.
+      </p>
+      {outage.nextSteps.map((step) => (
+        <p key={step}>{step}</p>
+      ))}
+    </>
   );
 }
 

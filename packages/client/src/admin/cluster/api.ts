@@ -288,6 +288,32 @@ export interface ClusterSummary {
   readonly troubles: readonly string[];
   /** What is changing, such as reassignments. These are no troubles. */
   readonly underWay: readonly string[];
+  /** Present while the broker that answered has lost the controllers. The counts of partitions and leaders are then out of date. */
+  readonly controllerOutage?: ControllerOutage;
+}
+
+/**
+ * The broker that has described the cluster has lost contact with the controllers, so its metadata is out of date. Leaders, in-sync
+ * replicas and everything that is counted from them are only the last that this broker knew.
+ */
+export interface ControllerOutage {
+  /**
+   * - `no-majority`: so many controllers do not answer that the others are no majority.
+   * - `no-leader`: a majority of the controllers answers, but has not elected an active controller.
+   * - `cut-off`: other brokers still have contact with the controllers.
+   * - `unknown`: no broker has contact, and the client cannot check the controllers, because they are not brokers or the protocol is Kafka's.
+   */
+  readonly cause: "no-majority" | "no-leader" | "cut-off" | "unknown";
+  /** The brokers that have answered the client. */
+  readonly answering: readonly number[];
+  /** The brokers that have not answered the client. Brokers that were fenced before the outage are not asked, and are in neither list. */
+  readonly notAnswering: readonly number[];
+  /** The cause in a few words, for people. */
+  readonly reason: string;
+  /** What is known about the cause and its effects, in whole sentences. */
+  readonly explanation: string;
+  /** What the operator should do, in order, in whole sentences. */
+  readonly nextSteps: readonly string[];
 }
 
 /** What `ottla cluster status` reports. */

@@ -1,5 +1,6 @@
 import type { TransactionListing } from "../transactions/api.ts";
 import type { BrokerUsage, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
+import { outageVerdict } from "./controller-outage.ts";
 import type { ClusterView } from "./health-view.ts";
 import { countTroubles, needsPreferredElection, partitionCountTexts, troubleTexts, withUnreadyLeader } from "./partition-trouble.ts";
 
@@ -100,6 +101,7 @@ export function summarizeCluster(
       ...(draining.length > 0 ? [`draining broker ${draining.join(", ")}`] : []),
       ...(imbalancePercent > 0 ? [`${imbalancePercent} % of leaderships are not on their preferred replica`] : []),
     ],
+    ...(view.outage && outageVerdict(view.outage)),
   };
 }
 

@@ -4,7 +4,8 @@ import type { Admin } from "../admin.ts";
 import { type CallOptions, withMaxSilence } from "../call-options.ts";
 import type { TopicDescription } from "../topics/api.ts";
 import type { TransactionListing } from "../transactions/api.ts";
-import type { BackupDescription, ClusterDescription, ClusterEvent, LogDirDescription, QuorumDescription } from "./api.ts";
+import type { BackupDescription, ClusterDescription, ClusterEvent, ControllerOutage, LogDirDescription, QuorumDescription } from "./api.ts";
+import { findControllerOutage } from "./find-outage.ts";
 
 interface BrokerDisk extends LogDirDescription {
   /** The broker refuses records while less than this is free; -1 on Kafka, which has no such limit. */
@@ -35,6 +36,8 @@ export interface ClusterView {
    */
   readonly mayDescribeNodes: boolean;
   readonly isKafka: boolean;
+  /** Left out unless `cluster` and `topics` are known to be out of date. */
+  readonly outage?: ControllerOutage;
 }
 
 type Details = Omit<ClusterView, "cluster" | "isKafka">;
@@ -53,9 +56,14 @@ export async function fetchClusterView(admin: Admin, options: CallOptions): Prom
   const [cluster, topics] = await Promise.all([admin.describeCluster(options), admin.describeTopics(undefined, options)]);
   const isKafka = cluster.metadataIndex < 0;
   const live = cluster.nodes.filter(({ broker, fenced }) => broker && !fenced).map(({ nodeId }) => nodeId);
-  const limits = withMaxSilence(options, isKafka ? KAFKA_PART_SILENCE_MS : PART_SILENCE_MS);
+  // Over Kafka's protocol the description of the cluster names a controller only if the quorum has just answered.
+  const earlyOutage = isKafka && cluster.controllerId >= 0 ? null : await findControllerOutage(admin, options, cluster);
+  const limits = withMaxSilence(options, isKafka && earlyOutage === null ? KAFKA_PART_SILENCE_MS : PART_SILENCE_MS);
   const details = await (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, limits);
-  return { cluster, isKafka, ...details };
+  // Brokers notice an outage only after some seconds, which may have passed while the details were awaited.
+  const outage =
+    earlyOutage ?? (details.quorum === null && details.mayDescribeNodes ? await findControllerOutage(admin, options, cluster) : null);
+  return { cluster, isKafka, ...details, ...(outage !== null && { outage }) };
 }
 
 async function ottlaDetails(

@@ -1,0 +1,49 @@
+import type { ClusterNode, ControllerOutage } from "@ottla/client";
+import type { ClusterView } from "@ottla/client/internal";
+import { nextStepsText } from "../controller-outage.ts";
+import { counted, formatBytes } from "../output/size.ts";
+import { table } from "../output/table.ts";
+
+/**
+ * Formats the output of `ottla cluster status` while the metadata is out of date. It leaves out leaders, in-sync replicas and the states of
+ * partitions, because only the controllers could confirm them.
+ */
+export function outageStatusText(outage: ControllerOutage, { cluster, topics, directories }: ClusterView): string {
+  const partitionCount = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
+  const nodes = table(
+    [
+      { title: "NODE", align: "right" },
+      { title: "ADDRESS" },
+      { title: "ROLES" },
+      { title: "STATE" },
+      { title: "RECORDS ON DISK", align: "right" },
+      { title: "DISK FREE", align: "right" },
+    ],
+    cluster.nodes.map((node) => {
+      const directory = directories.find(({ nodeId }) => nodeId === node.nodeId);
+      const address = node.broker ? node : node.endpoints[0];
+      return [
+        node.nodeId,
+        address ? `${address.host}:${address.port}` : null,
+        [...(node.voter ? ["controller"] : []), ...(node.broker ? ["broker"] : [])].join(","),
+        stateOf(node, outage),
+        directory ? formatBytes(directory.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)) : null,
+        directory ? formatBytes(directory.freeBytes) : null,
+      ];
+    }),
+  );
+  return [
+    `Unhealthy: ${outage.reason}\n`,
+    `${outage.explanation}\n`,
+    "This view of the cluster is out of date, so it does not show leaders, in-sync replicas or the states of partitions.\n\n",
+    `Cluster ${cluster.clusterId}, last known to have ${counted(topics.length, "topic")} and ${counted(partitionCount, "partition")}\n\n`,
+    `${nodes}\n`,
+    nextStepsText(outage),
+  ].join("");
+}
+
+function stateOf({ nodeId, broker }: ClusterNode, { answering, notAnswering }: ControllerOutage): string {
+  if (answering.includes(nodeId)) return "answering";
+  if (notAnswering.includes(nodeId)) return "not answering";
+  return broker ? "fenced before this outage" : "unknown: clients cannot reach controllers";
+}

@@ -1,0 +1,66 @@
+import { CLUSTER_RESOURCE } from "@ottla/protocol";
+import { delay } from "@ottla/runtime";
+import type { Cluster } from "../../connection/cluster.ts";
+import { missingRight } from "../access/missing-right.ts";
+import type { Admin } from "../admin.ts";
+import type { ControllerOutage } from "./api.ts";
+import { findControllerOutage } from "./find-outage.ts";
+
+const CHECK_INTERVAL_MS = 1_000;
+
+/**
+ * How long a call may fail or stay unanswered during an outage. While an election may be under way, or another broker can answer, a call
+ * keeps its whole timeout.
+ */
+const maxSilenceMsByCause: Readonly<Record<ControllerOutage["cause"], number>> = {
+  "no-majority": 2_000,
+  unknown: 4_000,
+  "no-leader": Number.POSITIVE_INFINITY,
+  "cut-off": Number.POSITIVE_INFINITY,
+};
+
+export interface OutageGuardOptions {
+  readonly signal: AbortSignal;
+  /** Called with the result of each check, which is null while the brokers have contact with the controllers. */
+  readonly onChecked: (outage: ControllerOutage | null) => void;
+}
+
+/**
+ * Runs `work`, which must only read, and checks before and during it whether the controllers are lost. While they are, all calls of the
+ * client end within seconds instead of retrying until their timeout, so that a command can show what it has got.
+ */
+export async function guardAgainstOutage<T>(
+  cluster: Cluster,
+  admin: Admin,
+  options: OutageGuardOptions,
+  work: () => Promise<T>,
+): Promise<T> {
+  if (!cluster.isOttla) return await work();
+  // The check needs this permission. Without it, each check would be logged as a denied request.
+  if ((await missingRight(admin, { resourceType: "cluster", resource: CLUSTER_RESOURCE }, options.signal)) !== null) return await work();
+  const ended = new AbortController();
+  const signal = AbortSignal.any([options.signal, ended.signal]);
+  const check = async (): Promise<void> => {
+    const outage = await findControllerOutage(admin, { signal });
+    cluster.maxSilenceMs = outage === null ? Number.POSITIVE_INFINITY : maxSilenceMsByCause[outage.cause];
+    options.onChecked(outage);
+  };
+  await check();
+  // Brokers notice an outage only after some seconds, so one that has just begun has passed the first check.
+  const watching = (async (): Promise<void> => {
+    try {
+      for (;;) {
+        await delay(cluster.host.clock, CHECK_INTERVAL_MS, signal);
+        await check();
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  })();
+  try {
+    return await Promise.race([work(), watching.then(() => new Promise<never>(() => {}))]);
+  } finally {
+    ended.abort();
+    cluster.maxSilenceMs = Number.POSITIVE_INFINITY;
+  }
+}

@@ -1,0 +1,106 @@
+import type { ControllerOutage, Ottla } from "@ottla/client";
+import { linkProfiles } from "@ottla/host";
+import { expect, test } from "vitest";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+
+const VOTERS = [1, 2, 3];
+
+/** Lists the events as the command does, and returns what the checks for an outage have found meanwhile. */
+async function guardedEvents(nodes: SimulatedNodes, ottla: Ottla): Promise<{ hasFailed: boolean; causes: string[]; tookMs: number }> {
+  const causes = new Set<string>();
+  const onChecked = (outage: ControllerOutage | null): void => void (outage && causes.add(outage.cause));
+  await nodes.clock.run(ottla.connect());
+  const startedMs = nodes.clock.monotonicMs();
+  const events = ottla.guardAgainstOutage({ signal: new AbortController().signal, onChecked }, () => ottla.admin().describeEvents());
+  const hasFailed = await nodes.clock.run(events.then(() => false).catch(() => true));
+  return { hasFailed, causes: [...causes], tookMs: nodes.clock.monotonicMs() - startedMs };
+}
+
+function cutLinks(nodes: SimulatedNodes, one: number, others: readonly number[]): void {
+  for (const other of others) {
+    nodes.host(one).network.setFault({ delayMs: 3_600_000 }, `node-${other}`);
+    nodes.host(other).network.setFault({ delayMs: 3_600_000 }, `node-${one}`);
+  }
+}
+
+test("right after two of three nodes have died, the health names the lost majority instead of outdated partitions", async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start(VOTERS);
+  const admin = nodes.client().admin();
+  await nodes.clock.run(admin.createTopic({ name: "orders", partitions: 3, replicationFactor: 3 }));
+  for (const nodeId of [2, 3]) nodes.kill(nodeId);
+  expect(await nodes.clock.run(admin.describeHealth())).toMatchObject({
+    healthy: false,
+    troubles: ["the controllers have lost their majority"],
+    partitions: 3,
+    silent: [2, 3],
+    controllerOutage: { cause: "no-majority", answering: [1], notAnswering: [2, 3] },
+  });
+  expect(nodes.warnings.filter((text) => text.includes("finds no active controller"))).toHaveLength(1);
+
+  await nodes.start([2, 3], VOTERS);
+  await nodes.clock.advance(10_000);
+  expect(await nodes.clock.run(admin.describeHealth())).not.toHaveProperty("controllerOutage");
+});
+
+test("over Kafka's protocol, which does not name the voters then, the health still reports the outage", async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start(VOTERS);
+  for (const nodeId of [2, 3]) nodes.kill(nodeId);
+  await nodes.clock.advance(5_000);
+  const { controllerOutage } = await nodes.clock.run(nodes.client("node-1:9092", { protocol: "kafka" }).admin().describeHealth());
+  expect(controllerOutage).toMatchObject({ cause: "unknown", answering: [1], notAnswering: [2, 3] });
+});
+
+test("with controllers that are not brokers, a read fails within seconds, and the health says which nodes to check", async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start(VOTERS, VOTERS, { "process.roles": "controller" });
+  await nodes.start([4], VOTERS, { "process.roles": "broker" });
+  for (const nodeId of [2, 3]) nodes.kill(nodeId);
+  const ottla = nodes.client("node-4:9093");
+  const { tookMs, ...outcome } = await guardedEvents(nodes, ottla);
+  expect(outcome).toEqual({ hasFailed: true, causes: ["unknown"] });
+  expect(tookMs).toBeLessThan(15_000);
+  const { controllerOutage } = await nodes.clock.run(ottla.admin().describeHealth());
+  expect(controllerOutage?.nextSteps[0]).toContain("Check the controllers on nodes 1, 2, 3");
+});
+
+test("a broker that is cut off from a working majority is reported as that, with the address of another broker", async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start(VOTERS);
+  cutLinks(nodes, 1, [2, 3]);
+  await nodes.clock.advance(10_000);
+  const { controllerOutage } = await nodes.clock.run(nodes.client().admin().describeHealth());
+  expect(controllerOutage).toMatchObject({ cause: "cut-off", nextSteps: [expect.stringContaining("-b node-2:9093"), expect.anything()] });
+});
+
+test("while all controllers run but cannot elect a leader, a read keeps its whole timeout", async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start(VOTERS);
+  cutLinks(nodes, 1, [2, 3]);
+  cutLinks(nodes, 2, [3]);
+  await nodes.clock.advance(10_000);
+  const { tookMs, ...outcome } = await guardedEvents(nodes, nodes.client());
+  expect(outcome).toEqual({ hasFailed: true, causes: ["no-leader"] });
+  expect(tookMs).toBeGreaterThanOrEqual(30_000);
+});
+
+const links = [["a nearby network", { roundTripMs: 0, bytesPerSecond: 1e9 }] as const, ...Object.entries(linkProfiles)];
+
+test.each(links)("an ordinary election is no outage, and a read waits for it, on %s", async (_, { roundTripMs, bytesPerSecond }) => {
+  await using nodes = new SimulatedNodes();
+  const fault = { delayMs: roundTripMs / 2, bytesPerSecond };
+  for (const one of VOTERS) {
+    nodes.program.network.setFault(fault, `node-${one}`);
+    for (const to of ["program", ...VOTERS.filter((other) => other !== one).map((other) => `node-${other}`)])
+      nodes.host(one).network.setFault(fault, to);
+  }
+  await nodes.start(VOTERS);
+  const { leaderId } = await nodes.clock.run(nodes.client().admin().describeQuorum());
+  const ottla = nodes.client(`node-${1 + (leaderId % 3)}:9093`);
+  expect(await guardedEvents(nodes, ottla)).toMatchObject({ hasFailed: false, causes: [] });
+  nodes.crash(leaderId);
+  const health = ottla.admin().describeHealth();
+  expect(await guardedEvents(nodes, ottla)).toMatchObject({ hasFailed: false, causes: [] });
+  expect(await nodes.clock.run(health)).not.toHaveProperty("controllerOutage");
+});
