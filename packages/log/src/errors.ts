@@ -23,10 +23,12 @@ export class LogDamagedError extends ProtocolError {
   /** Exclusive. */
   readonly until: number;
 
-  constructor(log: string, file: string, from: number, until: number) {
+  /** `hasBytes` is false if `file` does not exist, as for a gap that was copied from the leader. The message then leaves it out. */
+  constructor(log: string, { file, from, until, hasBytes }: { file: string; from: number; until: number; hasBytes: boolean }) {
+    const why = hasBytes ? `their bytes in ${file} are damaged` : "they are damaged, and this node has no file with their records";
     super(
       "KAFKA_STORAGE_ERROR",
-      `Cannot read offsets ${from} to ${until - 1} of log ${log}: their bytes in ${file} are damaged. Offsets before and after them can be read. ` +
+      `Cannot read offsets ${from} to ${until - 1} of log ${log}: ${why}. Offsets before and after them can be read. ` +
         "Run ottla cluster status for the next step",
       { details: { damagedOffsets: { fromOffset: from, untilOffset: until } } },
     );

@@ -67,7 +67,7 @@ export class ProducerSnapshotFiles {
     for (const { producerId, firstOffset } of gap.accepted ? producers.transactionsOpenBefore(gap.from) : [])
       this.#logger.error(
         { log: log.name, producerId, firstOffset },
-        `The transaction ${log.name}:${firstOffset} is open where offsets were given up, and gets its producer's next outcome. If an earlier release gave them up, check that with ottla recover`,
+        `The transaction ${log.name}:${firstOffset} is open where offsets were given up, and gets its producer's next outcome. That outcome is correct if this release of Ottla gave up the offsets. If an earlier release did, stop this node and check the outcome with ottla recover`,
       );
   }
 

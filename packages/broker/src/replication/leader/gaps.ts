@@ -37,7 +37,7 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
 function mayExistOnOtherReplica(partition: string, { from, until, file }: LogDamagedError, leader: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Offsets ${from} to ${until - 1} of ${partition} are damaged at its leader, broker ${leader} (${file}), and another of its replicas may have them: ` +
-      `these offsets can be skipped as lost only once that replica is in sync again, or the partition is reassigned to other brokers`,
+    `Offsets ${from} to ${until - 1} of ${partition} are damaged at its leader, broker ${leader} (${file}), and another of its replicas may have them. ` +
+      `Followers cannot continue past these offsets until that replica is in sync again, or is removed from the partition`,
   );
 }
