@@ -52,6 +52,23 @@ test("over Kafka's protocol, which does not name the voters then, the health sti
   expect(controllerOutage).toMatchObject({ cause: "unknown", answering: [1], notAnswering: [2, 3] });
 });
 
+test.each(["node-1:9093", "node-1:9092"])(
+  "the first read after the leaders have died gets the last known topics from %s",
+  async (address) => {
+    await using nodes = new SimulatedNodes();
+    await nodes.start(VOTERS);
+    const creator = nodes.client();
+    await nodes.clock.run(creator.admin().createTopic({ name: "orders", partitions: 3, replicationFactor: 3 }));
+    await nodes.clock.run(creator.close());
+    for (const nodeId of [2, 3]) nodes.kill(nodeId);
+    await nodes.clock.advance(5_000);
+    const ottla = nodes.client(address);
+    await nodes.clock.run(ottla.connect());
+    const options = { signal: new AbortController().signal, onChecked: (): void => {} };
+    expect(await nodes.clock.run(ottla.guardAgainstOutage(options, () => ottla.admin().listTopics()))).toEqual(["orders"]);
+  },
+);
+
 test("with controllers that are not brokers, a read fails within seconds, and the health says which nodes to check", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS, VOTERS, { "process.roles": "controller" });

@@ -9,15 +9,10 @@ import { findControllerOutage } from "./find-outage.ts";
 const CHECK_INTERVAL_MS = 1_000;
 
 /**
- * How long a call may fail or stay unanswered during an outage. While an election may be under way, or another broker can answer, a call
- * keeps its whole timeout.
+ * How long a call may fail or stay unanswered during an outage. A broker delays its metadata for up to 2 s when it finds that a leader has
+ * died, so this must be well above that.
  */
-const maxSilenceMsByCause: Readonly<Record<ControllerOutage["cause"], number>> = {
-  "no-majority": 2_000,
-  unknown: 4_000,
-  "no-leader": Number.POSITIVE_INFINITY,
-  "cut-off": Number.POSITIVE_INFINITY,
-};
+const OUTAGE_SILENCE_MS = 4_000;
 
 export interface OutageGuardOptions {
   readonly signal: AbortSignal;
@@ -42,7 +37,9 @@ export async function guardAgainstOutage<T>(
   const signal = AbortSignal.any([options.signal, ended.signal]);
   const check = async (): Promise<void> => {
     const outage = await findControllerOutage(admin, { signal });
-    cluster.maxSilenceMs = outage === null ? Number.POSITIVE_INFINITY : maxSilenceMsByCause[outage.cause];
+    // While an election may be under way, or another broker can answer, a call keeps its whole timeout.
+    const isRetryingFutile = outage?.cause === "no-majority" || outage?.cause === "unknown";
+    cluster.maxSilenceMs = isRetryingFutile ? cluster.withRoundTrips(OUTAGE_SILENCE_MS) : Number.POSITIVE_INFINITY;
     options.onChecked(outage);
   };
   await check();
