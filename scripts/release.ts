@@ -7,17 +7,18 @@ import { parseArgs } from "node:util";
 import { claimName, PLACEHOLDER_VERSION } from "./release/claim-name.ts";
 import { type Release, releaseEdits } from "./release/edits.ts";
 import { Git } from "./release/git.ts";
-import { publish } from "./release/publish.ts";
+import { publish, requireNeverUnpublished } from "./release/publish.ts";
 import { Registry } from "./release/registry.ts";
 import { type RepositoryField, webAddress } from "./release/repository.ts";
-import { checkTag, checkVersion } from "./release/versions.ts";
+import { distTag } from "./release/tags.ts";
+import { checkVersion, dropInVersion, isPrerelease } from "./release/versions.ts";
 import { npm } from "./support/npm.ts";
 import { type PublicPackage, publicPackages } from "./support/public-packages.ts";
 
 const USAGE = `npm run release -- VERSION --repository URL   sets the version, checks, commits, tags and publishes
 npm run release -- --as-is --registry URL     publishes this checkout as it is, for a registry of your own
   --registry URL                by default the one that npm uses
-  --tag NAME                    npm's dist-tag; a prerelease needs one
+  --tag NAME                    npm's dist-tag; by default latest, except for a prerelease or an older line
   --command-package @ottla/cli  if the registry refuses the name ottla
   --no-publish                  stops after the git tag, for the workflow to publish
   --dry-run                     says what it would do
@@ -30,7 +31,7 @@ const current: { version: string; repository?: RepositoryField; config?: { comma
 );
 const scratch = mkdtempSync(join(tmpdir(), "ottla-release-"));
 try {
-  run(readOptions());
+  await run(readOptions());
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exitCode = 1;
@@ -85,13 +86,20 @@ function readOptions(): Options {
   };
 }
 
-function run(options: Options): void {
-  const { release, registry, tag, isDryRun, steps } = options;
+async function run(options: Options): Promise<void> {
+  const { release, registry, commandPackage, isDryRun, steps } = options;
   const version = release?.version ?? current.version;
-  checkTag(version, tag);
-  console.log(`${isDryRun ? "Would release" : "Releasing"} ${version} to ${registry.url}`);
+  const tag = distTag(version, registry.latestVersion(), options.tag);
+  console.log(`${isDryRun ? "Would release" : "Releasing"} ${version} to ${registry.url} with the dist-tag ${tag}`);
+  await requireNeverUnpublished(
+    registry,
+    publicPackages().map(({ manifest: { name } }) => ({
+      name: name === "ottla" ? commandPackage : name,
+      version: name === "@ottla/kafkajs" ? dropInVersion(version) : version,
+    })),
+  );
   if (release !== null) {
-    const { edits, isTagged } = plan(release, options);
+    const { edits, isTagged } = plan(release, registry, tag);
     if (isDryRun && !isTagged)
       return console.log(`Would change ${edits.size} files, tag v${version} and publish ${publicPackages().length} packages`);
     // Also with a tag, which may be from a rehearsal with another registry.
@@ -100,19 +108,21 @@ function run(options: Options): void {
     if (!isTagged) commitAndTag(release, edits, steps);
     else if (steps.publish) build(steps);
   } else build(steps);
-  if (steps.publish) publish(publicPackages(), { ...options, scratch });
+  if (steps.publish) await publish(publicPackages(), { ...options, tag, scratch });
   if (release === null || isDryRun) return;
-  // The workflow would try to publish what npm has accepted, but does not list yet.
+  // The workflow would try to publish what npm has accepted but does not list yet, and it may lack the permission.
   const when = steps.publish ? `When "npm view ${release.commandPackage}@${version}" shows it, which may take minutes,` : "Now";
   console.log(`Done. ${when} run on your branch: git push --follow-tags`);
 }
 
 /** Finds what can be wrong before anything is changed. */
-function plan(release: Release, { registry, tag }: Options): { edits: Map<string, string>; isTagged: boolean } {
+function plan(release: Release, registry: Registry, tag: string): { edits: Map<string, string>; isTagged: boolean } {
   const { version, commandPackage } = release;
   git.requireClean();
-  if ((tag ?? "latest") !== "latest" && (registry.find(commandPackage)?.version ?? PLACEHOLDER_VERSION) === PLACEHOLDER_VERSION)
-    throw new Error(`The first release needs --tag latest, or "npx ${commandPackage}" would find only the empty ${PLACEHOLDER_VERSION}`);
+  if (tag !== "latest" && (registry.find(`${commandPackage}@latest`)?.version ?? PLACEHOLDER_VERSION) === PLACEHOLDER_VERSION) {
+    const needed = isPrerelease(version) ? "cannot be a prerelease" : "needs --tag latest";
+    throw new Error(`The first release ${needed}, or "npx ${commandPackage}" would find only the empty ${PLACEHOLDER_VERSION}`);
+  }
   const isTagged = git.hasTagAtHead(`v${version}`);
   const edits = releaseEdits(root, git.files(), release, current.repository && webAddress(current.repository.url));
   if (isTagged && edits.size === 0) return { edits, isTagged };

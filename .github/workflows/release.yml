@@ -12,10 +12,11 @@ concurrency: release
 jobs:
   packages:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45
     permissions:
       contents: read
-      # For npm's trusted publishing, which needs no token, and for provenance.
+      # For npm's trusted publishing, which needs no token. npm then adds provenance by itself if the repository is public.
+      # Do not ask for provenance: the registry rejects it from a private repository.
       id-token: write
     steps:
       - uses: actions/checkout@v5
@@ -24,21 +25,25 @@ jobs:
           node-version: "24"
           package-manager-cache: false
       - run: npm ci
-      - run: npm run release -- "${GITHUB_REF_NAME#v}" --registry https://registry.npmjs.org --tag "$DIST_TAG"
-        env:
-          DIST_TAG: ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
-          NPM_CONFIG_PROVENANCE: "true"
+      # The command chooses the dist-tag: scripts/release/tags.ts.
+      - run: npm run release -- "${GITHUB_REF_NAME#v}" --registry https://registry.npmjs.org
 
+  # Each architecture is built on a runner of its own, because Node.js can crash under QEMU.
   image:
     needs: packages
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { arch: amd64, runner: ubuntu-24.04 }
+          - { arch: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
     permissions:
       contents: read
       packages: write
     steps:
       - uses: actions/checkout@v5
-      - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - uses: docker/login-action@v3
         with:
@@ -49,12 +54,43 @@ jobs:
         uses: docker/metadata-action@v5
         with:
           images: ghcr.io/${{ github.repository }}
+          # By default, this action would add `latest` to every version that is not a prerelease.
+          flavor: latest=false
           tags: type=semver,pattern={{version}}
       - uses: docker/build-push-action@v6
         with:
           context: .
-          platforms: linux/amd64,linux/arm64
+          platforms: linux/${{ matrix.arch }}
           push: true
-          provenance: mode=max
-          tags: ${{ steps.names.outputs.tags }}
+          tags: ${{ steps.names.outputs.tags }}-${{ matrix.arch }}
           labels: ${{ steps.names.outputs.labels }}
+
+  # Joins both images under the tags that users pull. The tags are chosen here, so that repeating this job after a newer release
+  # does not move `latest` back.
+  manifest:
+    needs: image
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "24"
+          package-manager-cache: false
+      - uses: docker/setup-buildx-action@v3
+      - uses: docker/login-action@v3
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - name: Join the images
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}"
+          version="${GITHUB_REF_NAME#v}"
+          tags=$(node scripts/image-tags.ts "$version" https://registry.npmjs.org)
+          for tag in $tags; do
+            docker buildx imagetools create --tag "$image:$tag" "$image:$version-amd64" "$image:$version-arm64"
+          done

@@ -31,7 +31,7 @@ export function claimName(registry: Registry, release: Release, description: str
   writeFileSync(join(directory, "README.md"), `This version is empty. It holds the name for [Ottla](${release.repository}).\n`);
   pack([directory], scratch);
   const result = registry.publish(join(scratch, tarballOf(manifest)), undefined);
-  if (result === "published" || result === "exists") return;
+  if (result === "published" || result === "version-used") return;
   const fix = result === "name-refused" ? FALLBACK : fixOf(result);
   throw new Error(`${registry.url} did not accept ${name}. Nothing was published. ${fix}`);
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { releaseEdits } from "./edits.ts";
 import { webAddress } from "./repository.ts";
-import { checkTag, checkVersion, dropInVersion } from "./versions.ts";
+import { checkVersion, dropInVersion } from "./versions.ts";
 
 const release = { version: "1.2.3", repository: "https://example.org/team/ottla", commandPackage: "ottla" };
 
@@ -60,12 +60,6 @@ test("a repository's address is checked, and a wrong one can be corrected", () =
     expect(() => webAddress(`https://${wrong}`), wrong).toThrow("must be the repository's web address");
   const typo = "https://example.org/taem/ottla";
   expect(edited("README.md", `git clone ${typo} ottla`, {}, typo)).toBe(`git clone ${release.repository} ottla`);
-});
-
-test("a prerelease is published only with a tag", () => {
-  expect(() => checkTag("0.2.0-beta.1", undefined)).toThrow("0.2.0-beta.1 is a prerelease");
-  expect(() => checkTag("0.2.0-beta.1", "next")).not.toThrow();
-  expect(() => checkTag("0.2.0", undefined)).not.toThrow();
 });
 
 test("versions only rise, and that of the drop-in with them", () => {

@@ -1,20 +1,36 @@
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pack, packWith } from "../support/npm.ts";
-import { type PublicPackage, tarballOf } from "../support/public-packages.ts";
+import { type Manifest, type PublicPackage, tarballOf } from "../support/public-packages.ts";
 import { fixOf, isSameTarball, type Registry } from "./registry.ts";
+
+/** npm may take minutes to list a version that it has accepted. */
+const LISTING = { timeoutMs: 900_000, pauseMs: 5000 };
+const NEW_VERSION = "npm never accepts an unpublished version again, and all packages share one version, so release a higher version.";
 
 export interface PublishOptions {
   readonly registry: Registry;
   readonly commandPackage: string;
   /** npm's dist-tag. */
-  readonly tag: string | undefined;
+  readonly tag: string;
   readonly isDryRun: boolean;
   /** A temporary directory. */
   readonly scratch: string;
+  /** How long to wait for the registry to list a version that it rejects as already published, and how long to pause between requests. */
+  readonly listing?: typeof LISTING;
+}
+
+/** @throws Error if the registry will reject one of these versions because it was unpublished */
+export async function requireNeverUnpublished(registry: Registry, manifests: readonly Manifest[]): Promise<void> {
+  const answers = await Promise.all(manifests.map(({ name, version }) => registry.wasUnpublished(name, version)));
+  const ids = manifests.filter((_, at) => answers[at]).map(({ name, version }) => `${name}@${version}`);
+  if (ids.length > 0)
+    throw new Error(`Unpublished from ${registry.url}: ${ids.join(", ")}. This run has published nothing. ${NEW_VERSION}`);
 }
 
 /** Publishes the built packages that the registry lacks, in their order. */
-export function publish(packages: readonly PublicPackage[], { registry, commandPackage, tag, isDryRun, scratch }: PublishOptions): void {
+export async function publish(packages: readonly PublicPackage[], options: PublishOptions): Promise<void> {
+  const { registry, commandPackage, tag, isDryRun, scratch, listing = LISTING } = options;
   const isRenamed = ({ manifest }: PublicPackage): boolean => manifest.name === "ottla" && commandPackage !== "ottla";
   const manifests = packages.map((each) => (isRenamed(each) ? { ...each.manifest, name: commandPackage } : each.manifest));
   const directories = packages.filter((each) => !isRenamed(each)).map(({ directory }) => directory);
@@ -32,11 +48,28 @@ export function publish(packages: readonly PublicPackage[], { registry, commandP
     } else if (isDryRun) console.log(`Would publish ${id}`);
     else {
       const result = registry.publish(tarball, tag);
-      if (result === "exists") console.log(`Skipped ${id}: already published, but not listed yet`);
-      if (result === "published" || result === "exists") continue;
-      throw new Error(
-        `Could not publish ${id}, after ${done} of ${manifests.length} packages. ${fixOf(result)} Then run the same command again: it skips what is already published.`,
+      if (result === "published") continue;
+      const failure = `Could not publish ${id}, after ${done} of ${manifests.length} packages.`;
+      if (result !== "version-used")
+        throw new Error(`${failure} ${fixOf(result)} Then run the same command again: it skips what is already published.`);
+      // The remaining packages may depend on this one, so they wait until it is known to be installable.
+      console.log(
+        `The registry says that ${id} was published before. Waiting up to ${listing.timeoutMs / 60_000} minutes until it is listed.`,
       );
+      if (!(await becomesListed(registry, id, listing)))
+        throw new Error(
+          `${failure} The registry rejects this version as already published, but does not list it. If you have just published it, run the same command again when "npm view ${id}" shows it. Otherwise it was unpublished. ${NEW_VERSION}`,
+        );
+      console.log(`Skipped ${id}: already published`);
     }
   }
+}
+
+async function becomesListed(registry: Registry, id: string, { timeoutMs, pauseMs }: typeof LISTING): Promise<boolean> {
+  const deadlineMs = performance.now() + timeoutMs;
+  while (registry.find(id) === null) {
+    if (performance.now() >= deadlineMs) return false;
+    await sleep(pauseMs);
+  }
+  return true;
 }

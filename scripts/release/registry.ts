@@ -12,7 +12,17 @@ export interface PublishedVersion {
 }
 
 type PublishFailure = "rate-limited" | "name-refused" | "forbidden" | "failed";
-export type PublishResult = "published" | "exists" | PublishFailure;
+/** `version-used` means that the version was published before. The registry says the same if the version has been unpublished since. */
+export type PublishResult = "published" | "version-used" | PublishFailure;
+
+/** What a registry keeps about a package: https://github.com/npm/registry/blob/main/docs/responses/package-metadata.md */
+interface PackageDocument {
+  readonly versions?: Readonly<Record<string, unknown>>;
+  /** When each version was published. If the whole package was unpublished, `unpublished` names the versions that it had. */
+  readonly time?: Readonly<Record<string, unknown>> & { readonly unpublished?: { readonly versions?: readonly string[] } };
+}
+
+const DOCUMENT_TIMEOUT_MS = 30_000;
 
 /** An npm registry, through the `npm` command and so with the user's login. */
 export class Registry {
@@ -40,6 +50,27 @@ export class Registry {
     throw new Error(`Could not ask ${this.url} for ${id}: ${answer?.error.summary ?? "npm view failed"}`);
   }
 
+  /** The version that `npm install` gets, or null before the first release. It asks for the package that a release publishes first. */
+  latestVersion(): string | null {
+    return this.find("@ottla/runtime@latest")?.version ?? null;
+  }
+
+  /**
+   * Whether the registry remembers a version that it no longer offers. `npm view` hides the versions of a package that was unpublished
+   * as a whole, so this method sends its own request, without the user's login and proxy.
+   * @returns false also if that request fails. The registry then rejects such a version when it is published.
+   */
+  async wasUnpublished(name: string, version: string): Promise<boolean> {
+    const url = `${this.url.replace(/\/$/, "")}/${name.replace("/", "%2f")}`;
+    try {
+      const response = await fetch(url, { signal: AbortSignal.timeout(DOCUMENT_TIMEOUT_MS) });
+      const { versions = {}, time = {} } = (await response.json()) as PackageDocument;
+      return !(version in versions) && (version in time || time.unpublished?.versions?.includes(version) === true);
+    } catch {
+      return false;
+    }
+  }
+
   /** Prints npm's errors. */
   publish(tarball: string, tag: string | undefined): PublishResult {
     const args = [
@@ -52,8 +83,8 @@ export class Registry {
     ];
     // With the terminal, npm can ask for a one-time password.
     const { succeeded, stderr } = npm(args, { stdio: ["inherit", "inherit", "pipe"] });
-    // A version that was published a moment ago may not be listed yet. E409 alone proves nothing: npm also gives it when it fails to save.
-    if (/cannot publish over|EPUBLISHCONFLICT/i.test(stderr)) return "exists";
+    // E409 alone proves nothing: npm also gives it when it fails to save.
+    if (/cannot publish over|EPUBLISHCONFLICT/i.test(stderr)) return "version-used";
     process.stderr.write(stderr);
     if (succeeded) return "published";
     // npm's error codes are the registry's HTTP status after an E. It hides a lack of rights behind 404.

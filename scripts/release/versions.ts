@@ -16,18 +16,19 @@ function parseVersion(text: string): Version {
 
 /** @throws Error unless `next` is a version, and not below `current`. Prereleases of one version are not compared. */
 export function checkVersion(next: string, current: string): void {
-  const [to, from] = [parseVersion(next), parseVersion(current)];
-  if ((to.major - from.major || to.minor - from.minor || to.patch - from.patch) < 0)
-    throw new Error(`Cannot release ${next}: this checkout is at ${current} already`);
+  if (isBelow(next, current)) throw new Error(`Cannot release ${next}: this checkout is at ${current} already`);
 }
 
-/**
- * Without a dist-tag, npm 10 publishes a prerelease as `latest`, which every `npm install` then gets. npm 11 refuses, but only when it
- * publishes.
- */
-export function checkTag(version: string, tag: string | undefined): void {
-  if (isPrerelease(version) && tag === undefined)
-    throw new Error(`${version} is a prerelease, so it needs a tag. Add --tag next, for example.`);
+/** Compares only the three numbers, so a prerelease counts as its final version. */
+export function isBelow(version: string, other: string): boolean {
+  const [left, right] = [parseVersion(version), parseVersion(other)];
+  return (left.major - right.major || left.minor - right.minor || left.patch - right.patch) < 0;
+}
+
+/** The major and minor version, such as 0.2. */
+export function lineOf(version: string): string {
+  const { major, minor } = parseVersion(version);
+  return `${major}.${minor}`;
 }
 
 export function isPrerelease(version: string): boolean {
