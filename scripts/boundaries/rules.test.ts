@@ -64,6 +64,18 @@ test("a dependency that is imported but not declared, or declared but not import
   ]);
 });
 
+test("a package that only the bundle of the command contains must be a development dependency of ottla", () => {
+  const sources = new Map([
+    ["packages/cli/src/index.ts", 'export * from "@ottla/client";'],
+    ["packages/cli/src/main.ts", 'import { x } from "@ottla/mirror";'],
+  ]);
+  const command = { ...pack("ottla", {}), directory: "packages/cli", sources, references: ["../client", "../mirror"] };
+  expect(violations({ ...command, dependencies: ["@ottla/client"], devDependencies: ["@ottla/mirror"] })).toEqual([]);
+  expect(violations({ ...command, dependencies: ["@ottla/client", "@ottla/mirror"] })).toEqual([
+    "packages/cli/package.json: depends on @ottla/mirror, which packages/cli/src/index.ts does not import",
+  ]);
+});
+
 test("the compiler's references follow the dependencies", () => {
   const log = pack(
     "@ottla/log",

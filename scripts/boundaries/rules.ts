@@ -92,6 +92,12 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
 /** The native addons, which the bundle of the command cannot contain, so that they must be installed beside it. */
 const besideTheBundle: readonly string[] = ["classic-level", "@node-rs/crc32", "snappy", "lz4-napi", "@mongodb-js/zstd"];
 
+/**
+ * The only source of the package `ottla` that loads other packages. All other sources go into the bundle of the command together with
+ * what they import, so those imports are development dependencies, which users do not install.
+ */
+const COMMAND_LIBRARY = "packages/cli/src/index.ts";
+
 /** The build copies this into the package that imports it, where it is only a development dependency. */
 const CONTAINED = "@grpc/grpc-js";
 
@@ -106,7 +112,7 @@ export interface PackageFiles {
   readonly directory: string;
   readonly dependencies: readonly string[];
   readonly optionalDependencies: readonly string[];
-  /** The dependencies of its tests. */
+  /** The dependencies of its tests, and those that the build copies into it. */
   readonly devDependencies: readonly string[];
   /** Directories of tsconfig.json's references. */
   readonly references: readonly string[];
@@ -126,13 +132,14 @@ export function violations(pack: PackageFiles): string[] {
     const names = importedNames(source);
     // A suite that several tests share imports vitest too.
     const isTest = /\.test([.-]kit)?\.ts$/.test(file) || names.includes("vitest");
+    const isBundled = pack.name === "ottla" && file !== COMMAND_LIBRARY;
     for (const name of names) {
       // The file of a thread is built by itself, and would have a copy of what it imports by path.
       if (name === pack.name && file.endsWith("-worker.ts")) continue;
       const reason = forbidden(file, name, pack, allowed, isTest);
       if (reason !== null) found.push(`${file}: imports "${name}": ${reason}`);
       if (name.startsWith(".") || name.startsWith("node:")) continue;
-      if (!isTest && name !== CONTAINED) used.add(packageOf(name));
+      if (!isTest && !isBundled && name !== CONTAINED) used.add(packageOf(name));
       else if (!declared.has(packageOf(name)) && !testTools.has(name) && !pack.devDependencies.includes(packageOf(name)))
         found.push(`${file}: imports "${name}", which ${pack.directory}/package.json does not depend on`);
     }
@@ -141,7 +148,9 @@ export function violations(pack: PackageFiles): string[] {
     if (!declared.has(name)) found.push(`${pack.directory}/package.json: lacks the dependency ${name}, which its sources import`);
   for (const name of declared) {
     if (!used.has(name) && !(pack.name === "ottla" && besideTheBundle.includes(name)))
-      found.push(`${pack.directory}/package.json: depends on ${name}, which none of its sources imports`);
+      found.push(
+        `${pack.directory}/package.json: depends on ${name}, which ${pack.name === "ottla" ? `${COMMAND_LIBRARY} does not import` : "none of its sources imports"}`,
+      );
   }
   return [...found, ...wrongReferences(pack)];
 }
@@ -166,7 +175,8 @@ function forbidden(file: string, name: string, pack: PackageFiles, allowed: read
 
 /** The compiler builds what package.json names, no more and no less. */
 function wrongReferences(pack: PackageFiles): string[] {
-  const needed = pack.dependencies.filter((name) => permitted.has(name)).map((name) => `../${name.replace("@ottla/", "")}`);
+  const compiled = pack.name === "ottla" ? [...pack.dependencies, ...pack.devDependencies] : pack.dependencies;
+  const needed = compiled.filter((name) => permitted.has(name)).map((name) => `../${name.replace("@ottla/", "")}`);
   const missing = needed.filter((reference) => !pack.references.includes(reference));
   const surplus = pack.references.filter((reference) => !needed.includes(reference));
   return [

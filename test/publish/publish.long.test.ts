@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -133,6 +133,27 @@ describe.concurrent("from the registry", () => {
       await expect(runWith({ ...login, tls: true }), name).rejects.toThrow("signed by an authority that is not trusted here");
       await expect(runWith({ ...login, tls: { ca, serverName: "other" } }), name).rejects.toThrow("certificate is for other host names");
     }
+  });
+
+  test("ottla alone installs nothing that only its bundle needs, and its commands and its library work", async () => {
+    const project = await emptyProject("module");
+    // Without hoisting, a package finds only the dependencies that it declares.
+    await run([...tools.pnpm, "add", "--config.hoist=false", "ottla"], project);
+    const installed = await readdir(join(project.cwd, "node_modules/.pnpm"));
+    expect(installed.filter((name) => /testbed|certificates|mirror|x509|commander|jsonc/.test(name))).toEqual([]);
+    const ottla: Command = [process.execPath, "node_modules/ottla/bin/ottla.cjs"];
+    await run([...ottla, "cert", "create", "--client", "billing"], project);
+    expect(await run([...ottla, "cert", "list"], project)).toContain("billing");
+    expect(await run([...ottla, "test", "--topic", "orders", "--", ...ottla, "topic", "list"], project)).toContain("orders");
+    const program = `import { Node, Ottla } from "ottla";
+      const node = await Node.start({ config: { "data.dir": "data", "grpc.listeners": "127.0.0.1:0", "http.listeners": "" } });
+      const ottla = new Ottla({ bootstrap: node.bootstrap });
+      await ottla.connect();
+      await ottla.close();
+      await node.close();
+      console.log("connected");`;
+    await writeFile(join(project.cwd, "embedded.js"), program);
+    expect(await run([process.execPath, "embedded.js"], project)).toBe("connected\n");
   });
 
   test("the client alone brings no LevelDB", async () => {
