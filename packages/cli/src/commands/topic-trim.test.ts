@@ -47,7 +47,7 @@ async function startOf(cluster: Cluster, topic: string): Promise<number | undefi
   return listed?.offset;
 }
 
-describe("topic trim", () => {
+describe("topic trim", { tags: "slow" }, () => {
   test("a dry run within the active segment says that nothing is freed, names the trim that frees it, and deletes nothing", async () => {
     await createFilled("active", 5);
     const { code, output } = await ottla(node, "topic trim active --before 4 --dry-run");
@@ -120,7 +120,7 @@ describe("topic trim", () => {
   });
 });
 
-describe("topic alter", () => {
+describe("topic alter", { tags: "slow" }, () => {
   test("a retention.ms that only part of the active segment exceeds is said to free nothing", async () => {
     await createFilled("mixed", 4, {}, Date.now() - DAY_MS);
     await fill(node, "mixed", 1);
@@ -152,37 +152,41 @@ describe("topic alter", () => {
   });
 });
 
-test("on a full disk, the status names the largest topic, and a terminal is asked before a trim that leaves the disk full", async () => {
-  // The disk in memory has 2^40 bytes.
-  const minFreeBytes = 2 ** 40 - 12 * KIB * KIB;
-  await using full = await TestNode.start({ "log.min.free.bytes": String(minFreeBytes) });
-  const admin = full.ottla.admin();
-  await admin.createTopics([{ name: "large" }, { name: "little" }]);
-  await fill(full, "little", 1);
-  while ((await admin.describeLogDirs()).every(({ freeBytes }) => freeBytes >= minFreeBytes)) await fill(full, "large", 1);
-  const { output } = await ottla(full, "cluster status");
-  expect(output).toMatch(/The disk of broker 1 .* is full.*\n.*The largest topics on broker 1: large \(.*\), little \(/);
-  expect(output).toContain("ottla topic trim large --before end --dry-run\n");
+test(
+  "on a full disk, the status names the largest topic, and a terminal is asked before a trim that leaves the disk full",
+  { tags: "slow" },
+  async () => {
+    // The disk in memory has 2^40 bytes.
+    const minFreeBytes = 2 ** 40 - 12 * KIB * KIB;
+    await using full = await TestNode.start({ "log.min.free.bytes": String(minFreeBytes) });
+    const admin = full.ottla.admin();
+    await admin.createTopics([{ name: "large" }, { name: "little" }]);
+    await fill(full, "little", 1);
+    while ((await admin.describeLogDirs()).every(({ freeBytes }) => freeBytes >= minFreeBytes)) await fill(full, "large", 1);
+    const { output } = await ottla(full, "cluster status");
+    expect(output).toMatch(/The disk of broker 1 .* is full.*\n.*The largest topics on broker 1: large \(.*\), little \(/);
+    expect(output).toContain("ottla topic trim large --before end --dry-run\n");
 
-  const questions: string[] = [];
-  const ask = async (question: string): Promise<string> => (questions.push(question), "n");
-  const terminal = { interactive: false, showsOutput: true, write: async () => {}, error: () => {}, ask };
-  const trim = (...flags: string[]): Promise<number> =>
-    run(["topic", "trim", "large", ...flags], {
-      terminal,
-      env: { OTTLA_BOOTSTRAP: full.bootstrap.join() },
-      signal: new AbortController().signal,
-    });
-  await trim("--before", "1");
-  expect([questions.length, await startOf(full, "large")]).toEqual([1, 0]);
-  await trim("--before", "1", "--execute");
-  expect([questions.length, await startOf(full, "large")]).toEqual([1, 1]);
-  await trim("--before", "end");
-  expect([questions.length, await sizeOf(full, "large")]).toEqual([1, 0]);
-  expect((await ottla(full, "cluster status")).output).not.toContain("is full");
-});
+    const questions: string[] = [];
+    const ask = async (question: string): Promise<string> => (questions.push(question), "n");
+    const terminal = { interactive: false, showsOutput: true, write: async () => {}, error: () => {}, ask };
+    const trim = (...flags: string[]): Promise<number> =>
+      run(["topic", "trim", "large", ...flags], {
+        terminal,
+        env: { OTTLA_BOOTSTRAP: full.bootstrap.join() },
+        signal: new AbortController().signal,
+      });
+    await trim("--before", "1");
+    expect([questions.length, await startOf(full, "large")]).toEqual([1, 0]);
+    await trim("--before", "1", "--execute");
+    expect([questions.length, await startOf(full, "large")]).toEqual([1, 1]);
+    await trim("--before", "end");
+    expect([questions.length, await sizeOf(full, "large")]).toEqual([1, 0]);
+    expect((await ottla(full, "cluster status")).output).not.toContain("is full");
+  },
+);
 
-test("topic list sums the sizes of all replicas, and says so if a broker is missing from the sum", async () => {
+test("topic list sums the sizes of all replicas, and says so if a broker is missing from the sum", { tags: "slow" }, async () => {
   await using cluster = await BrokerCluster.start(3, {});
   await cluster.ottla.admin().createTopic({ name: "orders", partitions: 1 });
   await fill(cluster, "orders", 1);
@@ -196,7 +200,7 @@ test("topic list sums the sizes of all replicas, and says so if a broker is miss
   });
 });
 
-test("a user who may not describe the cluster can list and trim topics, and is told why sizes are unknown", async () => {
+test("a user who may not describe the cluster can list and trim topics, and is told why sizes are unknown", { tags: "slow" }, async () => {
   await using secured = await TestNode.start({
     "sasl.initial.users": "admin=secret,dora=secret",
     "authorizer.class.name": "acl",

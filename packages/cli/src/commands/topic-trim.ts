@@ -114,8 +114,8 @@ function explanation(deletion: Deletion, before: Before): string[] {
       ({ partition, offsets }) => `Partition ${partition} ends at offset ${offsets?.end}, so it cannot be trimmed to ${before}.`,
     ),
     ...forecastLines(deletion),
-    ...(before === "end" && isUnknown ? [whileProducersWrite] : furtherTrimLines(deletion)),
     ...(settings !== null && isTiered(settings) ? [tieredAdvice(storage.topic)] : []),
+    ...(before === "end" && isUnknown ? [whileProducersWrite] : furtherTrimLines(deletion)),
   ];
 }
 

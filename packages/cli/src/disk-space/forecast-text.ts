@@ -79,7 +79,7 @@ function diskLine(disk: DiskForecast): string {
   const { nodeId, freeBytes, freedBytes, minFreeBytes } = disk;
   const line = `Broker ${nodeId}: frees ${formatBytes(freedBytes)}, and then has ${formatBytes(freeBytes + freedBytes)} free`;
   if (minFreeBytes === null || freeBytes >= minFreeBytes) return `${line}.`;
-  const needs = `it needs ${formatBytes(minFreeBytes)} (log.min.free.bytes)`;
+  const needs = `it needs ${formatBytes(minFreeBytes - freeBytes - freedBytes)} more`;
   return staysFull(disk)
     ? `${line}. That is NOT enough to accept writes again: ${needs}.`
     : `${line}. That is enough to accept writes again.`;

@@ -17,7 +17,7 @@ export function fullDiskNotices({ cluster, directories }: Pick<ClusterView, "clu
       const node = cluster.nodes.find((one) => one.nodeId === nodeId);
       const address = node === undefined ? "" : ` (${node.host}:${node.port})`;
       const space = `${formatBytes(freeBytes)} of ${formatBytes(totalBytes)} are free at ${directory}`;
-      const headline = `The disk of broker ${nodeId}${address} is full: ${space}. The broker refuses writes until ${formatBytes(leastFreeBytes)} are free.`;
+      const headline = `The disk of broker ${nodeId}${address} is full: ${space}. The broker needs ${formatBytes(leastFreeBytes - freeBytes)} more to accept writes again.`;
       return `${[headline, ...nextSteps(disk)].join("\n  ")}\n`;
     });
 }
