@@ -1,4 +1,4 @@
-import type { Consumer, TopicPartition } from "@ottla/client";
+import type { TopicPartition } from "@ottla/client";
 import { type Input, partitionName } from "../task/input.ts";
 import type { RunningTask } from "../task/running-task.ts";
 import type { StoreRestorer } from "./store-restorer.ts";
@@ -18,7 +18,7 @@ export interface PendingInput extends TopicPartition {
 export function pendingInputs(
   tasks: Pick<Tasks, "all" | "inputs">,
   restoring: readonly StoreRestorer[],
-  consumer: Pick<Consumer<unknown>, "isReceiving">,
+  consumer: { isReceiving(partition: TopicPartition): boolean },
 ): PendingInput[] {
   const running = new Map(tasks.all.flatMap((task) => task.inputs.map(({ input }) => [input, task] as const)));
   const ofAllTasks = committedOffsets([...running.keys()]);

@@ -70,6 +70,9 @@ export class OpenTransaction implements Transaction {
     });
   }
 
+  commitOffsets(consumer: OffsetSource, offsets?: readonly TopicPartitionOffset[]): Promise<void>;
+  /** @internal */
+  commitOffsets(source: Pick<OffsetSource, "commitWithin">): Promise<void>;
   commitOffsets(consumer: Pick<OffsetSource, "commitWithin">, offsets?: readonly TopicPartitionOffset[]): Promise<void> {
     const committed = this.#runOperation("commit offsets", async () => {
       this.#operations++;
