@@ -129,7 +129,7 @@ export function inDoubtError(
         ]
       : [
           `the damaged offsets ${gap.from} to ${gap.until - 1} may hold its end marker`,
-          "restores them, or gives them up with ottla recover --accept-loss",
+          "restores them or gives them up. Run ottla cluster status for the next step",
         ];
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
@@ -142,7 +142,7 @@ export function inDoubtError(
 export function unseenMarkerError(partition: string, { from, until, openFrom }: UnseenGap): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot tell which records at offsets ${openFrom} to ${until - 1} of ${partition} are committed: offsets ${from} to ${until - 1} are damaged, and may hold the end of a transaction. Offsets before and after them can be read. Restore the file from a copy, or give up the damaged offsets with ottla recover --accept-loss`,
+    `Cannot tell which records at offsets ${openFrom} to ${until - 1} of ${partition} are committed: offsets ${from} to ${until - 1} are damaged, and may hold the end of a transaction. Offsets before and after them can be read. Run ottla cluster status for the next step`,
     { details: { damagedOffsets: { fromOffset: openFrom, untilOffset: until } } },
   );
 }

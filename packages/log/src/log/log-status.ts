@@ -143,6 +143,18 @@ export class LogStatus {
     return this.#ranges((status) => status !== "accepted");
   }
 
+  /** All gaps, in order of offset. `file` is empty for a gap without bytes, which this log has only copied from its leader. */
+  get gaps(): (DamagedOffsets & { readonly lost: boolean; readonly givenUp: boolean })[] {
+    const { damage, path } = this.#core;
+    return damage.map(({ from, until, status, segmentBase, startPosition, endPosition }) => ({
+      from,
+      until,
+      lost: status === "lost",
+      givenUp: status === "accepted",
+      file: endPosition > startPosition ? `${path}/${segmentName(segmentBase)}` : "",
+    }));
+  }
+
   /** The gap from an offset to the next readable one; null if the offset can be read. */
   gapAt(offset: number): Gap | null {
     const range = this.#core.damage.find(({ from, until }) => from <= offset && offset < until);

@@ -41,6 +41,7 @@ function describe(components: Components<"image" | "nodeId">, partition: Partiti
     highWatermark,
     logEndOffset: log.endOffset,
     damaged: log.unreadableRanges.map(({ from, until }) => ({ from, until })),
+    gaps: { ranges: log.gaps },
     // What keeps this replica from leading, or from catching up with its leader; empty if nothing does.
     hindered: whyNotLeading ?? whyNotFollowing ?? describeThrottle(components, topicId, index) ?? "",
     inDoubt: partition.leader?.inheritedTransactions.inDoubt ?? [],

@@ -2,7 +2,7 @@ import { type ErrorName, type pb, ProtocolError, uuidFromBytes, uuidToText } fro
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { countdown, type RemainingLimits, withMaxSilence } from "../call-options.ts";
 import { topicNames } from "../topics/resolve.ts";
-import type { ClusterDescription, LogDirDescription } from "./api.ts";
+import type { ClusterDescription, LogDirDescription, LogDirPartition } from "./api.ts";
 import { describeCluster } from "./cluster.ts";
 
 const BROKER_SILENCE_MS = 10_000;
@@ -27,11 +27,22 @@ export async function describeLogDirs(
   return found.map(({ partitions, nearLimits, ...directory }) => ({
     ...directory,
     ...(nearLimits.length > 0 && { nearLimits }),
-    partitions: partitions.map(({ topicId, inDoubt, ...partition }) => {
+    partitions: partitions.map(({ topicId, inDoubt, gaps, ...partition }) => {
       const id = uuidFromBytes(topicId);
-      return { topic: names.get(id) ?? null, topicId: uuidToText(id), ...partition, ...(inDoubt.length > 0 && { inDoubt }) };
+      return {
+        topic: names.get(id) ?? null,
+        topicId: uuidToText(id),
+        ...partition,
+        ...(inDoubt.length > 0 && { inDoubt }),
+        ...(gaps && { gaps: gaps.ranges.map(describeGap) }),
+      };
     }),
   }));
+}
+
+function describeGap({ from, until, lost, givenUp, file }: pb.LogGap): NonNullable<LogDirPartition["gaps"]>[number] {
+  const unreadable = lost ? "lost" : "damaged";
+  return { from, until, state: givenUp ? "given-up" : unreadable, file: file === "" ? null : file };
 }
 
 async function directoriesOfLive(cluster: Cluster, { nodes }: ClusterDescription, remaining: RemainingLimits): Promise<NodeDirectory[]> {

@@ -5159,9 +5159,11 @@ export interface LogDirPartition {
   hindered: string;
   /** Empty unless this replica leads. */
   inDoubt: InDoubtTransaction[];
+  /** The ranges of `damaged` and those that were given up, with details. Absent from older brokers. */
+  gaps?: LogGaps | undefined;
 }
 export const LogDirPartition: MessageType<LogDirPartition> = messageType<LogDirPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, sizeBytes: 0, logStartOffset: 0, highWatermark: 0, logEndOffset: 0, damaged: [], hindered: "", inDoubt: [] }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, sizeBytes: 0, logStartOffset: 0, highWatermark: 0, logEndOffset: 0, damaged: [], hindered: "", inDoubt: [], gaps: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("LogDirPartition");
@@ -5193,12 +5195,16 @@ export const LogDirPartition: MessageType<LogDirPartition> = messageType<LogDirP
         case 74:
           r.push(m.inDoubt, r.message(InDoubtTransaction, "LogDirPartition.inDoubt"), "LogDirPartition.inDoubt");
           break;
+        case 82:
+          m.gaps = r.message(LogGaps, "LogDirPartition.gaps");
+          break;
         default:
           r.skip(tag, "LogDirPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.gaps !== undefined) w.message(m.gaps, LogGaps, "LogDirPartition.gaps").tag(82);
     w.messages(m.inDoubt, InDoubtTransaction, 74, "LogDirPartition.inDoubt");
     if (m.hindered !== "") w.string(m.hindered).tag(66);
     w.messages(m.damaged, OffsetRange, 58, "LogDirPartition.damaged");
@@ -5208,6 +5214,76 @@ export const LogDirPartition: MessageType<LogDirPartition> = messageType<LogDirP
     if (m.sizeBytes !== 0) w.uint64(m.sizeBytes, "LogDirPartition.sizeBytes").tag(24);
     if (m.partition !== 0) w.uint32(m.partition, "LogDirPartition.partition").tag(16);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+export interface LogGaps {
+  /** In order of offset. */
+  ranges: LogGap[];
+}
+export const LogGaps: MessageType<LogGaps> = messageType<LogGaps>({
+  empty: () => ({ ranges: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("LogGaps");
+      switch (tag) {
+        case 10:
+          r.push(m.ranges, r.message(LogGap, "LogGaps.ranges"), "LogGaps.ranges");
+          break;
+        default:
+          r.skip(tag, "LogGaps");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.ranges, LogGap, 10, "LogGaps.ranges");
+  },
+});
+
+/** Offsets that a replica cannot read. */
+export interface LogGap {
+  from: number;
+  /** Exclusive. */
+  until: number;
+  /** Whether the leader has found that no replica has the records. Until then, another replica may repair them. */
+  lost: boolean;
+  /** Whether an operator has accepted the loss, so that consumers skip the offsets. */
+  givenUp: boolean;
+  /** The segment file with the damaged bytes. Empty if this replica has only copied the gap from its leader. */
+  file: string;
+}
+export const LogGap: MessageType<LogGap> = messageType<LogGap>({
+  empty: () => ({ from: 0, until: 0, lost: false, givenUp: false, file: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("LogGap");
+      switch (tag) {
+        case 8:
+          m.from = r.uint64("LogGap.from");
+          break;
+        case 16:
+          m.until = r.uint64("LogGap.until");
+          break;
+        case 24:
+          m.lost = r.bool("LogGap.lost");
+          break;
+        case 32:
+          m.givenUp = r.bool("LogGap.givenUp");
+          break;
+        case 42:
+          m.file = r.string("LogGap.file");
+          break;
+        default:
+          r.skip(tag, "LogGap");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.file !== "") w.string(m.file).tag(42);
+    if (m.givenUp) w.bool(m.givenUp).tag(32);
+    if (m.lost) w.bool(m.lost).tag(24);
+    if (m.until !== 0) w.uint64(m.until, "LogGap.until").tag(16);
+    if (m.from !== 0) w.uint64(m.from, "LogGap.from").tag(8);
   },
 });
 
