@@ -10,7 +10,7 @@ export interface Layers {
 
 const LAYERS: Readonly<Record<string, Layers>> = {
   "@ottla/client": {
-    order: `records.ts errors.ts released-messages.ts response-error.ts kafkajs-hints.ts options.ts callback-scope.ts
+    order: `same-version.ts records.ts errors.ts released-messages.ts response-error.ts kafkajs-hints.ts options.ts callback-scope.ts
       transport grpc kafka connection topic telemetry ottla-options.ts shutdown.ts client-context.ts
       producer consumer share admin schedule record-converter.ts ottla.ts internal.ts index.ts`,
     exceptions: [],

@@ -31,6 +31,14 @@ test("a package gets its version, those of its neighbours, and its links", () =>
   });
 });
 
+test("a peer dependency on the client gets the new version, and other peer dependencies keep their ranges", () => {
+  const peerDependencies = { "@ottla/client": "0.1.0", "@opentelemetry/api": "^1.7.0" };
+  expect(JSON.parse(edited("packages/sql/package.json", JSON.stringify({ peerDependencies }))).peerDependencies).toEqual({
+    "@ottla/client": "1.2.3",
+    "@opentelemetry/api": "^1.7.0",
+  });
+});
+
 test("the lock file keeps the versions of other packages", () => {
   const packages = { "": { version: "0.1.0" }, "packages/log": { version: "0.1.0" }, "packages/log/node_modules/a": { version: "0.1.0" } };
   const lock = JSON.parse(edited("package-lock.json", JSON.stringify({ version: "0.1.0", packages })));

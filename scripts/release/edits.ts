@@ -13,11 +13,12 @@ export interface Release {
   readonly commandPackage: string;
 }
 
-/** The parts of a package.json that are edited. The lock file repeats the first three for each workspace. */
+/** The parts of a package.json that are edited. The lock file repeats the first four for each workspace. */
 interface Manifest {
   version?: string;
   dependencies?: Record<string, string>;
   devDependencies?: Record<string, string>;
+  peerDependencies?: Record<string, string>;
   config?: object;
 }
 
@@ -71,7 +72,7 @@ function editLockFile(text: string, release: Release): string {
 
 function setVersions(manifest: Manifest, directory: string, { version }: Release): void {
   manifest.version = directory === DROP_IN ? dropInVersion(version) : version;
-  for (const dependencies of [manifest.dependencies ?? {}, manifest.devDependencies ?? {}])
+  for (const dependencies of [manifest.dependencies ?? {}, manifest.devDependencies ?? {}, manifest.peerDependencies ?? {}])
     for (const [name, wanted] of Object.entries(dependencies))
       if (name.startsWith("@ottla/") && !wanted.startsWith("file:"))
         dependencies[name] = name === "@ottla/kafkajs" ? dropInVersion(version) : version;

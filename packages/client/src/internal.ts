@@ -9,6 +9,7 @@ export type { UnreadBatch } from "./consumer/unread-batch.ts";
 export { UnreadRecord } from "./consumer/unread-record.ts";
 export { isSameTopicId } from "./kafka/topic-ids.ts";
 export { rejectUnknownOptions } from "./options.ts";
+export { requireSameVersion } from "./same-version.ts";
 export type { Operation } from "./telemetry/operation.ts";
 export { Telemetry } from "./telemetry/telemetry.ts";
 export { standardSchemaValues, type StoredValues } from "./topic/stored-values.ts";

@@ -9,6 +9,7 @@ import { parseBootstrap } from "./connection/address.ts";
 import { Cluster } from "./connection/cluster.ts";
 import { canDetectProtocol } from "./connection/own-network.ts";
 import type { DiscoveryOptions, OttlaOptions } from "./ottla-options.ts";
+import { clientVersion } from "./same-version.ts";
 import { Shutdown } from "./shutdown.ts";
 import { TopicCodecs } from "./topic/topic-codecs.ts";
 import { parseSecurity, securityOptionNames } from "./transport/security.ts";
@@ -129,6 +130,7 @@ export class Ottla implements AsyncDisposable {
       metadataMaxAgeMs,
     });
     this.#client = {
+      version: clientVersion,
       cluster: this.#cluster,
       topicCodecs: new TopicCodecs(this.#host, logger, schemaRegistry),
       callbacks: new CallbackScope(this.#host.clock, logger),

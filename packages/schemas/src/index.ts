@@ -1,5 +1,10 @@
 // Codecs for Avro, Protobuf and JSON Schema, a client for schema registries, and the parsers that they share with Ottla's own registry.
 
+import { requireSameVersion } from "@ottla/client/internal";
+import { version } from "@ottla/protocol";
+
+requireSameVersion("@ottla/schemas", version);
+
 export { SchemaError, ValueError } from "./formats/errors.ts";
 export type { SchemaReference, SchemaSource, SchemaType } from "./formats/schema.ts";
 export type { MessageIndexes, UnionBranches } from "./formats/schema.ts";

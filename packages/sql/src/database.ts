@@ -1,5 +1,6 @@
 import type { DatabaseRunOptions, OffsetDatabase, Ottla } from "@ottla/client";
 import type { ConsumerParts } from "@ottla/client/internal";
+import { requireMatchingClient } from "./client-version.ts";
 import { DatabaseRun } from "./consumer/run.ts";
 import { runSettings } from "./consumer/settings.ts";
 import type { Adapter } from "./sql/adapter.ts";
@@ -52,12 +53,14 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
    * or new, and restarts the relay's count if the cluster has none of its batches. Waiting rows stay. Call it before they run.
    * Not for production, where a wrong address would look the same.
    */
-  resetForNewCluster(ottla: Ottla, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    return resetForNewCluster(this.executor, ottla, options.signal);
+  async resetForNewCluster(ottla: Ottla, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    requireMatchingClient(ottla.context);
+    await resetForNewCluster(this.executor, ottla, options.signal);
   }
 
   /** @internal */
   async consume<R>(consumer: ConsumerParts, options: DatabaseRunOptions<R, Tx>): Promise<void> {
+    requireMatchingClient(consumer.client);
     await new DatabaseRun(this.executor, consumer, runSettings(consumer, options)).run(options.signal);
   }
 }

@@ -1,3 +1,8 @@
+import { requireSameVersion } from "@ottla/client/internal";
+import { version } from "@ottla/protocol";
+
+requireSameVersion("@ottla/sql", version);
+
 export { fromMysql2, fromPGlite, fromPostgresJs } from "./adapters/drivers.ts";
 export { fromMikroOrm } from "./adapters/mikro-orm.ts";
 export { fromSequelize } from "./adapters/sequelize.ts";

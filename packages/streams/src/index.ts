@@ -1,6 +1,11 @@
 // The public API of @ottla/streams, the counterpart of Kafka Streams. A program (a topology) is built from `stream` and `table`, and
 // started with `run`.
 
+import { requireSameVersion } from "@ottla/client/internal";
+import { version } from "@ottla/protocol";
+
+requireSameVersion("@ottla/streams", version);
+
 export type { ResultOptions } from "./program/aggregation.ts";
 export type { CalendarUnit } from "./program/calendar.ts";
 export { describeProgram, drawProgram } from "./program/describe.ts";

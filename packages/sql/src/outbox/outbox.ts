@@ -7,6 +7,7 @@ import {
   type TopicAccepting,
 } from "@ottla/client";
 import { rejectUnknownOptions, wholeNumberOption } from "@ottla/client/internal";
+import { requireMatchingClient } from "../client-version.ts";
 import type { Database } from "../database.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { runRelay } from "./election.ts";
@@ -34,6 +35,7 @@ export interface RelayOptions extends Pick<ProducerOptions, "compression" | "par
 export function createOutbox<Tx>(ottla: Ottla, database: Database<Tx>, options: OutboxOptions = {}): Outbox<Tx> {
   if (ottla?.context === undefined || database?.executor === undefined)
     throw new OptionError("database", "Cannot create an outbox: it needs a client and an adapter, as in createOutbox(ottla, fromPg(pool))");
+  requireMatchingClient(ottla.context);
   return new Outbox(ottla, database.executor, options);
 }
 
