@@ -18,7 +18,9 @@ export interface CallOptions {
 
 /** Validates the options of an admin call, and converts them for `Cluster.call`.
  * @throws OptionError when `timeoutMs` is out of range */
-export function callLimits({ timeoutMs, silenceMs, signal, atBroker, once }: CallOptions): CallLimits {
+export function callLimits(options: CallOptions): CallLimits {
+  // Destructuring in the signature would put the internal options into the published types, which lack them.
+  const { timeoutMs, silenceMs, signal, atBroker, once } = options;
   // The third argument of `wholeNumberOption` is the default value, which is never used here.
   return {
     timeoutMs:
