@@ -106,7 +106,7 @@ test("a lost marker is written again if the log fails while it is written", asyn
   // The leader logs this just before the marker reaches the disk. Earlier writes are those of the controller.
   let markers = 0;
   const warn = vi.spyOn(nodes.warnings, "push").mockImplementation((text) => {
-    if (text.includes("it is committed here") && ++markers === 1) nodes.host(2).disk.failNext("write", "EIO");
+    if (text.includes("is now committed in this partition") && ++markers === 1) nodes.host(2).disk.failNext("write", "EIO");
     return 0;
   });
   const { read } = await loseTheMarker(nodes, { commit: true, later: 0 });
@@ -272,7 +272,7 @@ describe("a transaction whose outcome the controllers have forgotten too", () =>
   ])("needs no operator if %s", async (_, story) => {
     await using nodes = new SimulatedNodes();
     const { read, write } = await loseTheMarker(nodes, { commit: true, later: 3, ...story });
-    expect(nodes.warnings).toContainEqual(expect.stringContaining("it is aborted here"));
+    expect(nodes.warnings).toContainEqual(expect.stringContaining("is now aborted in this partition"));
     await write(8);
     expect(await read()).toEqual([8]);
   });

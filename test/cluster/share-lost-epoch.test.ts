@@ -26,7 +26,7 @@ test("a warning is logged when a share group may skip records that a second uncl
     await clock.run(admin.electLeaders([place], { unclean: true }));
     await clock.advance(5_000);
   };
-  const reports = () => nodes.warnings.filter((text) => text.includes("the group skips them"));
+  const reports = () => nodes.warnings.filter((text) => text.includes("the group skips those records"));
 
   await nodes.stop(2);
   await send("lost");

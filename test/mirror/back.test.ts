@@ -62,7 +62,7 @@ test.each([0, 1])("a producer that writes to the old cluster after %i records of
       }),
     );
     const { topics } = await copyBack(route, { onNotice: () => {}, onRecords: () => {} });
-    expect(topics[0]?.problem).toMatch(/stop its producers .* save the records .* delete the topic/);
+    expect(topics[0]?.problem).toMatch(/stop the topic's producers .* save the records .* delete the topic/);
     expect((await source.read("orders")).map(({ value }) => value)).toEqual(["old", "straggler"]);
     await source.admin.deleteTopics(["orders"]);
     await back(both);
@@ -161,7 +161,7 @@ test("status and verify do not report records that were copied back, or written 
     for (const topic of ["orders", "quiet"]) await send(source, ["c"], topic);
     expect((await status(both.route())).topics).toMatchObject([copiedBack(1), copiedBack(1), copiedBack(null)]);
     expect((await verify(both.route(), () => {})).flatMap(({ problems }) => problems)).toEqual([]);
-    await expect(both.finish()).rejects.toThrow("to move it again");
+    await expect(both.finish()).rejects.toThrow("To move the topic again");
   }));
 
 test("a limit on timestamps is named instead of copied, and the target's own is explained", () =>

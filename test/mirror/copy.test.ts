@@ -112,9 +112,11 @@ test("records that reach the source after the finish are reported", () =>
     await startAndCatchUp(both);
     await both.finish();
     await send(source, ["late"]);
-    await untilStatus(both, { topics: [{ state: "finished", lag: 1, problem: expect.stringContaining("beyond the finish") }] });
+    await untilStatus(both, {
+      topics: [{ state: "finished", lag: 1, problem: expect.stringContaining("beyond the point where the mirror was finished") }],
+    });
     await untilNotice(both, "the source has newer records");
-    await expect(both.finish()).rejects.toThrow(/written to after the finish.* that the target lacks/s);
+    await expect(both.finish()).rejects.toThrow(/written to after the finish.* produce the missing records/s);
     expect(await placed(target)).toEqual([]);
   }));
 

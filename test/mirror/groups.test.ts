@@ -150,7 +150,7 @@ test.each(["other", "orders", null])("a group waits for its offset in an open tr
     await source.ottla.producer({ transactionalId: "slow" }).transaction(async (transaction) => {
       await transaction.commitOffsets(consumer, [{ ...ORDERS, offset: 1 }]);
       expect((await status(both.route())).groups).toMatchObject([{ state: "waiting" }]);
-      await expect(both.finish([], 2_000)).rejects.toThrow("an open transaction has offsets of it");
+      await expect(both.finish([], 2_000)).rejects.toThrow("an open transaction has offsets of this group");
     });
     await both.finish();
     expect(await committed(target, "billing")).toContain(1);

@@ -64,7 +64,9 @@ test("the finish copies the start offsets of Kafka 4", () =>
     both.kill();
     await drain(both, source);
     await send(source, ["waiting"]);
-    expect((await both.finish()).groups).toMatchObject([{ state: "ready", detail: expect.stringContaining("only start offsets") }]);
+    expect((await both.finish()).groups).toMatchObject([
+      { state: "ready", detail: expect.stringContaining("only the group's start offsets") },
+    ]);
     expect(await drain(both, target)).toEqual(["waiting"]);
   }));
 

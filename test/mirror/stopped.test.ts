@@ -54,7 +54,7 @@ test("a topic that the source deletes or creates again keeps its records", () =>
     await send(source, ["a"]);
     await startAndCatchUp(both);
     await source.admin.deleteTopics(["orders"]);
-    await untilStatus(both, { topics: [stopped("has deleted it")] });
+    await untilStatus(both, { topics: [stopped("has deleted the topic")] });
     await source.admin.createTopic({ name: "orders", partitions: 1 });
     await send(source, ["x", "y"]);
     await untilNotice(both, "created it again");
@@ -264,7 +264,7 @@ test("a topic that appears after the finish fails the status until another finis
     await source.admin.createTopic({ name: "late", partitions: 1 });
     await send(source, ["a"], "late");
     expect(await failing()).toMatchObject([{ topic: "late", problem: expect.stringContaining("mirror start") }]);
-    await expect(both.finish()).rejects.toThrow("it has no copy");
+    await expect(both.finish()).rejects.toThrow("this topic has no copy");
     await startAndCatchUp(both);
     await both.finish();
     expect(await failing()).toEqual([]);
@@ -305,7 +305,7 @@ const failovers = {
 };
 
 test.each([
-  ["with the source", ["x", "y"], "without a known end"],
+  ["with the source", ["x", "y"], "without a record of where its copy ended"],
   ["without it", ["x", "y"], "the records at offset 0 differ"],
   ["without it", ["x"], "it ends at offset 1, and the copy at 2"],
 ] as const)("all commands agree after a failover %s, if the source has %j in place of copied records", (how, values, why) =>

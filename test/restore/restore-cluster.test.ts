@@ -216,7 +216,7 @@ describe("an interrupted restore", () => {
     await writeBackup(at.stores, [orders], { barrier: 6, timeMs: 6_000 });
     await expect(at.restore({ untilMs: 6_000 })).rejects.toMatchObject({
       code: "UNFINISHED_RESTORE",
-      message: expect.stringContaining("it is of another restore point"),
+      message: expect.stringContaining("it was started from another restore point"),
     });
     await expect(at.restore({ host: at.host(1), nodeId: 2 })).rejects.toThrow("it is for node 1, not for node 2");
     at.stores.bytes.get = 0;

@@ -150,7 +150,7 @@ test("a list that ends soon is warned of, and one that lacks an authority is not
   await later(1);
   expect(log).toEqual([
     expect.stringMatching(
-      /^The list of revoked certificates of CN=Test authority expires on \d{4}-\d\d-\d\d; renew the file of ssl.crl.location \(no restart is needed\)$/,
+      /^The certificate revocation list \(CRL\) of CN=Test authority expires on \d{4}-\d\d-\d\d; put a new list into the file that ssl.crl.location names \(no restart is needed\)$/,
     ),
   ]);
   await later(3);

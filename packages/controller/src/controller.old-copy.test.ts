@@ -71,7 +71,7 @@ test(
     const events = reply.case === "describeEvents" ? reply.value.events : [];
     const told = events.map(({ text }) => text).filter((text) => text.includes("an old copy of its directory was restored"));
     expect(told).toEqual([
-      expect.stringMatching(new RegExp(`^Controller ${voter} had acknowledged entry \\d+ but now ends at ${before?.lastIndex}:`)),
+      expect.stringMatching(new RegExp(`^Controller ${voter} had acknowledged entry \\d+ but its log now ends at ${before?.lastIndex}:`)),
     ]);
     const gone = [1, 2, 3].find((nodeId) => nodeId !== voter && nodeId !== leader.nodeId) ?? 0;
     cluster.crash(gone);

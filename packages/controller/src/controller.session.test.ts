@@ -354,7 +354,7 @@ test("with unclean.leader.election.enable an out-of-sync replica is elected afte
   const { reply } = await back.run({ case: "describeEvents", value: { afterNumber: 0, limit: 0 } });
   const told = reply.case === "describeEvents" ? reply.value.events.filter(({ kind }) => kind === "unclean") : [];
   expect(told.map(({ text }) => text)).toEqual([
-    `Broker 1 leads lossy-0 in leader epoch ${at("lossy")?.leaderEpoch}: no broker that was in sync came back in time, and unclean.leader.election.enable is true. Acknowledged records that it lacks may be lost; candidates were [2]`,
+    `Broker 1 leads lossy-0 in leader epoch ${at("lossy")?.leaderEpoch}: no broker that was in sync came back in time, and unclean.leader.election.enable is true. Acknowledged records that the new leader lacks may be lost; candidates were [2]`,
   ]);
 });
 
@@ -382,7 +382,7 @@ test("a broker with a nearly full disk hands over leadership with an event, and 
   await host.clock.advance(4_000);
   expect(leader()).toBe(2);
   await host.clock.runUntil(() => leader() === 1);
-  expect((await told()).at(-1)).toBe("The disk of broker 1 has space again: it may lead as before");
+  expect((await told()).at(-1)).toBe("The disk of broker 1 has space again: the broker can lead partitions as before");
 });
 
 test("a broker with very many damaged logs registers in several entries, between which others are heard", { tags: "slow" }, async () => {

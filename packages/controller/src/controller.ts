@@ -223,7 +223,7 @@ export class Controller implements AsyncDisposable {
     this.#rebuiltAt = error.index;
     logger.error(
       { error, checkpoint: restoredFrom },
-      `The state of controller ${this.#options.nodeId} does not match its log; it is rebuilt without the checkpoint in ${restoredFrom}`,
+      `The state of controller ${this.#options.nodeId} does not match its log. The checkpoint in ${restoredFrom} may be the cause, so the controller rebuilds its state without that checkpoint. If the mismatch remains, the node stops`,
     );
     this.#rebuilding = this.#rebuild(restoredFrom, async () => {});
   }

@@ -178,7 +178,7 @@ export class Replica {
       this.proposer.stop();
       return listener.onOutdatedDirectory(suspension);
     }
-    const text = `Controller ${voter.nodeId} had acknowledged entry ${acknowledgedIndex} but now ends at ${heldIndex}: an old copy of its directory was restored. It may not vote, and rejoins by itself as a new voter; if it does not, empty its controller directory and run ottla controller replace ${voter.nodeId}`;
+    const text = `Controller ${voter.nodeId} had acknowledged entry ${acknowledgedIndex} but its log now ends at ${heldIndex}: an old copy of its directory was restored. That controller is not allowed to vote until it has rejoined as a new voter, which it does by itself. If it does not rejoin, stop that node, empty its controller directory (<data.dir>/controller), start the node, and run ottla controller replace ${voter.nodeId}`;
     logger.error({ controller: voter.nodeId, directoryId: voter.directoryId, acknowledged: acknowledgedIndex, holds: heldIndex }, text);
     // Adds the text to the cluster's event history, in a new log entry.
     this.proposer.decide((entry) => writeEvent(entry, "voters", { nodeId: voter.nodeId }, text));

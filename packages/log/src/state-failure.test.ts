@@ -62,7 +62,7 @@ test("after a sync of the synced marks failed they are not written again, and on
   await expect(rig.run(directory.removeLog("doomed-0"))).rejects.toThrow("sync");
   rig.disk.fault = null;
   log.append(batchOf("b"), 0);
-  await expect(rig.run(log.whenDurable(2))).rejects.toThrow("Cannot write the mark");
+  await expect(rig.run(log.whenDurable(2))).rejects.toThrow("Cannot save how far log");
   expect(rig.fatal).toHaveLength(1);
   const operations = (): number =>
     rig.disk.operations.filter(({ operation, path }) => /^(write|sync)$/.test(operation) && path.endsWith("marks.slots")).length;

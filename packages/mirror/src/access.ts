@@ -24,7 +24,7 @@ export async function followAccess(route: Route, mode: Mode): Promise<AccessRepo
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       if (what === "users" || error.error === "UNSUPPORTED_VERSION") report.notes.push(`Cannot list the ${what}: ${error.message}`);
-      else report.failures.push(`Cannot ${mode} the ${what}, which --no-acls leaves out: ${error.message}`);
+      else report.failures.push(`Cannot ${mode} the ${what} (pass --no-acls to skip them): ${error.message}`);
     }
   return report;
 }
@@ -43,7 +43,7 @@ async function followAcls({ source, target }: Route, mode: Mode): Promise<string
   const freezing = original.acls.filter(({ deny, operation }) => deny && (operation === "write" || operation === "all")).map(aclText);
   if (freezing.length > 0)
     notes.push(
-      `These ACLs deny writes in the target too; if they only freeze the source, use --no-acls and delete their copies: ${freezing.join("; ")}`,
+      `These ACLs deny writes in the target too. If they are only meant to stop writes to the source, run the mirror with --no-acls, and delete them in the target: ${freezing.join("; ")}`,
     );
   const foreign = original.acls.filter(({ principal }) => !principal.startsWith("User:")).map(aclText);
   if (foreign.length > 0) notes.push(`These ACLs have no effect in the target, whose principals are all users: ${foreign.join("; ")}`);

@@ -39,12 +39,12 @@ type Bounds = Readonly<Record<"copyStarts" | "copied" | "starts" | "stable" | "e
 
 export const NO_MIRROR = "its mirror is not created yet; run `ottla mirror start`";
 const AFTER_FINISH =
-  "the other topics are finished, and it has no copy; run a new `ottla mirror start` and finish again, or leave it out with --exclude";
-const SEND_AGAIN = `stop the source's producers, and send the records again that the target lacks; they begin at the target's topic setting ${mirrorSettings.endOffsets}. Send them only once: they are still reported afterwards, unless --exclude names the topic`;
+  "the other topics are finished, but this topic has no copy in the target; run a new `ottla mirror start` and then `ottla mirror finish` again, or leave the topic out with --exclude";
+const SEND_AGAIN = `stop the source's producers, and produce the missing records to the target yourself. In the source, they begin at the offsets that the target's topic setting ${mirrorSettings.endOffsets} lists. Produce them only once: the mirror still reports them afterwards, unless --exclude names the topic`;
 const SAVE_SOURCE =
   "the source may have records that the target lacks; save those that you need, and then leave the topic out with --exclude";
 export const MOVE_AGAIN =
-  "it was copied back, and the source may have newer records; to move it again, delete it in the target once `ottla mirror back` shows the lag 0 and no problem for it, and none of its groups as active or waiting";
+  "the topic was copied back, and the source may have newer records. To move the topic again, first run `ottla mirror back` until it shows a lag of 0 and no problem for the topic, and none of the topic's groups as active or waiting. Then delete the topic in this mirror's target";
 
 /** Returns one status for each pair, in the same order. */
 export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
@@ -214,11 +214,15 @@ function assessFinished({ source, target }: MirroredPair, ends: Offsets, back: C
     // The end offsets are missing after a failover that could not tell them, which is a problem. They are also missing if the topic has too
     // many partitions to record them, but then the finish has already warned.
     const isGivenUp = state === "finished" && canRecord({ offsets: partitionsOf(source).map((each) => offsetIn(ends, each)) });
-    return { state, lag: null, problem: isGivenUp ? `it was made writable without a known end, so ${SAVE_SOURCE}` : null };
+    return {
+      state,
+      lag: null,
+      problem: isGivenUp ? `the topic was made writable without a record of where its copy ended, so ${SAVE_SOURCE}` : null,
+    };
   }
   const explained = (partition: number): number => back?.get(partition) ?? finished[partition] ?? 0;
   const lag = partitionsOf(source).reduce((sum, each) => sum + Math.max(0, offsetIn(ends, each) - explained(each.partition)), 0);
-  const late = `the source has ${lag} offsets beyond the finish, which are not copied; ${SEND_AGAIN}`;
+  const late = `the source has ${lag} offsets beyond the point where the mirror was finished, which are not copied; ${SEND_AGAIN}`;
   return { state, lag, problem: state === "finished" && lag > 0 ? late : null };
 }
 

@@ -13,7 +13,7 @@ import {
 import { MirrorError } from "./errors.ts";
 import type { TopicCopy } from "./copy/topic-copy.ts";
 import { assessGroups, type GroupStatus } from "./groups.ts";
-import type { Mirror } from "./mirror.ts";
+import { type Mirror, subjectText } from "./mirror.ts";
 import { NO_TOPICS, type Route } from "./route.ts";
 import { offsetIn } from "./side.ts";
 import { rememberFinished } from "./topics/finished.ts";
@@ -85,7 +85,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
 }
 
 function failed(subject: string): string {
-  return `The last attempt to follow the ${subject} has failed`;
+  return `The last attempt to copy the ${subjectText(subject)} has failed`;
 }
 
 async function whyRestFails(mirror: Mirror): Promise<string[]> {
@@ -103,7 +103,7 @@ async function complete(route: Route, copies: readonly TopicCopy[]): Promise<Omi
   const warnings = ends.flatMap((end) =>
     canRecord(end)
       ? []
-      : `Topic "${end.topic}" has too many partitions to record where they ended: late records and later group offsets go unnoticed, and the way back must copy it whole`,
+      : `Topic "${end.topic}" has too many partitions to record where they ended. The mirror will not notice records or group offsets that reach the source from now on, and \`ottla mirror back\` must copy the whole topic`,
   );
   return { topics: ends.map(({ topic }) => topic), warnings: [...warnings, ...unremembered] };
 }
@@ -141,7 +141,7 @@ function requireNoneStopped(statuses: readonly TopicStatus[]): void {
   if (stopped.length > 0)
     throw new MirrorError(
       "TOPIC_STOPPED",
-      `Cannot finish, because these topics are not being copied:${stopped.join("")}\nLeave them out with --exclude NAME. A stopped mirror becomes writable as it is with --accept-loss --topics NAME.`,
+      `Cannot finish, because these topics are not being copied:${stopped.join("")}\nLeave them out with --exclude NAME. To make a stopped topic writable with only the records that were copied so far, use --accept-loss --topics NAME.`,
     );
 }
 

@@ -10,7 +10,7 @@ import { keyOfResponse, partitionsOf, type Side } from "./side.ts";
 import { finishOffsets, isMirrored, type Pair } from "./topics/pairs.ts";
 
 const CONCURRENCY = 8;
-const PENDING = "an open transaction has offsets of it";
+const PENDING = "an open transaction has offsets of this group that are not committed yet";
 
 type PairOf = (offset: pb.FetchedOffset) => Pair | undefined;
 
@@ -45,7 +45,7 @@ export async function assessGroups(route: Route, pairs: readonly Pair[]): Promis
   const ends = await target.offsets(copies, "end");
   const statuses = compared.map(({ group, state, detail, present }): GroupStatus =>
     state === "ready" && present.some((each) => each.copied && each.offset > Number(ends.get(keyOfResponse(each))))
-      ? { group, state: "waiting", detail: "the target has lost records before its offsets" }
+      ? { group, state: "waiting", detail: "the group's offsets are beyond the end of the copy, because the target has lost records" }
       : { group, state, detail },
   );
   return [...(await assessEmptyId(route)), ...statuses];
@@ -128,12 +128,15 @@ async function compareGroup(
     missing,
     present: [...present.values()],
   });
-  if (isLeftOver) return result("ready", "the source no longer has its offsets, and the target keeps its copies");
+  if (isLeftOver) return result("ready", "the source no longer has the group's offsets, and the target keeps the offsets that were copied");
   const hasMoved = notMoved.length < offsets.length;
   if (hasMoved) {
     if (hasMembers(listing)) return result("moved", "it also has members in the source, so records are processed twice");
     if (notMoved.length === 0 && offsets.some((each) => copyOf(each) === undefined && each.offset > 0))
-      return result("waiting", `its members in the target keep offsets from being copied; stop them for a moment, or ${leaveOut(group)}`);
+      return result(
+        "waiting",
+        `the group's offsets cannot be copied while it has members in the target; stop those members for a moment, or ${leaveOut(group)}`,
+      );
   }
   if (hasMembers(listing)) return result("active", "stop its members in the source to move it");
   const uncopied = notMoved.map(pairOf).find((pair) => pair !== undefined && !isMirrored(pair));
@@ -164,9 +167,11 @@ async function whyBehind({ target }: Route, group: string, ahead: readonly pb.Fe
     const topic = pair.target;
     const copiedEnd = pair.state === "finished" ? finishOffsets(topic)?.[partition] : await target.offset({ topic, partition }, "end");
     if (offset <= (copiedEnd ?? -1))
-      return `it has read further in the source; if it must not repeat those records, stop it and ${resetAdvice(group, { topic: pair.name, partition, offset })}`;
+      return `the group has read further in the source than in the target; if it must not process those records again, stop its consumers and ${resetAdvice(group, { topic: pair.name, partition, offset })}`;
   }
-  return ahead.length === 0 ? "" : "it has read further in the source, into records that are not copied; keep its offsets in the target";
+  return ahead.length === 0
+    ? ""
+    : "the group has read further in the source, into records that are not copied; keep its offsets in the target";
 }
 
 async function whyMissing(
@@ -181,9 +186,9 @@ async function whyMissing(
   if (offset > end) return `${subject} is beyond the source's end, ${end}; reset the group there, or ${leaveOut(group)}`;
   const finishedAt = pair.state === "finished" ? finishOffsets(pair.target)?.[partition] : Infinity;
   if (finishedAt === undefined)
-    return `${subject} cannot be copied, because the copy's end is unknown; choose its position in the target with \`ottla group reset-offsets\``;
+    return `${subject} cannot be copied, because the copy's end is unknown; choose the group's position in the target with \`ottla group reset-offsets\``;
   if (offset <= finishedAt) return `${subject} is not copied yet`;
-  return `${subject} is beyond the finish; to continue after the last copied record, ${resetAdvice(group, { topic: pair.name, partition, offset: finishedAt })}`;
+  return `${subject} is beyond the point where the mirror was finished; to continue after the last copied record, ${resetAdvice(group, { topic: pair.name, partition, offset: finishedAt })}`;
 }
 
 /** Advises a reset of one partition. Deleting the group to have it copied again would also drop the offsets that only the target has. */

@@ -156,7 +156,7 @@ export class Mirror {
       return result;
     } catch (error) {
       this.#failing.add(subject);
-      this.#report(`${subject} failure`, [`Cannot follow the ${subject}; trying again: ${messageOf(error)}`]);
+      this.#report(`${subject} failure`, [`Cannot copy the ${subjectText(subject)}; trying again: ${messageOf(error)}`]);
       return null;
     }
   }
@@ -200,4 +200,9 @@ function requireNoneRejected(groups: readonly GroupPair[]): void {
     isRejected === true ? `Group ${JSON.stringify(group)}: ${detail}` : [],
   );
   if (rejected.length > 0) throw new MirrorError("INCOMPLETE", rejected.join("; "));
+}
+
+/** How messages name the subject of {@link Mirror.attempt}. */
+export function subjectText(subject: string): string {
+  return subject === "access" ? "ACLs and quotas" : subject;
 }

@@ -70,7 +70,11 @@ function withoutMirror(each: TopicStatus, overdue: MirroredPair | undefined): To
   if (couldAdvance(each)) return { ...each, state: "idle", problem: IDLE };
   if (each.state !== "copying" || overdue === undefined) return each;
   const since = new Date(Math.max(0, syncedMs(overdue.target))).toISOString();
-  return { ...each, state: "idle", problem: each.problem ?? `the last sign of a mirror is from ${since}, by its clock; ${START}` };
+  return {
+    ...each,
+    state: "idle",
+    problem: each.problem ?? `a mirror process last reported progress at ${since}, according to that process's clock; ${START}`,
+  };
 }
 
 /** Whether an overdue topic has got a new synced time meanwhile. A mirror that has just started or caught up saves it in its next round. */

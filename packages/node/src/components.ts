@@ -127,7 +127,12 @@ export class NodeComponents {
       return components;
     } catch (error) {
       for (const end of components.#cleanups.reverse())
-        await end().catch((cause: unknown) => environment.logger.error({ err: cause }, "Cannot stop a part of the node"));
+        await end().catch((cause: unknown) =>
+          environment.logger.error(
+            { err: cause },
+            "The node failed to start, and one of the components that had already started could not be stopped",
+          ),
+        );
       throw error;
     }
   }

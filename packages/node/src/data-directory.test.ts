@@ -125,7 +125,7 @@ test.each([file, copy])("any flipped bit in %s is repaired from the other copy",
   );
   const told: string[] = [];
   await (await open(disk, 7, { ...silentLogger, warn: (_: object, text: string) => told.push(text) }))[Symbol.asyncDispose]();
-  expect(told).toEqual([`${path} is damaged; repaired it from its copy`]);
+  expect(told).toEqual([`${path} is damaged; the node has repaired the file from its second copy`]);
   expect(await read(disk, path)).toEqual(whole);
 });
 

@@ -59,7 +59,7 @@ export class DataDirectory implements AsyncDisposable {
         );
       const meta = found?.meta ?? { nodeId, clusterId: null };
       // meta.properties has a backup copy.
-      if (found?.damage) logger.warn({ dataDir: path }, `${found.damage}; repaired it from its copy`);
+      if (found?.damage) logger.warn({ dataDir: path }, `${found.damage}; the node has repaired the file from its second copy`);
       if (!found || found.damage) await writeMetaProperties(disk, path, meta);
       return new DataDirectory(disk, path, lock, meta);
     } catch (error) {

@@ -240,7 +240,7 @@ async function verify(log: Log): Promise<{ terms: LogPosition[]; voterEntries: n
 }
 
 const REMEDY =
-  "Restore the file from a copy; or, if other controllers have the same entries, remove this node's controller directory so that it returns as a new voter";
+  "Restore the file from a copy; or, if other controllers have the same entries, remove this node's controller directory (<data.dir>/controller), so that the node copies their state and rejoins as a new voter";
 
 function damaged(range: { readonly file: string; readonly from: number; readonly until: number }): Error {
   return new DamagedControllerError(

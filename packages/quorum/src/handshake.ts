@@ -91,7 +91,7 @@ export function checkHandshake(theirs: Handshake, own: Handshake, expected: stri
   if (own.clusterId !== null && theirs.clusterId !== null && own.clusterId !== theirs.clusterId)
     throw rejection(
       "INCONSISTENT_CLUSTER_ID",
-      `Controller ${own.nodeId} belongs to cluster ${own.clusterId}, controller ${theirs.nodeId} to cluster ${theirs.clusterId}; correct the address, or remove the data directory of the wrong one`,
+      `Controller ${own.nodeId} belongs to cluster ${own.clusterId}, controller ${theirs.nodeId} to cluster ${theirs.clusterId}; correct the address, or remove the data directory of the node that belongs to the wrong cluster, which deletes that node's data`,
     );
 }
 

@@ -52,12 +52,12 @@ function requireComplete(options: QuorumOptions, log: EntryLog, hasVote: boolean
   if (!hasVote && (log.lastIndex > 0 || index > 0))
     throw new DamagedControllerError(
       `Cannot start the controller: ${votePath} is missing, although its log goes up to entry ${Math.max(log.lastIndex, index)}, so this node could vote twice in one term. ` +
-        `Restore the file from a copy, or remove this node's controller directory so that it returns as a new voter`,
+        `Restore the file from a copy; or, if the cluster has other controllers, remove this node's controller directory (<data.dir>/controller), so that the node copies their state and rejoins as a new voter`,
     );
   if (log.lastIndex < index || log.firstIndex > index + 1)
     throw new DamagedControllerError(
       `Cannot start the controller: its log in ${log.path} holds entries ${log.firstIndex} to ${log.lastIndex}, but the checkpoint holds everything up to ${index}, so entries are missing. ` +
-        `Restore the log from a copy, or remove this node's controller directory so that it returns as a new voter`,
+        `Restore the log from a copy; or, if the cluster has other controllers, remove this node's controller directory (<data.dir>/controller), so that the node copies their state and rejoins as a new voter`,
     );
 }
 

@@ -68,7 +68,7 @@ export class Transfers {
     this.#nextAttemptMs = nowMs + BETWEEN_ATTEMPTS_MS;
     this.#logger.warn(
       { waitedMs: times.ownMs },
-      `This controller has not finished a write for ${times.ownMs} ms, which another one stored within ${times.othersMs} ms: handing over leadership. Check this node's disk and CPU`,
+      `A write to this controller's log has been waiting for ${times.ownMs} ms, while another controller stored the same entry within ${times.othersMs} ms. This controller is therefore handing over leadership. Check this node's disk and CPU`,
     );
     this.#engine.proposals.flush();
     this.#engine.step({ kind: "transferLeadership", to: null });

@@ -50,7 +50,7 @@ export class VoteFile {
       await file.close();
       throw new DamagedControllerError(
         `Cannot read the vote of this controller: neither slot of ${path} (${bytesRead} bytes) has a valid checksum, so this node could vote twice in one term. ` +
-          `Restore the file from a copy, or remove this node's controller directory so that it returns as a new voter; if this is the only controller, removing the directory loses the cluster's metadata`,
+          `Restore the file from a copy, or remove this node's controller directory (<data.dir>/controller), so that the node copies the state of the other controllers and rejoins as a new voter; if this is the only controller, removing the directory loses the cluster's metadata`,
       );
     }
     return new VoteFile(file, newest.sequence, newest.vote);

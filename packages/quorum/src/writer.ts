@@ -148,7 +148,10 @@ export class Writer {
    */
   async #reopen(): Promise<void> {
     const { log, clock, logger } = this.#options;
-    logger.warn({ error: log.failure }, "Cannot write the controller's log; commands wait until that is possible again");
+    logger.warn(
+      { error: log.failure },
+      "Cannot write the controller's log. This controller stores no metadata changes until it can write again, and keeps retrying. Check whether this node's disk is full",
+    );
     while (log.failure !== null) {
       if (!log.reopenable) return this.#fail(log.failure);
       await delay(clock, REOPEN_EVERY_MS, this.#stop.signal);

@@ -97,6 +97,6 @@ export async function sharedStoreWarnings(store: ObjectStore, signal: AbortSigna
   const takenOverAt = Math.max(0, ...owners.map((owner) => owner.takenOverAt));
   if (!rivals.some(({ number }) => number >= takenOverAt)) return [];
   return [
-    `Two copies of the cluster have used ${store.url}, so its newest restore points may be those of the wrong one. Check them with ottla backup list --topics, and choose one with --point`,
+    `Two copies of the cluster have used ${store.url}, so its newest restore points may come from the wrong copy. Check them with ottla backup list --topics, and choose a restore point with --point`,
   ];
 }

@@ -93,6 +93,7 @@ export async function listPoints(store: ObjectStore, signal: AbortSignal, afterB
 
 /** @throws BackupError if the point is malformed */
 export function cutOf({ cut }: pb.PointPartition): pb.PartitionCut {
-  if (cut === undefined) throw new BackupError("DAMAGED_BACKUP", "Cannot use the restore point: one of its partitions has no cut");
+  if (cut === undefined)
+    throw new BackupError("DAMAGED_BACKUP", "Cannot use the restore point: it does not say where one of its partitions ends");
   return cut;
 }

@@ -88,7 +88,7 @@ test("a damaged point, a partition without a cut and one without an upload are f
   await model.point({ edit: (point) => ({ ...point, partitions: point.partitions.map((each) => ({ ...each, upload: undefined })) }) });
   expect((await verifyAll(model)).problems).toMatchObject([
     { topic: null, reason: "its checksum is wrong" },
-    { topic: "orders", reason: "the restore point has no cut for it" },
+    { topic: "orders", reason: "the restore point does not say where this partition ends" },
     { topic: "orders", offsets: { first: 0, last: 1 }, reason: "no extent has these offsets" },
   ]);
 });

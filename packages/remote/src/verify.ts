@@ -107,7 +107,8 @@ class PointVerifier {
     const partitions = topicsOf(point).flatMap((topic) => topic.partitions.map((each) => ({ ...each, topic, findings: [] as Finding[] })));
     await forEachConcurrently(partitions, CONCURRENT_READS, async ({ topic, partition, stored, findings }) => {
       const where = { object: pointKey(point), topic: topic.name, partition };
-      if (stored === undefined) return void findings.push({ ...where, offsets: null, reason: "the restore point has no cut for it" });
+      if (stored === undefined)
+        return void findings.push({ ...where, offsets: null, reason: "the restore point does not say where this partition ends" });
       const id = `${topic.id}-${partition}`;
       const verifier = previous.get(id) ?? new PartitionVerifier(this.#options);
       this.#partitions.set(id, verifier);

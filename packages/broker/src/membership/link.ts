@@ -265,7 +265,7 @@ export class ControllerLink {
     if (!isDuplicateId) this.#duplicateNodeId.update(null);
     if (leader === -1) return new Error("it does not know which controller is the leader");
     if (!isDuplicateId) return new Error(`it says that node ${leader} leads the controllers`);
-    const why = `another process with node.id=${leader}, at ${addressOf(leader)}, leads the controllers; give this node another node.id, or stop the other`;
+    const why = `another process with node.id=${leader}, at ${addressOf(leader)}, leads the controllers; give this node another node.id, or stop the other process`;
     if (this.#duplicateNodeId.update(why) !== null) onFatal(new Error(`Cannot register broker ${nodeId}: ${why}`));
     return new Error(`it says that ${why}`);
   }

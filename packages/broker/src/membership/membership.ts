@@ -196,7 +196,11 @@ export class Membership {
     const timeoutMs = Math.min(this.controllerLink.withRoundTrips(ANNOUNCE_MAX_MS), leftMs / 2);
     this.#shutdownAnnounced ??= this.controllerLink.command("shutdown", {}, timeoutMs).then(
       () => {},
-      (error: unknown) => logger.warn({ err: error }, `Could not tell the controllers that broker ${nodeId} is shutting down`),
+      (error: unknown) =>
+        logger.warn(
+          { err: error },
+          `Could not tell the controllers that broker ${nodeId} is shutting down. Its partitions get new leaders only once the controllers notice that it has stopped`,
+        ),
     );
     return this.#shutdownAnnounced;
   }
@@ -284,7 +288,7 @@ export class Membership {
     const logs = strays.slice(0, STRAY_LOGS_LISTED_MAX).map(({ log }) => log.directory);
     this.#options.logger.warn(
       { count: strays.length, logs },
-      `${strays.length} logs on the disk belong to no topic of this cluster; they are kept, but not served`,
+      `${strays.length} logs on the disk belong to no topic of this cluster; they are kept, but not served, and still take up disk space`,
     );
   }
 }

@@ -42,7 +42,11 @@ export class HighWatermarks {
     const bytes = await readWhole(disk, path);
     const payload = bytes === null ? null : decodeFile(bytes, format, path);
     if (payload !== null) for (const [name, watermark] of decode(payload)) this.#loaded.set(name, watermark);
-    else if (bytes !== null) logger.warn({ path }, `The saved high watermarks in ${path} are damaged; leaders determine them again`);
+    else if (bytes !== null)
+      logger.warn(
+        { path },
+        `The saved high watermarks in ${path} are damaged. No records are affected: the leader of each partition determines its high watermark again`,
+      );
   }
 
   /** Restores the high watermark of a partition that was just opened, if its log still has the record before it. */
@@ -86,7 +90,7 @@ export class HighWatermarks {
     } catch (error) {
       logger.warn(
         { err: error, path: directory.path },
-        `Cannot save the high watermarks in ${directory.path}; after a restart leaders would have to determine them again`,
+        `Cannot save the high watermarks in ${directory.path}. No records are affected: after a restart, the leader of each partition would determine its high watermark again`,
       );
     }
   }

@@ -60,7 +60,9 @@ export class Cuts {
         }
         // A restore would have to guess the outcome.
         if (leader.inheritedTransactions.hasInDoubt) {
-          this.giveUp(obstacle({ topicId: topic.id, index: partition }, "it has a transaction in doubt (see transaction list --in-doubt)"));
+          this.giveUp(
+            obstacle({ topicId: topic.id, index: partition }, "it has a transaction in doubt (see ottla transaction list --in-doubt)"),
+          );
           return;
         }
         const { log, producers } = leader.replica;

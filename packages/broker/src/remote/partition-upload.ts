@@ -120,7 +120,7 @@ export async function uploadPartition(
     await chain.dropDiverged();
     environment.logger.error(
       { partition: name, fromEnd: manifest.log.endOffset, toEnd: chain.endOffset },
-      `The remote log of ${name} has committed records that its leader has lost, and continues from offset ${chain.endOffset}. Earlier restore points still have them`,
+      `The object store has committed records of ${name} that the partition's leader has lost. The backup now follows the leader's log from offset ${chain.endOffset} on, so new restore points lack those records. Earlier restore points keep them until they expire; ottla restore can get them back`,
     );
   }
   const isMatched = await matchTransactions(chain, leader, !isChanged && !isDiverged);
@@ -172,7 +172,7 @@ async function matchTransactions(chain: ChainWriter, { replica, startOffset }: L
   if (dropped.length > 0)
     replica.environment.logger.error(
       { partition: replica.name, dropped },
-      `The remote log of ${replica.name} drops ${dropped.map(formatRange).join(", ")}, because they were given up and the outcome of their transaction is unknown`,
+      `The backup of ${replica.name} in the object store drops ${dropped.map(formatRange).join(", ")}, because an operator gave them up and the outcome of their transaction is unknown`,
     );
   return true;
 }

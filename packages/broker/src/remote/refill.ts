@@ -87,14 +87,17 @@ class Refill implements PartitionRefill {
     const { environment, name, log } = this.#replica;
     const { signal } = this.#stop;
     const about = { partition: name, fromEnd: log.endOffset };
-    environment.logger.warn(about, `The log of ${name} lacks records that were uploaded. It leads once it has them from the object store`);
+    environment.logger.warn(
+      about,
+      `This broker's log of ${name} lacks records that were uploaded to the object store. The broker is downloading them, and the partition is unavailable until the download has finished`,
+    );
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         await this.#shared.slots.run(() => this.#attempt());
         examineLost(this.#replica, this.#leaderEpoch, this.#shared);
         environment.logger.warn(
           { ...about, toEnd: log.endOffset },
-          `The log of ${name} continues from the object store at offset ${log.endOffset}`,
+          `This broker has finished restoring its log of ${name} from the object store; the log continues at offset ${log.endOffset}`,
         );
         return;
       } catch (error) {
@@ -194,7 +197,7 @@ class Refill implements PartitionRefill {
     if (dropped.length > 0)
       environment.logger.error(
         { partition: name, dropped },
-        `The log of ${name} continues without the store's ${dropped.map(formatRange).join(", ")}, which an operator gave up${abortedText(abortedFrom)}`,
+        `The log of ${name} was restored from the object store without ${dropped.map(formatRange).join(", ")}, which an operator gave up${abortedText(abortedFrom)}`,
       );
   }
 

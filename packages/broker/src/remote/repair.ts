@@ -135,7 +135,7 @@ async function mend(
   if (dropped.length > 0)
     environment.logger.error(
       { partition: name, dropped },
-      `Dropping ${dropped.map(formatRange).join(", ")} of ${name}, which an operator gave up${abortedText(abortedFrom)}`,
+      `Dropping ${dropped.map(formatRange).join(", ")} of ${name} from the object store, because an operator gave them up${abortedText(abortedFrom)}`,
     );
   return mended;
 }

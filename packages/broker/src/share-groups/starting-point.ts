@@ -72,7 +72,7 @@ function reportLostEpoch({ logger }: ShareComponents, partition: Partition, prog
   const { group } = progress;
   logger.error(
     { group, topic: partition.topicName, partition: partition.index },
-    `Share group "${group}" continues at offset ${end} of partition ${partition.index} of topic ${partition.topicName} after an unclean election. If that election brought back records that an earlier one had lost, the group skips them: reset it to get them`,
+    `Share group "${group}" continues at offset ${end} of partition ${partition.index} of topic ${partition.topicName} after an unclean election. If this election brought back records that an earlier unclean election had lost, the group skips those records. To have them delivered, reset the group's offsets`,
   );
 }
 

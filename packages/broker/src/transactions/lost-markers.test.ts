@@ -255,7 +255,9 @@ test("below metadata.version 16, the leader logs an error when it takes an unpro
   const rig = await openRig();
   await beginTransaction(rig, 1);
   const { errors } = await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] });
-  expect(errors).toEqual([expect.stringMatching(/producer 5 at offset 0 .* counts as the producer's latest.*feature upgrade/)]);
+  expect(errors).toEqual([
+    expect.stringMatching(/producer 5 at offset 0 .* is treated as the producer's current transaction.*feature upgrade/),
+  ]);
 });
 
 test.each([

@@ -98,7 +98,7 @@ export class LostMarkers {
       if (found.kind === "inferred" && outcome === "ongoing")
         logger.error(
           { partition: replica.name, producerId, firstOffset },
-          `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} counts as the producer's latest, because the cluster's events show no unclean election. If an earlier release had listed it as in doubt, compare it with the application's results. Run ottla feature upgrade`,
+          `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} is treated as the producer's current transaction and gets that transaction's outcome, because the cluster's events show no unclean election. If an earlier release of Ottla had listed this transaction as in doubt, compare its records with your application's results. Run ottla feature upgrade, so that the controllers no longer have to infer outcomes from the events`,
         );
     }
     return outcomes;
@@ -126,11 +126,11 @@ export class LostMarkers {
     }
     const committed = outcome === "committed";
     void leader.endTransaction({ ...open, number: lastEnded + 1, committed }, COMMIT_WITHIN_MS, clock.wallMs());
-    const caveat = outcome === "presumed aborted" ? ", although its outcome is unknown" : "";
-    const result = `it is ${committed ? "committed" : "aborted"} here${caveat}`;
+    const caveat = outcome === "presumed aborted" ? ", although its outcome is unknown (presumed aborted)" : "";
+    const result = `the transaction is now ${committed ? "committed" : "aborted"} in this partition${caveat}`;
     logger.error(
       about,
-      `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may lack records, because the log had lost its end marker; ${result}`,
+      `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} may lack records, because the log had lost its end marker; ${result}. Compare its records with your application's results`,
     );
   }
 }

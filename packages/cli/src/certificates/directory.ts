@@ -50,7 +50,8 @@ export class CertificateDirectory {
    * @throws Error when the file holds no certificate, or one of another authority */
   async revoke(file: string): Promise<IssuedCertificate> {
     const authority = await this.#openAuthority();
-    if (authority === null) throw new Error(`Cannot revoke ${file}: ${this.path} has no authority; name its folder with --dir`);
+    if (authority === null)
+      throw new Error(`Cannot revoke ${file}: ${this.path} has no certificate authority (CA); name the CA's folder with --dir`);
     const issued = await readCertificate(file);
     if (!(await authority.hasSigned(await readFile(file, "utf8"))))
       throw new Error(`Cannot revoke ${file}: the authority ${this.authorityFile} has not signed it`);

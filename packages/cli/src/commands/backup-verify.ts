@@ -60,9 +60,11 @@ function report(result: Verification, newest: PointName): string {
     ...(hasMoreProblems ? [`Only the first ${formatCount(problems.length)} problems are listed`] : []),
     `${subject} ${verdict} (${formatBytes(bytes)} of records read)`,
     ...(expiredPoints === 0 ? [] : [`Not counted: ${counted(expiredPoints, "point")} that expired meanwhile`]),
-    ...(damagedPoints > 0 ? ["If the cluster still runs, ottla backup repair uploads again what its brokers have"] : []),
-    ...(damagedPoints > 0 && isSingle ? ["To find an intact one, run this command with --all"] : []),
-    ...(damagedPoints > 0 && newestIntactMs !== null ? [`The newest intact one is ${isoTime(newestIntactMs)}`] : []),
+    ...(damagedPoints > 0
+      ? ["If the cluster still runs, run ottla backup repair: the brokers then upload the missing records again, if they still have them"]
+      : []),
+    ...(damagedPoints > 0 && isSingle ? ["To find an intact restore point, run this command with --all"] : []),
+    ...(damagedPoints > 0 && newestIntactMs !== null ? [`The newest intact restore point is ${isoTime(newestIntactMs)}`] : []),
     "",
   ].join("\n");
 }

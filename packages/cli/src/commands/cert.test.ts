@@ -160,7 +160,7 @@ test("only certificates of the same authority are revoked", async () => {
     errors: expect.stringContaining("There is neither a file client-bilinl nor a certificate of this name"),
   });
   expect((await cert("revoke", "--dir", join(directory, "nowhere"), file)).errors).toContain(
-    "has no authority; name its folder with --dir",
+    "has no certificate authority (CA); name the CA's folder with --dir",
   );
 });
 

@@ -133,7 +133,7 @@ function revokeCommand(context: CommandContext): Command {
       await report(outcomes, directory, options, context);
       if (!options.json)
         context.terminal.error(
-          `Copy ${directory.revocationsFile} to every node, over the file of ssl.crl.location: nodes reload it within half a minute\n`,
+          `Copy ${directory.revocationsFile} to every node, replacing the file that ssl.crl.location names: nodes reload it within half a minute\n`,
         );
     });
 }

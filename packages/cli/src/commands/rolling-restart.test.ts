@@ -19,7 +19,7 @@ function nodes(...brokerEpochs: number[]): ClusterNode[] {
 
 test("a node counts as restarted once that very node has registered anew", () => {
   expect(whyNotRestarted("2", nodes(3, 4, 5), nodes(3, 9, 5))).toBeNull();
-  expect(whyNotRestarted("2", nodes(3, 4, 5), nodes(9, 4, 5))).toContain("node 2 still runs in the process that it had before");
+  expect(whyNotRestarted("2", nodes(3, 4, 5), nodes(9, 4, 5))).toContain("node 2 has not restarted, because its broker epoch is unchanged");
 });
 
 test("if the restart command names nodes by host, any node that has registered again counts as restarted", () => {

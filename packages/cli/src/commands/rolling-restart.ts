@@ -67,7 +67,8 @@ async function waitUntilHealthy(
     const { nodes, trouble } = await healthOf(admin, signal);
     const wrong = trouble ?? whyNot(nodes);
     if (wrong === null) return nodes;
-    if (performance.now() >= untilMs) throw new Error(`The rolling restart is aborted: after ${withinMs / 1000} s ${wrong}`);
+    if (performance.now() >= untilMs)
+      throw new Error(`The rolling restart is aborted: after ${withinMs / 1000} s ${wrong}. No further node is restarted`);
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }
 }
@@ -98,7 +99,7 @@ export function whyNotRestarted(node: string, before: readonly ClusterNode[], no
   const hasRestarted = ({ nodeId, brokerEpoch }: ClusterNode): boolean =>
     brokerEpoch > (before.find((each) => each.nodeId === nodeId)?.brokerEpoch ?? -1);
   if ((named.length > 0 ? named : now).some(hasRestarted)) return null;
-  return `node ${node} still runs in the process that it had before: check that the command restarts it`;
+  return `node ${node} has not restarted, because its broker epoch is unchanged: check that the command restarts it`;
 }
 
 async function runRestartCommand(node: string, command: string, quiet: boolean, signal: AbortSignal): Promise<void> {
@@ -107,5 +108,6 @@ async function runRestartCommand(node: string, command: string, quiet: boolean, 
     child.once("error", reject);
     child.once("close", (code, killedBy) => resolve(code === 0 ? null : killedBy === null ? `exit code ${code}` : killedBy));
   });
-  if (failure !== null) throw new Error(`The rolling restart is aborted: the command for node ${node} ended with ${failure}`);
+  if (failure !== null)
+    throw new Error(`The rolling restart is aborted: the command for node ${node} ended with ${failure}. No further node is restarted`);
 }

@@ -68,7 +68,7 @@ export async function finishMirror(flags: FinishFlags, context: CommandContext):
     finished.topics.length === 0 ? "The topics are writable already.\n" : `Made ${counted(finished.topics.length, "topic")} writable.\n`,
   );
   if (finished.topics.length > 0)
-    await terminal.write(finished.groups.length === 0 ? "The source lists no group that reads them.\n" : "\n");
+    await terminal.write(finished.groups.length === 0 ? "The source lists no group that reads these topics.\n" : "\n");
   await printTable(terminal, finished.groups, groupsView);
   if (finished.groups.some(({ state }) => state === "active"))
     await terminal.write("\nKeep `ottla mirror start` running until the active groups are ready.\n");
@@ -97,7 +97,7 @@ async function failOverMirror(flags: FinishFlags, context: CommandContext): Prom
     // First, because applications wait for this, and a damaged target may be slow to do the rest.
     if (!flags.json)
       await context.terminal.write(
-        `Made ${counted(topics.length, "topic")} writable without the source. What was not copied is missing, a transaction may be cut between partitions, and groups may repeat records.\n`,
+        `Made ${counted(topics.length, "topic")} writable without the source. Records that were not copied yet are missing in the target. A transaction may have been copied in some of its partitions but not in others. Consumer groups may process some records again.\n`,
       );
     const warnings = await rememberFinished(target, filters.includes);
     for (const warning of warnings) context.terminal.error(`Warning: ${warning}\n`);

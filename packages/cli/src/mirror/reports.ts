@@ -39,11 +39,11 @@ async function printStatus(terminal: Terminal, { topics, groups, notes, blockers
   if (notes.length > 0) await terminal.write(`\n${notes.join("\n")}\n`);
   if (topics.length > 0 && topics.every(({ state }) => state === "finished")) return terminal.write("\nThe topics are writable.\n");
   if (topics.length > 0 && topics.every(({ state }) => state === "copied back"))
-    return terminal.write("\nThe topics were copied back. What was written to the source since then is only there.\n");
+    return terminal.write("\nThe topics were copied back. Records that were written to the source since then exist only in the source.\n");
   await terminal.write(
     blockers.length === 0
-      ? "\nNothing blocks the finish, once the source is quiet.\n"
-      : `\nThe finish is blocked by:\n  ${blockers.join("\n  ")}\n`,
+      ? "\nNothing blocks `ottla mirror finish`, once nothing writes to the source any more.\n"
+      : `\n\`ottla mirror finish\` is blocked by:\n  ${blockers.join("\n  ")}\n`,
   );
 }
 

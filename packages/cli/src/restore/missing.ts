@@ -4,7 +4,7 @@ import { abortedText, formatRange, type MissingOffsets } from "@ottla/remote";
 export function missingLines(missing: readonly MissingOffsets[]): string[] {
   if (missing.length === 0) return [];
   return [
-    "These records are missing. A transaction that may have been aborted among them is presumed aborted, and a compacted topic may have older values:",
+    "These records are missing. A transaction whose abort marker may be among them is presumed aborted. In a compacted topic, a key whose latest record is among them may have an older value:",
     ...missing.map(
       ({ topic, partition, fromOffset, untilOffset, abortedFrom }) =>
         `  ${topic}-${partition}: ${formatRange({ from: fromOffset, until: untilOffset })}${abortedText(abortedFrom)}`,

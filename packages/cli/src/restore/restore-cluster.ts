@@ -120,6 +120,6 @@ function nextSteps(
     remoteStorageUrl === ""
       ? `This is a new cluster, and it has no backup yet. Set remote.storage.url to a new, empty prefix; it cannot use ${from}.`
       : `This is a new cluster. Every node needs remote.storage.url=${remoteStorageUrl} from its first start on.`,
-    "Restart your applications: their positions may be ahead of the restored data.",
+    "Restart your applications: running consumers may remember offsets that are beyond the end of the restored partitions.",
   ];
 }

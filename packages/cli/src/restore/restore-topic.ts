@@ -181,7 +181,10 @@ async function copyTopic(
   const saved = new Map(checkpoints.map((checkpoint) => [checkpoint.partition, checkpoint]));
   const partitions = topic.partitions.map(({ partition, stored }) => {
     if (stored === undefined)
-      throw new BackupError("DAMAGED_BACKUP", `Cannot restore ${topic.name}-${partition}: the restore point has no cut for it`);
+      throw new BackupError(
+        "DAMAGED_BACKUP",
+        `Cannot restore ${topic.name}-${partition}: the restore point does not say where this partition ends`,
+      );
     const checkpoint = saved.get(partition) ?? { partition, records: 0, sourceOffset: 0 };
     return { partition, stored, checkpoint, from: Math.max(cutOf(stored).startOffset, checkpoint.sourceOffset) };
   });

@@ -44,11 +44,11 @@ function acceptLoss({ entry, backup }: Context, { topic: name, partition }: pb.A
     const ranges = unionOf(log.damage?.lost ?? [], backup?.missingInNewStore(log) ?? []);
     if (ranges.length === 0) return [];
     writeSuspect(entry, log, ranges, true);
-    const text = `An operator gave up what is missing of ${name}-${record.partition} in the object store: ${ranges.map(formatRange).join(", ")}`;
+    const text = `An operator gave up the records of ${name}-${record.partition} that are missing from the object store: ${ranges.map(formatRange).join(", ")}`;
     writeEvent(entry, "backup", { partition: record }, text);
     const about = { topic: name, partition: record.partition };
     return ranges.map((offsets) =>
-      problem(`Gave up what neither the store nor the leader has of ${formatRange(offsets)}`, { ...about, offsets }),
+      problem(`Gave up ${formatRange(offsets)}, except for records that the object store or the leader still has`, { ...about, offsets }),
     );
   });
   if (givenUp.length > 0) backup?.request("acceptLoss");

@@ -80,8 +80,8 @@ export class Checker {
   problems(): pb.BackupProblem[] {
     const { state } = this.#options.replica;
     const advice = hasStoreChecks(state)
-      ? "it is checked again after the leader's repair. If this stays, make sure that all nodes have the same remote.storage.url"
-      : "run ottla feature upgrade, so that the leader can upload again what it has";
+      ? "the objects are checked again after the partition's leader has uploaded them again. If this problem remains, make sure that all nodes have the same remote.storage.url"
+      : "run ottla feature upgrade, so that the partition's leader can upload the records again if it still has them";
     const unconfirmed = this.#hasSuspects ? [] : this.#unconfirmed;
     const isPointLost = this.#lostPoint !== 0 && this.#lostPoint === state.backup?.point;
     return [

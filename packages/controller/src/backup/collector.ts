@@ -111,7 +111,10 @@ export class Collector {
       storedBytes: objects === null ? storedBytes : points.keptBytes + objects.keptBytes + Math.max(storedBytes - backup.storedBytes, 0),
     }));
     if (objects === null)
-      logger.warn({}, `Restore point ${floor} in ${store.url} is damaged, so no objects are deleted until it has expired`);
+      logger.warn(
+        {},
+        `Restore point ${floor} in ${store.url} is damaged, so the controller cannot tell which objects it needs. No unneeded objects are deleted, and the store grows, until that restore point has expired`,
+      );
     else if (objects.deleted > 0)
       logger.info({ deletedObjects: objects.deleted, deletedBytes: objects.deletedBytes }, `Deleted unneeded objects in ${store.url}`);
   }

@@ -233,7 +233,7 @@ export class Coordinator implements ActiveBackup {
   #reacquire(): void {
     this.#hasClaim = false;
     this.#upkeep.stop();
-    this.#barrier?.abort(new BackupDelayedError([problem("The claim of the object store is being checked")]));
+    this.#barrier?.abort(new BackupDelayedError([problem("The active controller is checking that this cluster owns the object store")]));
     this.#wake.abort();
   }
 
@@ -259,7 +259,7 @@ export class Coordinator implements ActiveBackup {
     const { host, store, replica } = this.#options;
     if (!(await this.#claim.check(true))) {
       this.#reacquire();
-      throw new BackupDelayedError([problem(`The claim of this cluster in ${store.url} has changed`)]);
+      throw new BackupDelayedError([problem(`The object in ${store.url} that marks this cluster as the store's owner has changed`)]);
     }
     // Only this loop changes the point, and it has waited for the commit.
     const { point: previous, storeId, ownership } = backupOf(replica.state);

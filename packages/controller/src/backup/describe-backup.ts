@@ -17,7 +17,7 @@ export function describeBackup({ entry: { state }, config, backup }: Context): p
     tieredPartitions++;
   }
   const status = backup?.status() ?? null;
-  const unreadable = `In ${tieredPartitions} of the partitions, records that tiering has removed from the disks cannot be read without remote.storage.url; set it again`;
+  const unreadable = `In ${tieredPartitions} of the partitions, records that tiering has removed from the disks cannot be read without remote.storage.url; set remote.storage.url to its previous value on every node, and restart the nodes`;
   const problems = status?.problems ?? [...(tieredPartitions === 0 ? [] : [problem(unreadable)]), ...lostProblems(state)];
   return {
     enabled: status !== null,

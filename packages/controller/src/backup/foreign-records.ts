@@ -42,7 +42,7 @@ export class ForeignRecords {
     if (name.barrier !== this.#newest?.barrier) this.#newest = await unlessLost(readPoint(this.#store, this.#codecs, name, signal));
     // We do not fall back to an earlier point, because the unreadable point may have had more records.
     if (this.#newest === null)
-      return `any records that only the other has, which are unknown because restore point ${name.barrier} cannot be read`;
+      return `any records that only the other cluster has, which are unknown because restore point ${name.barrier} cannot be read`;
     const partitions = partitionsOf(this.#newest, state);
     const ahead = partitions.filter(({ endOffset, own }) => endOffset > (own?.endOffset ?? 0));
     const isOwnPoint = name.barrier === state.backup?.point && name.timeMs === state.backup.pointMs;
@@ -50,7 +50,7 @@ export class ForeignRecords {
     const [first, ...others] = [...ahead, ...diverged];
     if (first === undefined) return null;
     const more = others.length > 0 ? ` and ${others.length} more partitions` : "";
-    return `the records of ${first.name}${more} that only the other ${ahead.length > 0 ? "has" : "may have"}`;
+    return `the records of ${first.name}${more} that only the other cluster ${ahead.length > 0 ? "has" : "may have"}`;
   }
 
   /** The partitions in which this cluster has uploaded the same offsets, but perhaps other records. */

@@ -93,7 +93,7 @@ export function lostProblems(state: State): pb.BackupProblem[] {
 
 /** The problems of all recorded damage, the lost offsets first. */
 export function damageProblems(state: State): pb.BackupProblem[] {
-  const advice = (): string => "the leader is uploading again what it has";
+  const advice = (): string => "the partition's leader is uploading the records again, as far as it still has them";
   const repairing = [...state.remoteLogs.all()].flatMap((log) =>
     log.damage ? missingProblems(state, log, without(unionOf(log.damage.suspect, log.damage.lost), waiting(log.damage)), advice) : [],
   );

@@ -133,7 +133,7 @@ export class StoreAdoption {
     const partitions = `${missing.length} ${missing.every(({ log }) => log.tiered) ? "tiered " : ""}${missing.length === 1 ? "partition" : "partitions"}`;
     const reason = `Cannot back up to ${store.url}: it lacks records of ${partitions}; ${isDirectory(store) ? "make sure that it is mounted, " : ""}set remote.storage.url to the previous store, or copy all of its objects to this one`;
     const advice = (topic: string): string =>
-      `if no store has them any more, upload what the leader has and give up the rest with ${giveUpCommand(topic)}`;
+      `if no store has these records any more, you can keep those that the leader has and give up the rest with ${giveUpCommand(topic)}`;
     const problems = missing.flatMap(({ log, ranges }) => missingProblems(replica.state, log, ranges, advice));
     throw new IncompleteStoreError(reason, [problem(reason), ...problems], missing);
   }
@@ -146,7 +146,7 @@ export class StoreAdoption {
     const { store, replica } = this.#options;
     if (isDirectory(store) && replica.state.backup?.ownership?.place === place)
       throw this.#conflict(
-        "it no longer has this cluster's backup; mount it, or if the backup is gone for good, begin a new one with ottla backup take-over",
+        "the directory no longer has this cluster's backup; mount its file system, or if the backup is gone for good, begin a new backup with ottla backup take-over",
       );
   }
 

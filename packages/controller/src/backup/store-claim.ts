@@ -217,9 +217,12 @@ export class StoreClaim {
       // A failure is ignored, because this copy may have read-only credentials. The next attempt tries again.
       await writeRival(store, rival, signal).catch(() => {});
     }
-    const loss = foreign === null ? "" : ` --accept-loss. That discards ${foreign}; ottla restore into an empty directory keeps them`;
+    const loss =
+      foreign === null
+        ? ""
+        : ` --accept-loss. That discards ${foreign}; to keep those records, first run ottla restore into an empty directory`;
     return new StoreConflictError(
-      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two is an old copy or a clone. This one writes and deletes nothing there. If it is the copy, ${USE_NEW_PREFIX}, and copy the objects there if it has tiered topics. If it is the one to keep, stop the other and run ottla backup take-over${loss}`,
+      `Cannot back up to ${store.url}: another copy of this cluster has written there, so one of the two clusters is an old copy or a clone. Until you decide, this cluster is not backed up, and deletes nothing in the store. If this cluster is the copy, ${USE_NEW_PREFIX}; if it has tiered topics, also copy the objects to the new prefix. If this cluster is the one to keep, stop the other cluster and run ottla backup take-over${loss}`,
     );
   }
 
@@ -228,7 +231,7 @@ export class StoreClaim {
    */
   async #warnOfLaterCopy(leftOut: string): Promise<void> {
     const { logger, store, replica, signal } = this.#options;
-    const text = `${store.url} was copied from another state of this cluster than its data directory, so it continues without ${leftOut}. That is normal for a staging copy. Otherwise keep the original store, and get them back with ottla restore from there into an empty directory`;
+    const text = `The object store ${store.url} and this cluster's data directories were copied from different states of the original cluster, so this cluster continues without ${leftOut}. That is normal for a staging copy. If you need those records, keep the original store, and run ottla restore from that store into an empty directory`;
     logger.warn({}, text);
     await commit(replica.proposer, signal, (entry) => writeEvent(entry, "backup", {}, text));
   }
@@ -264,10 +267,13 @@ export class StoreClaim {
   }
 
   #noLongerOwned(): BackupError {
-    return new BackupError("INTERRUPTED", `The claim of this cluster in ${this.#options.store.url} has changed, and is being checked`);
+    return new BackupError(
+      "INTERRUPTED",
+      `The objects in ${this.#options.store.url} that mark this cluster as the store's owner have changed, and are being checked`,
+    );
   }
 }
 
 function rivalWarning(url: string): string {
-  return `A copy of this cluster was started with ${url}, so nothing is deleted there. Stop the copy or give it a prefix of its own, and then run ottla backup take-over on the cluster that is to keep the store`;
+  return `A copy of this cluster was started with the same object store, ${url}, so this cluster deletes nothing in the store for now. Stop the copy or give it its own prefix in remote.storage.url, and then run ottla backup take-over on the cluster that is to keep the store`;
 }

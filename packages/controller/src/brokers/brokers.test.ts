@@ -135,7 +135,7 @@ test("when all candidates may lack records, the longest log is elected after eno
   electNow();
   expect(only(decisions)).toMatchObject({ leader: b, isr: [b], elr: [], lastEligible: [], reports: [] });
   expect(events(decisions, "unclean")).toEqual([
-    `Broker ${b} leads t-0 in leader epoch 1: the logs of all candidates were cut, damaged or replaced; that of broker ${b} has the most; its log ends at offset 700 of epoch 2. Acknowledged records that it lacks may be lost; candidates were [${a}, ${b}, ${c}]`,
+    `Broker ${b} leads t-0 in leader epoch 1: the logs of all candidates were truncated, damaged or replaced, and broker ${b} has the most complete log; its log ends at offset 700 of epoch 2. Acknowledged records that the new leader lacks may be lost; candidates were [${a}, ${b}, ${c}]`,
   ]);
 });
 
@@ -186,7 +186,7 @@ test("a leader that was dead when it was elected, and has a damaged log, is not 
   expect(only(decisions)).toMatchObject({ leader: -1, elr: [], lastEligible: [next] });
   unfenceNode(decisions, next);
   expect(only(decisions)).toMatchObject({ leader: other, isr: [other], elr: [], reports: [] });
-  expect(events(decisions, "unclean").at(-1)).toContain(`that of broker ${other} has the most; its log ends at offset 38 of epoch 0`);
+  expect(events(decisions, "unclean").at(-1)).toContain(`broker ${other} has the most complete log; its log ends at offset 38 of epoch 0`);
 });
 
 test.each([

@@ -63,7 +63,7 @@ export class LowSpaceWatch {
       this.#low.delete(nodeId);
       if (this.#state.brokers.get(nodeId)?.fenced === false)
         this.#proposer.decide((entry) =>
-          writeEvent(entry, "space", { nodeId }, `The disk of broker ${nodeId} has space again: it may lead as before`),
+          writeEvent(entry, "space", { nodeId }, `The disk of broker ${nodeId} has space again: the broker can lead partitions as before`),
         );
     }
   }

@@ -167,10 +167,11 @@ function isOldCopy({ formerIncarnations, cleanShutdownEpoch }: pb.RegisterComman
 function describeStart(command: pb.RegisterCommand, former: pb.BrokerRecord | undefined): string {
   const { damaged, directoryId, cleanShutdownEpoch } = command;
   if (!former) return "for the first time";
-  if (!sameBytes(former.directoryId, directoryId)) return "with another data directory: what the former one held is gone";
+  if (!sameBytes(former.directoryId, directoryId))
+    return "with another data directory: the replicas in its previous directory count as lost, and it copies the records from the leaders";
   if (isOldCopy(command, former)) {
     const stop = cleanShutdownEpoch === 0 ? "" : ` (stopped in epoch ${cleanShutdownEpoch})`;
-    return `with an old copy of its data directory, from before epoch ${former.brokerEpoch}${stop}: it counts as empty and is filled from the leaders`;
+    return `with an old copy of its data directory, from before epoch ${former.brokerEpoch}${stop}: its replicas count as empty, and it copies the records from the leaders`;
   }
   const count = (kind: number): number => damaged.filter((each) => each.kind === kind).length;
   const { TORN, DAMAGED, UNCLEAN } = pb.DamagedReplica_Kind;

@@ -39,7 +39,7 @@ const MAX_PER_PARTITION_EVENTS = 10;
 /** How many partitions a summary event lists by name. */
 const MAX_NAMED = 5;
 const FORGOTTEN_TEXT =
-  "An unclean election has left this history, so below metadata.version 16 any change of a leader can put a transaction in doubt; run ottla feature upgrade if the level is lower";
+  "The event of an unclean election has been dropped from this event history, which has a limited size. Below metadata.version 16, nothing else records that election, so any leader change can now leave a transaction in doubt. If metadata.version is below 16, run ottla feature upgrade";
 
 /** Appends an event to the cluster's event history, which `ottla cluster events` shows. */
 export function writeEvent(entry: PendingEntry, kind: EventKind, about: About, text: string): void {

@@ -126,8 +126,10 @@ function eventText(name: string, { before, after }: PartitionChange, reason: str
       ? `The in-sync replicas of ${name} are still ${formatNodeIds(after.isr)}`
       : `${firstListLength === 1 ? "Broker" : "Brokers"} ${movesText} the in-sync replicas of ${name}, now ${formatNodeIds(after.isr)}`;
   // `elr`: the eligible leader replicas (KIP-966), which are out of sync but have all committed records.
-  const eligible = after.elr.length > 0 ? `; ${formatNodeIds(after.elr)} may lead if those are lost` : "";
-  const moved = before.replicas.length === after.replicas.length ? "" : `; it has moved to ${formatNodeIds(after.replicas)}`;
+  const eligible =
+    after.elr.length > 0 ? `; the eligible leader replicas ${formatNodeIds(after.elr)} may lead if all in-sync replicas are lost` : "";
+  const moved =
+    before.replicas.length === after.replicas.length ? "" : `; the partition has moved to brokers ${formatNodeIds(after.replicas)}`;
   return `${inSync}${eligible}${moved}${reason === "" ? "" : `: ${reason}`}`;
 }
 

@@ -71,7 +71,9 @@ test("a reassignment adds replicas, waits until they are in sync, then removes t
     addingRate: 0,
   });
   const [last] = [...decisions.state.events.after(0)].filter(({ kind }) => kind === "isr");
-  expect(last?.text).toBe("Broker 4 joined and 1 left the in-sync replicas of t-0, now [2, 3, 4]; it has moved to [4, 2, 3]: caught up");
+  expect(last?.text).toBe(
+    "Broker 4 joined and 1 left the in-sync replicas of t-0, now [2, 3, 4]; the partition has moved to brokers [4, 2, 3]: caught up",
+  );
 });
 
 test.each([
@@ -326,7 +328,7 @@ test("a requested election picks the preferred leader, or any live replica if th
   expect(only(decisions)).toMatchObject({ leader: 2, isr: [2], elr: [] });
   const told = [...decisions.state.events.after(0)].filter(({ kind }) => kind === "unclean").map(({ text }) => text);
   expect(told).toEqual([
-    "Broker 2 leads t-0 in leader epoch 2: an operator asked for an unclean election. Acknowledged records that it lacks may be lost; candidates were [1]",
+    "Broker 2 leads t-0 in leader epoch 2: an operator asked for an unclean election. Acknowledged records that the new leader lacks may be lost; candidates were [1]",
   ]);
 });
 

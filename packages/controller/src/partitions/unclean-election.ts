@@ -46,7 +46,7 @@ export function electLongestLog(
     writeLossEvent(
       entry,
       change,
-      `the logs of all candidates were cut, damaged or replaced; that of broker ${longest.nodeId} has the most`,
+      `the logs of all candidates were truncated, damaged or replaced, and broker ${longest.nodeId} has the most complete log`,
       longest,
     );
   return change;
@@ -117,6 +117,6 @@ function writeLossEvent(entry: PendingEntry, { before, after }: PartitionChange,
     entry,
     "unclean",
     { nodeId: after.leader, partition: after },
-    `Broker ${after.leader} leads ${partitionName(entry, after)} in leader epoch ${after.leaderEpoch}: ${why}${logEndText}. Acknowledged records that it lacks may be lost; candidates were [${candidates.join(", ")}]`,
+    `Broker ${after.leader} leads ${partitionName(entry, after)} in leader epoch ${after.leaderEpoch}: ${why}${logEndText}. Acknowledged records that the new leader lacks may be lost; candidates were [${candidates.join(", ")}]`,
   );
 }

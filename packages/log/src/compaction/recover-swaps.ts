@@ -30,7 +30,7 @@ export async function recoverSwapsWithoutState(resources: DirectoryResources, pa
     await disk.rename(`${path}/${compactedName(base)}`, `${path}/${segmentName(base)}`);
     logger.warn(
       { path, base, end },
-      "A crash interrupted the compaction of a log, and the saved state of the log is damaged; the compacted segment is used",
+      "A crash interrupted the compaction of a log, and the saved state of the log is damaged. The compacted segment was complete, so it replaces the old segments. No action is needed",
     );
   }
 }

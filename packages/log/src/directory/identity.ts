@@ -27,7 +27,11 @@ export async function readOrCreateDirectoryId(disk: Disk, directory: string, ran
   const payload = bytes === null ? null : decodeFile(bytes, identityFormat, path);
   if (payload?.length === UUID_BYTES) return uuidFromBytes(payload);
   const id = random.uuid();
-  if (bytes !== null) logger.error({ path }, "The id of the log directory is damaged; the directory gets a new one");
+  if (bytes !== null)
+    logger.error(
+      { path },
+      "The id of the log directory is damaged, so the directory gets a new id. Its logs are kept, but the controllers no longer assume that they are complete. Check this node's disk",
+    );
   await replaceFile(disk, directory, IDENTITY_FILE, encodeFile(identityWithoutJournal, id));
   return uuidFromBytes(id);
 }

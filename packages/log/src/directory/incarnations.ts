@@ -46,7 +46,10 @@ export class Incarnations {
     if (this.#starts === null || this.#starts.length < 4 * MIN_KEPT) return;
     this.#starts = this.#starts.slice(-MIN_KEPT);
     this.#writing = this.#write(this.#starts).catch((error: unknown) =>
-      this.#logger.warn({ err: error, path: this.#directory }, "Cannot shorten the list of this node's starts; the next start tries again"),
+      this.#logger.warn(
+        { err: error, path: this.#directory },
+        "Cannot shorten the file that lists this node's earlier starts. No records are affected, and the next start tries again",
+      ),
     );
   }
 
@@ -61,7 +64,10 @@ export class Incarnations {
     if (bytes === null) return [];
     const payload = decodeFile(bytes, format, path);
     if (payload === null || payload.length % UUID_BYTES !== 0) {
-      this.#logger.warn({ path }, "The list of this node's starts is damaged; a new one is started");
+      this.#logger.warn(
+        { path },
+        "The file that lists this node's earlier starts is damaged, so the node begins a new list. No records are affected: the list only lets the controllers detect an old copy of the data directory. Check this node's disk",
+      );
       return [];
     }
     return Array.from({ length: payload.length / UUID_BYTES }, (_, at) =>

@@ -105,7 +105,10 @@ export class LogDirectory implements AsyncDisposable {
       await markAsJournaled(disk, this.path, this.directoryId);
       await journal.start(maxBytes);
     } catch (error) {
-      logger.warn({ err: error, path: this.path }, "Cannot start the journal; each partition syncs its own file meanwhile");
+      logger.warn(
+        { err: error, path: this.path },
+        "Cannot start the journal, which lets all partitions share one disk sync. Meanwhile each partition syncs its own file, so writes are as durable as before, but may be slower",
+      );
       if (!this.#hadFatalError())
         this.#journalRetry = clock.after(JOURNAL_RETRY_MS, () => void (this.#journalStart = this.#startJournal(maxBytes)));
     }

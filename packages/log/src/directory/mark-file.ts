@@ -61,7 +61,10 @@ export class MarkFile {
     const bytes = new Uint8Array(await file.size());
     await file.read(bytes, 0);
     if (bytes.length >= FILE_HEADER_BYTES && !hasHeader(bytes, format, path)) {
-      logger.warn({ path }, "The file of synced marks is damaged; recovery uses the recovery points of the logs instead");
+      logger.warn(
+        { path },
+        "The file that says how far each log was synced is damaged. It holds no records. Recovery verifies each log from its recovery point instead, which may take longer. Check this node's disk",
+      );
       await file.truncate(0);
     }
     const image = hasHeader(bytes, format, path) ? bytes.subarray(0, bytes.length - (bytes.length % SLOT_BYTES)) : new Uint8Array(0);
@@ -210,7 +213,10 @@ export class MarkFile {
     try {
       await this.#file.sync();
     } catch (error) {
-      this.#failure = new Error("Cannot sync the mark file: the content of the file is unknown until the next start", { cause: error });
+      this.#failure = new Error(
+        "Cannot sync the mark file, which says how far each log was synced: the content of the file is unknown until the next start",
+        { cause: error },
+      );
       throw this.#failure;
     }
   }

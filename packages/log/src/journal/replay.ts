@@ -57,7 +57,7 @@ export async function replayJournal(resources: DirectoryResources): Promise<void
 async function recordPossibleLoss({ states, logger, path }: DirectoryResources): Promise<void> {
   logger.error(
     { path },
-    "The journal is damaged. After a power failure partitions may lack their last acknowledged records; other replicas restore those",
+    "The journal is damaged. It holds the newest records until their segment files are synced, so if this machine crashed or lost power, its replicas may lack their last acknowledged records. The broker fetches such records again if another replica has them. Check this node's disk, and run ottla cluster status",
   );
   await Promise.all(
     [...states.names()].flatMap((name) => {

@@ -216,7 +216,11 @@ export class WriteJournal {
       await file.write(payload);
     } catch (error) {
       if (error instanceof JournalInvariantError) throw error;
-      if (!this.#hasWarned) logger.warn({ err: error, path }, "Cannot write the journal; each partition syncs its own file meanwhile");
+      if (!this.#hasWarned)
+        logger.warn(
+          { err: error, path },
+          "Cannot write the journal, which lets all partitions share one disk sync. Meanwhile each partition syncs its own file, so writes are as durable as before, but may be slower",
+        );
       this.#hasWarned = true;
       return false;
     }

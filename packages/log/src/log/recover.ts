@@ -270,7 +270,10 @@ class Recovery {
       if (left === null) continue;
       this.#damage = left;
       this.#hasRestoredFiles = true;
-      resources.logger.warn({ log: name, file: `${this.#path}/${segmentName(segment.base)}` }, "Damaged records are back in a segment");
+      resources.logger.warn(
+        { log: name, file: `${this.#path}/${segmentName(segment.base)}` },
+        "Offsets that were damaged can be read again, because their segment file now has intact records for them",
+      );
     }
   }
 

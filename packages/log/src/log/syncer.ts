@@ -225,7 +225,7 @@ export class Syncer {
       },
       (error: unknown) => {
         this.#markWritesInFlight--;
-        this.#fatal(`Cannot write the mark of log ${core.name} in ${core.resources.path}`, error);
+        this.#fatal(`Cannot save how far log ${core.name} is synced in ${core.resources.path}`, error);
       },
     );
   }

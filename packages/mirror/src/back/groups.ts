@@ -86,7 +86,7 @@ async function assessShareGroup(source: Side, listing: GroupListing, byKey: Read
     if (partitions.size === 0) return [];
     const isUnchanged = [...partitions].every(([key, { own, endOffset }]) => !own && endOffset <= (byKey.get(key)?.sharedUntil ?? 0));
     return isUnchanged && !hasMembers(listing)
-      ? [{ group, state: "ready", detail: "it never moved, and keeps its progress in the target" }]
+      ? [{ group, state: "ready", detail: "the group never moved to the source, and keeps its progress in the target" }]
       : notCopied;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
@@ -134,6 +134,6 @@ async function commit({ target }: Route, group: string, translations: readonly T
     : {
         group,
         state: "moved",
-        detail: `it keeps its higher offsets in the target; if it was rewound, it skips records unless you ${resetAdvice(group, lower)}`,
+        detail: `the group has higher offsets in the target, and keeps them; if you rewound the group in the source, it skips records in the target unless you ${resetAdvice(group, lower)}`,
       };
 }

@@ -6,7 +6,7 @@ import { finishOffsets, isMirror, syncedMs } from "../topics/pairs.ts";
 import { type Checkpoint, isRestart, topicKey } from "./offset-map.ts";
 
 export const COPY_WHOLE =
-  "stop its producers and consumers in the target, save the records and group offsets that only the target has, and delete the topic there to copy it whole";
+  "stop the topic's producers and consumers in the target, save the records and group offsets that only the target has, and delete the topic in the target. The next run then copies the whole topic";
 
 /** How far one partition has been copied back. */
 export class PartitionBack implements PartitionRequest {

@@ -194,7 +194,7 @@ export class Copier {
       if (emptyFetches > EMPTY_FETCHES_OF_STALL)
         throw new MirrorError(
           "INCOMPLETE",
-          `the source sends no records from offset ${from.offset} on; if it has compacted them all, write one more`,
+          `the source sends no records from offset ${from.offset} on; if compaction has removed all of them, write one more record to this partition in the source`,
         );
       if (fetched.lastStableOffset <= from.offset) each.onIdle();
       return null;

@@ -14,7 +14,7 @@ import { cutAt, type GroupProgress, isSameProgress, type Progress, readFinalProg
 const BY_HAND =
   "stop its producers, let it finish its jobs in the source, and wait until the lag is 0; before the finish, copy its settings with `ottla group config`, and reset it to the latest offsets in the target with kafka-share-groups.sh, since `ottla group reset-offsets` would create a consumer group";
 const ONLY_STARTS =
-  "the source tells only start offsets, so its last finished jobs may run again; from Kafka 4.2 on, a group without lag repeats none";
+  "the source reports only the group's start offsets, so the jobs that the group finished last may run again; from Kafka 4.2 on, a group without lag repeats no job";
 const NO_PROGRESS: GroupProgress = { partitions: new Map(), supportsCopies: true };
 
 type Listings = readonly [source: GroupListing, target: GroupListing | undefined];
@@ -34,7 +34,8 @@ export async function compareShareGroup(route: Route, listings: Listings, pairs:
   const [{ group }] = listings;
   const compared = await compare(route, listings, pairs).catch((error: unknown): Compared => {
     if (!(error instanceof ProtocolError)) throw error;
-    if (error.error === "UNSUPPORTED_VERSION") return { state: "not copied", detail: `the source does not tell its progress; ${BY_HAND}` };
+    if (error.error === "UNSUPPORTED_VERSION")
+      return { state: "not copied", detail: `the source does not report the group's progress; ${BY_HAND}` };
     return { state: "waiting", detail: whyUnreadable(group, error), share: error };
   });
   return compared === null ? [] : [{ group, missing: [], present: [], ...compared }];
@@ -50,11 +51,11 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   const inSource = await read(source, group, (each) => pairOf(each) !== undefined && each.startOffset >= 0);
   if (inSource.partitions.size === 0) return null;
   if (!inTarget.supportsCopies)
-    return { state: "not copied", detail: `the target is too old to take its progress; upgrade it, or ${BY_HAND}` };
+    return { state: "not copied", detail: `the target is too old to import the group's progress; upgrade the target, or ${BY_HAND}` };
   if (copy !== undefined && copy.type !== "share")
     throw new ProtocolError(
       "GROUP_ID_NOT_FOUND",
-      "the target has a consumer group of this name, whose offsets would have to be saved, and the group deleted",
+      "the target has a consumer group of this name; to copy the share group, save the offsets of that consumer group, and delete it in the target",
     );
 
   const all: PartitionPair[] = [];
@@ -96,7 +97,7 @@ function sharedEnd(pair: Pair | undefined, partition: number): number | null {
 /** What becomes of the jobs that a moved group has finished only in the source. */
 function whyAhead({ whole, end, wanted, present }: PartitionPair): string[] {
   const isBehind = startOf(wanted) > (present === undefined ? 0 : startOf(present));
-  const again = "it has finished more jobs in the source, which run again in the target";
+  const again = "the group has finished more jobs in the source than in the target, and those jobs run again in the target";
   if (end === null) return isBehind ? [`${again} if they were copied, and are missing otherwise`] : [];
   const missing = "it has finished jobs in the source that were never copied, and are missing in the target";
   return [...(isBehind ? [again] : []), ...(startOf(whole) > end ? [missing] : [])];

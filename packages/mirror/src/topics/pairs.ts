@@ -24,7 +24,8 @@ export type Pair =
 
 type Found = Topic | ProtocolError | undefined;
 
-export const COPY_AGAIN = "to copy it again, save its records and the offsets of moved groups, and delete it in the target";
+export const COPY_AGAIN =
+  "to copy the topic again, first save the records of its copy and the offsets of groups that have moved to the target, and then delete it in the target";
 const NOT_A_MIRROR =
   "the target has a topic of this name that is not its mirror, and the mirror must create its topics itself; check the order of --from and --to, then delete it in the target if it is empty or nobody needs its records, or leave it out with --exclude";
 
@@ -46,16 +47,20 @@ function pairOf(name: string, source: Found, target: Found, clusterId: string): 
   if (target === undefined) return source === undefined ? null : { name, state: "new", source };
   const isOurs = target.settings.get(mirrorSettings.source) === mirrorSource(target.id, clusterId);
   if (source === undefined)
-    return isOurs ? stopped("the source has deleted it, or hides it from this user; delete the copy if nobody needs it") : null;
+    return isOurs
+      ? stopped(
+          "the source has deleted the topic, or this user may not describe it there; delete the copy in the target if nobody needs it",
+        )
+      : null;
   if (!isMirror(target))
     return source.id === target.id && syncedMs(target) >= 0
       ? { name, state: "finished", source, target }
       : { name, state: "stopped", problem: NOT_A_MIRROR, namesakes: { source, target } };
   if (!isOurs)
     return stopped(
-      "the target mirrors it from another cluster, or the source was restored and the mirror may be newer; check --from, or leave it out with --exclude",
+      "the target mirrors this topic from another cluster, or the source was restored from a backup and the copy may have newer records; check --from, or leave the topic out with --exclude",
     );
-  if (source.id !== target.id) return stopped(`the source has deleted it and created it again; ${COPY_AGAIN}`);
+  if (source.id !== target.id) return stopped(`the source has deleted the topic and created it again; ${COPY_AGAIN}`);
   const error = target.settings.get(mirrorSettings.error) ?? "";
   return error === "" ? { name, state: "copying", source, target } : stopped(error);
 }

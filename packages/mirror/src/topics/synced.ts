@@ -37,7 +37,7 @@ export function tombstoneRisk(source: Topic, lagMs: number): DivergedError | nul
   const retentionMs = tombstoneRetentionMs(source);
   return lagMs > retentionMs
     ? new DivergedError(
-        `the copy lags by ${Math.round(lagMs)} ms on this machine's clock, more than the source's delete.retention.ms=${retentionMs}, and may keep keys whose tombstones are gone; a higher value protects only a new copy`,
+        `the copy lags by ${Math.round(lagMs)} ms on this machine's clock, more than the source's delete.retention.ms=${retentionMs}, so it may keep deleted keys whose tombstones the source has already removed; raising delete.retention.ms protects only a new copy`,
       )
     : null;
 }

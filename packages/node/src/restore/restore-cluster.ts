@@ -186,11 +186,13 @@ class Restore {
     if (nodeId !== this.#options.nodeId) throw this.#cannotContinue(`it is for node ${nodeId}, not for node ${this.#options.nodeId}`);
     if (remoteStorageUrl !== (this.#store?.url ?? ""))
       throw this.#cannotContinue(
-        remoteStorageUrl === "" ? "it began without a new store" : `it began with the new store ${remoteStorageUrl}`,
+        remoteStorageUrl === ""
+          ? "it was started without --remote-storage-url"
+          : `it was started with --remote-storage-url ${remoteStorageUrl}`,
       );
   }
 
-  #cannotContinue(why: string, fix = "repeat its command, or remove the directory to start again"): Error {
+  #cannotContinue(why: string, fix = "repeat the command that started it, or remove the directory to start again"): Error {
     return new BackupError("UNFINISHED_RESTORE", `Cannot continue the unfinished restore in ${this.#options.dataDir}: ${why}; ${fix}`);
   }
 
@@ -206,7 +208,7 @@ class Restore {
       throw this.#cannotContinue(`its restore point of ${time} has been deleted`, "remove the directory to start again");
     });
     if ((untilMs ?? number) !== undefined && (await choose()).barrier !== earlier.barrier)
-      throw this.#cannotContinue(`it is of another restore point, that of ${time}`);
+      throw this.#cannotContinue(`it was started from another restore point, with the time ${time}`);
     return point;
   }
 

@@ -177,7 +177,7 @@ export class Certificates {
         const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so every certificate of this authority is refused` : `expires on ${endsOn}`;
         this.#logger.warn(
           { listener, authority },
-          `The list of revoked certificates of ${authority} ${expiry}; renew the file of ssl.crl.location (no restart is needed)`,
+          `The certificate revocation list (CRL) of ${authority} ${expiry}; put a new list into the file that ssl.crl.location names (no restart is needed)`,
         );
       }
     }

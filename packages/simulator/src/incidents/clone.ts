@@ -66,7 +66,7 @@ export async function cloneCluster({ world, site, workload }: Stage): Promise<vo
   trace.note("the original takes the store over");
   isTakenOver = true;
   // After a compaction the cluster cannot prove that it has all of the clone's records, and asks for consent.
-  const isInDoubt = problemsText(await site.admin.describeBackup()).includes("that only the other may have");
+  const isInDoubt = problemsText(await site.admin.describeBackup()).includes("that only the other cluster may have");
   await site.admin.takeOverBackup({ acceptLoss: isInDoubt });
   await world.until("B14", async () => {
     const status = await site.admin.describeBackup();

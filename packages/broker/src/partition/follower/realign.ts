@@ -31,7 +31,7 @@ export async function truncateLog(
   if (toEnd < highWatermark && !isRefetch)
     environment.logger.error(
       { partition: name, leaderEpoch: epoch, highWatermark, toEnd },
-      `Truncated the log of ${name} to offset ${toEnd}, below its high watermark ${highWatermark}: committed records are lost here`,
+      `Truncated the log of ${name} to offset ${toEnd}, below its high watermark ${highWatermark}, to match its leader's log. This replica has dropped committed records that the leader does not have, so they may be lost. Run ottla cluster events to see whether an unclean election caused this`,
     );
   replica.clampHighWatermark();
   if (toEnd === fromEnd) return;

@@ -174,7 +174,7 @@ export class InSync {
     if (this.#record.isr.includes(nodeId) && remote.endOffset < highWatermark) {
       environment.logger.error(
         { partition: name, broker: nodeId, endOffset: remote.endOffset, highWatermark },
-        `Broker ${nodeId} has lost committed records of ${name}: its log ends at ${remote.endOffset}, below the high watermark ${highWatermark}; removing it from the in-sync replicas`,
+        `Broker ${nodeId} has lost committed records of ${name}: its log ends at ${remote.endOffset}, below the high watermark ${highWatermark}. The leader is removing that broker from the in-sync replicas until it has fetched the records again`,
       );
     }
     this.proposeIfNeeded();

@@ -176,7 +176,10 @@ export class ProducerLimit {
     const share = largestShare(candidates, held - excess, held);
     for (const { producers } of candidates)
       if (producers.dropOldest(share, nowMs))
-        this.#warn("dropped", `Dropping the states of producers that may still retry: this broker's logs have too many, ${this.#advice}`);
+        this.#warn(
+          "dropped",
+          `Dropping the states of producers that may still retry, so this broker may reject those producers for a few minutes: its logs have too many producer states, ${this.#advice}`,
+        );
   }
 
   get #advice(): string {

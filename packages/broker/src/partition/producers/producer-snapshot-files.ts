@@ -67,7 +67,7 @@ export class ProducerSnapshotFiles {
     for (const { producerId, firstOffset } of gap.accepted ? producers.transactionsOpenBefore(gap.from) : [])
       this.#logger.error(
         { log: log.name, producerId, firstOffset },
-        `The transaction ${log.name}:${firstOffset} is open where offsets were given up, and gets its producer's next outcome. That outcome is correct if this release of Ottla gave up the offsets. If an earlier release did, stop this node and check the outcome with ottla recover`,
+        `The transaction ${log.name}:${firstOffset} is still open where a range of given-up offsets begins, so its producer's next commit or abort marker in the log decides its outcome. If the offsets were given up with this release of Ottla, that outcome is correct and no action is needed. If they were given up with an earlier release, stop this node and check the outcome with ottla recover`,
       );
   }
 
