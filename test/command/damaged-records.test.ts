@@ -38,6 +38,7 @@ async function damageMarker(dataDir: string): Promise<Uint8Array> {
   return intact;
 }
 
+const wordsOf = (command: string): string[] => command.replaceAll("'", "").split(" ").slice(1);
 const commandsIn = (text: string): string[] => text.match(/(?<=^ +)ottla .*/gm) ?? [];
 
 test.for(["gives up the offsets", "restores the file"])(
@@ -47,13 +48,15 @@ test.for(["gives up the offsets", "restores the file"])(
     await using directory = await temporaryDirectory();
     await using cluster = await ClusterProcesses.start({ directory: directory.path });
     const paste = async (line: string): Promise<Outcome> => {
-      const outcome = await ottla(line.replaceAll("'", "").split(" ").slice(1), { env: { OTTLA_BOOTSTRAP: cluster.bootstrap.join() } });
+      const outcome = await ottla(wordsOf(line.replace("HOST:PORT", cluster.bootstrap.join())));
       expect(outcome, line).toMatchObject({ code: 0 });
       return outcome;
     };
     const statusWith = async (text: RegExp): Promise<string> => {
       let status = "";
-      await expect.poll(async () => (status = (await paste("ottla cluster status")).stdout), { timeout: 60_000 }).toMatch(text);
+      // Only the status gets the variable, so the printed commands must name the cluster themselves.
+      const env = { OTTLA_BOOTSTRAP: cluster.bootstrap.join() };
+      await expect.poll(async () => (status = (await ottla(["cluster", "status"], { env })).stdout), { timeout: 60_000 }).toMatch(text);
       return status;
     };
     await write(cluster);
@@ -65,6 +68,8 @@ test.for(["gives up the offsets", "restores the file"])(
     const status = await statusWith(/Stop node/);
     expect(status).toContain("1 partition has damaged records");
     expect(status).toContain("orders-0: offsets 2 to 2 are damaged on nodes");
+    const tooEarly = await ottla(wordsOf(`ottla partition repair orders 0 --replicas 1,2,3 --bootstrap ${cluster.bootstrap.join()}`));
+    expect(tooEarly).toMatchObject({ code: 1, stderr: expect.stringContaining("no replica is repaired yet") });
     const nodeId = Number(/Stop node (\d)/.exec(status)![1]);
     await cluster.stopNode(nodeId);
     await statusWith(new RegExp(`Next step: start node ${nodeId}`));
@@ -76,13 +81,18 @@ test.for(["gives up the offsets", "restores the file"])(
     expect(decided.stderr).toContain("Next step: start this node");
     await cluster.startNode(nodeId);
 
-    for (let damagedReplicas = 2; damagedReplicas > 0; damagedReplicas--)
-      for (const command of commandsIn(await statusWith(/copy it/))[0]!.split(" && ")) await paste(command);
+    const repair = commandsIn(await statusWith(/copy it/))[0]!;
+    await ottla(wordsOf(repair), { interruptOn: "Replacing" });
+    expect((await paste("ottla partition list --bootstrap HOST:PORT")).stdout).toMatch(/^orders( +\d+){3} +\d,\d,\d /m);
+    expect((await paste(repair)).stdout).toContain(` ${/--replicas '?([\d,]+)/.exec(repair)![1]} `);
     await statusWith(/^Healthy/);
+    // A repair that is killed after it has removed a replica leaves this state.
+    await paste(`ottla partition reassign orders 0 --to ${nodeId} --wait --bootstrap HOST:PORT`);
+    expect((await paste(repair)).stdout).toMatch(/ \d,\d,\d +\d,\d,\d/);
     for (const replicas of ["1,2,3", "2,3,1", "3,1,2"]) {
-      await paste(`ottla partition reassign orders 0 --to ${replicas} --wait`);
-      await paste("ottla partition elect-leader orders 0");
-      expect((await paste("ottla consume orders")).stdout).toBe("before\ncommitted\nafter\n");
+      await paste(`ottla partition reassign orders 0 --to ${replicas} --wait --bootstrap HOST:PORT`);
+      await paste("ottla partition elect-leader orders 0 --bootstrap HOST:PORT");
+      expect((await paste("ottla consume orders --bootstrap HOST:PORT")).stdout).toBe("before\ncommitted\nafter\n");
     }
   },
 );

@@ -1,6 +1,7 @@
 import { Command } from "commander";
 import { type ClusterView, fetchClusterView, summarizeCluster } from "@ottla/client/internal";
 import { MissingRightError } from "../acls/missing-right.ts";
+import { repeatedFlags } from "../connection/repeated-flags.ts";
 import { damageNotice } from "../damage/damage-notice.ts";
 import { clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
@@ -21,7 +22,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
         if (cluster.json)
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
         else if (view.outage) await context.terminal.write(outageStatusText(view.outage, view));
-        else await context.terminal.write(statusText(status, view) + damageNotice(view, options));
+        else await context.terminal.write(statusText(status, view) + damageNotice(view, repeatedFlags(options, cluster)));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
         if (options.exitCode && status.healthy === null) throw healthUnknownError(view);
       });

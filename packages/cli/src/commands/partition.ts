@@ -1,9 +1,18 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Admin, TopicPartition } from "@ottla/client";
+import type { Admin, Ottla, TopicPartition } from "@ottla/client";
 import { Command } from "commander";
+import { repairPartition } from "../damage/repair-partition.ts";
 import { describedTopics } from "../described-topics.ts";
 import { UsageError } from "../exit-codes.ts";
-import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient, withClusterOptions } from "../invocation.ts";
+import {
+  type ClusterFlags,
+  type ClusterOptions,
+  clusterOptions,
+  type CommandContext,
+  requireGrpc,
+  withClient,
+  withClusterOptions,
+} from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { printItems } from "../output/show.ts";
@@ -15,7 +24,8 @@ const POLL_INTERVAL_MS = 500;
 
 export function partitionCommand(context: CommandContext): Command {
   const command = new Command("partition").description("list partitions, move their replicas, elect their leaders");
-  for (const make of [partitionListCommand, reassignCommand, electCommand]) command.addCommand(withClusterOptions(make(context)));
+  for (const make of [partitionListCommand, reassignCommand, repairCommand, electCommand])
+    command.addCommand(withClusterOptions(make(context)));
   return command;
 }
 
@@ -38,8 +48,8 @@ function reassignCommand(context: CommandContext): Command {
         const partition = parseWholeNumber("PARTITION", partitionText, 0);
         if (options.cancel === (options.to !== undefined))
           throw new UsageError("Give either the new replicas with --to 1,2,3 (broker ids, the preferred leader first) or --cancel");
-        const replicas = options.to?.split(",").map((id) => parseWholeNumber("--to", id.trim(), 0));
-        const { signal, terminal } = context;
+        const replicas = options.to === undefined ? undefined : parseBrokerIds("--to", options.to);
+        const { signal } = context;
         await withClient(cluster, async (ottla) => {
           if (options.rate !== undefined) await requireGrpc(ottla, "--rate of ottla partition reassign");
           const admin = ottla.admin();
@@ -49,21 +59,47 @@ function reassignCommand(context: CommandContext): Command {
             await admin.reassignPartitions([{ topic, partition, replicas }], { signal, ...rate });
           }
           if (options.wait) await waitUntilMoved(admin, { topic, partition }, context);
-          const [described] = await describedTopics(ottla, [topic], signal);
-          const currentState = (described?.partitions ?? []).filter((each) => each.partition === partition);
-          await printItems(terminal, cluster.json, currentState, {
-            columns: [
-              { title: "TOPIC" },
-              { title: "PARTITION", align: "right" },
-              { title: "REPLICAS" },
-              { title: "IN SYNC" },
-              { title: "" },
-            ],
-            row: (one) => [topic, one.partition, one.replicas.join(","), one.inSyncReplicas.join(","), describeReassignment(one)],
-          });
+          await printReplicas(ottla, { topic, partition }, cluster);
         });
       },
     );
+}
+
+function repairCommand(context: CommandContext): Command {
+  return new Command("repair")
+    .description("replace the damaged replicas of a partition with copies of a repaired one; ottla cluster status prints this command")
+    .argument("<topic>")
+    .argument("<partition>")
+    .requiredOption("--replicas <ids>", "the brokers that have its replicas, the preferred leader first, such as 3,1,2")
+    .option("--rate <bytes>", "bytes a second that the leader sends to each new copy, such as 20MiB; default: no limit")
+    .option("--accept-loss", "also replace a replica that may have records which were given up on the repaired one", false)
+    .action(
+      async (topic: string, partitionText: string, options: ClusterFlags & { replicas: string; rate?: string; acceptLoss: boolean }) => {
+        const cluster = clusterOptions(options, context);
+        const partition = parseWholeNumber("PARTITION", partitionText, 0);
+        const replicas = parseBrokerIds("--replicas", options.replicas);
+        if (new Set(replicas).size < replicas.length) throw new UsageError(`--replicas names a broker twice: ${options.replicas}`);
+        const rate = options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) };
+        await withClient(cluster, async (ottla) => {
+          await requireGrpc(ottla, "ottla partition repair");
+          await repairPartition(ottla.admin(), { topic, partition, replicas, acceptLoss: options.acceptLoss, ...rate }, context);
+          await printReplicas(ottla, { topic, partition }, cluster);
+        });
+      },
+    );
+}
+
+function parseBrokerIds(flag: string, text: string): number[] {
+  return text.split(",").map((id) => parseWholeNumber(flag, id.trim(), 0));
+}
+
+async function printReplicas(ottla: Ottla, { topic, partition }: TopicPartition, { context, json }: ClusterOptions): Promise<void> {
+  const [described] = await describedTopics(ottla, [topic], context.signal);
+  const currentState = (described?.partitions ?? []).filter((each) => each.partition === partition);
+  await printItems(context.terminal, json, currentState, {
+    columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "REPLICAS" }, { title: "IN SYNC" }, { title: "" }],
+    row: (one) => [topic, one.partition, one.replicas.join(","), one.inSyncReplicas.join(","), describeReassignment(one)],
+  });
 }
 
 function electCommand(context: CommandContext): Command {

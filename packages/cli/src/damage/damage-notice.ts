@@ -1,9 +1,8 @@
 import type { ClusterNode, LogDirDescription } from "@ottla/client";
 import { assert, ottlaCommand, uuidFromText } from "@ottla/protocol";
-import type { ClusterFlags } from "../invocation.ts";
 import { counted } from "../output/size.ts";
 import { type DamagedPartition, describeDamage, findDamagedPartitions, type TopicPartitions } from "./damaged-partitions.ts";
-import { nextStep, type Recopy, type Step, stepOrder } from "./next-step.ts";
+import { nextStep, type Step, stepOrder } from "./next-step.ts";
 import { readTransactionCommand } from "./read-transaction.ts";
 
 const LISTED_PARTITIONS_MAX = 10;
@@ -11,12 +10,10 @@ const LISTED_PARTITIONS_MAX = 10;
 const LOGS_PER_COMMAND_MAX = 100;
 
 interface View {
-  readonly cluster: { readonly nodes: readonly Pick<ClusterNode, "nodeId" | "host">[] };
+  readonly cluster: { readonly nodes: readonly Pick<ClusterNode, "nodeId" | "host" | "draining">[] };
   readonly topics: readonly TopicPartitions[];
   readonly directories: readonly LogDirDescription[];
 }
-
-type Connection = Pick<ClusterFlags, "bootstrap" | "context" | "commandConfig">;
 
 interface Planned {
   readonly partition: DamagedPartition;
@@ -25,17 +22,17 @@ interface Planned {
 
 /**
  * The part of `ottla cluster status` that lists damaged records and transactions in doubt, and gives the next step. Empty if there are none.
- * @param connection the flags with which the status was requested. The printed commands repeat them, so that they reach the same cluster
+ * @param flags the flags with which the printed commands reach the same cluster
  */
-export function damageNotice(view: View, connection: Connection): string {
+export function damageNotice(view: View, flags: readonly string[]): string {
+  const draining = view.cluster.nodes.filter((node) => node.draining).map(({ nodeId }) => nodeId);
   const planned = findDamagedPartitions(view.topics, view.directories)
-    .map((partition) => ({ partition, step: nextStep(partition) }))
+    .map((partition) => ({ partition, step: nextStep(partition, draining) }))
     .toSorted((a, b) => stepOrder.indexOf(a.step.kind) - stepOrder.indexOf(b.step.kind));
   const [first] = planned;
   if (first === undefined) return "";
   const due = planned.filter(({ step }) => step.kind === first.step.kind);
   const unlisted = planned.length - LISTED_PARTITIONS_MAX;
-  const flags = connectionFlags(connection);
   const lines = [
     ...planned.slice(0, LISTED_PARTITIONS_MAX).map(({ partition }) => `${nameOf(partition)}: ${problemOf(partition)}`),
     ...(unlisted > 0 ? [`and ${counted(unlisted, "more partition")}, which later steps will name`] : []),
@@ -58,37 +55,48 @@ function instructions({ partition, step }: Planned, due: readonly Planned[], vie
         "If you stopped the node for ottla recover, finish the steps that ottla recover prints, and then start the node.",
         'If the node is gone for good, see "Replace a dead node" in the manual.',
       ];
+    case "cancel-drain":
+      return [
+        `Next step: cancel the drain of node ${step.nodeId}, because it would delete a replica of ${name} that the repair may need.`,
+        "Drain the node again when the cluster is healthy.",
+        `  ${ottlaCommand("broker drain", [`${step.nodeId}`], ["--cancel", ...flags])}`,
+      ];
     case "wait":
       return [
-        `Next step: wait, and stop no node. The replicas of ${name} are still copying records from each other.`,
+        `Next step: wait, and stop no node. The replicas of ${name} are still being copied or compared.`,
         'If a broker is listed above as "held up" for more than a minute, remove the cause that is given there.',
+        ...due.slice(0, LISTED_PARTITIONS_MAX).flatMap((each) => moveWarning(each.partition, flags)),
       ];
     case "copy":
       return [
-        `Next step: node ${step.sourceId} has a repaired replica of ${name}, so let node ${step.nodeId} copy it.`,
-        "Run each line below whole, on any machine. It removes a damaged replica, adds it again, and waits until the copy is complete.",
-        ...due
-          .slice(0, LISTED_PARTITIONS_MAX)
-          .flatMap((each) => (each.step.kind === "copy" ? `  ${recopyCommand(each.partition, each.step, flags)}` : [])),
+        `Next step: node ${step.sourceId} has a repaired replica of ${name}, so let the damaged replicas copy it.`,
+        "If you have restored a file without checking it with ottla recover, check it first: the repaired replica may have other damage.",
+        "Run each command below. It deletes one damaged replica at a time, with its damaged files, and waits until the new copy is complete.",
+        ...due.slice(0, LISTED_PARTITIONS_MAX).map((each) => `  ${repairCommand(each.partition, flags)}`),
       ];
     case "decide":
       return [
         `Next step: no replica of ${name} has these records, so you must restore them from a copy of the file, or give them up.`,
         ...recoverInstructions(step.nodeId, due, view),
+        ...logsOfCommand(step.nodeId, due).flatMap((each) => filesElsewhere(each, step.nodeId, view)),
       ];
     case "repeat":
       return [
-        `Next step: node ${step.sourceId} has a repaired replica of ${name}, but node ${step.nodeId} may have records that were given up on node ${step.sourceId}.`,
-        `If you have given up no offsets on node ${step.sourceId}, run this line on any machine, so that node ${step.nodeId} copies the partition:`,
-        `  ${recopyCommand(partition, step, flags)}`,
-        `Otherwise give up the damaged offsets on node ${step.nodeId} too, and give each transaction the same outcome as on node ${step.sourceId}.`,
+        `Next step: node ${step.sourceId} has a repaired replica of ${name}, but node ${step.nodeId} may have intact records that were given up on node ${step.sourceId}. Choose A or B.`,
+        "",
+        `A. Let the damaged replicas copy node ${step.sourceId}. This deletes any such records for good. It loses nothing if you have given up no offsets there.`,
+        `  ${repairCommand(partition, ["--accept-loss", ...flags])}`,
+        "",
+        `B. Keep such records, and give up the damaged offsets on node ${step.nodeId} too. Give each transaction the same outcome as on node ${step.sourceId}.`,
+        "The replicas may then differ, so that it depends on the leader which records consumers get.",
         ...recoverInstructions(step.nodeId, [{ partition, step }], view),
+        "",
       ];
     case "resolve": {
       const resolve = (outcome: string): string =>
         ottlaCommand("transaction resolve", [partition.topic, `${partition.partition}`, `${step.firstOffset}`], [outcome, ...flags]);
       return [
-        `Next step: find out whether the transaction at offset ${step.firstOffset} of ${name} was committed. These commands run on any machine.`,
+        `Next step: find out whether the transaction at offset ${step.firstOffset} of ${name} was committed.`,
         "Read its records, and compare them with your application's results:",
         `  ${readTransactionCommand({ ...partition, ...step }, flags)}`,
         "If it was committed (this cannot be undone):",
@@ -100,25 +108,66 @@ function instructions({ partition, step }: Planned, due: readonly Planned[], vie
   }
 }
 
-/** The command names its logs, so that `--accept-loss` cannot give up offsets that must be handled on another node. */
-function recoverInstructions(nodeId: number, due: readonly Planned[], view: View): string[] {
-  const logDirectory = view.directories.find((each) => each.nodeId === nodeId)?.directory;
-  assert(logDirectory !== undefined, `node ${nodeId} has described a log but no directory`);
-  const dataDir = logDirectory.replace(/[/\\]log$/, "");
-  const logs = due
-    .filter(({ step }) => "nodeId" in step && step.nodeId === nodeId)
-    .slice(0, LOGS_PER_COMMAND_MAX)
-    .flatMap(({ partition: { topic, topicId, partition } }) => ["--log", `${uuidFromText(topicId)}-${partition}=${topic}`]);
+function moveWarning(partition: DamagedPartition, flags: readonly string[]): string[] {
+  if (partition.removing.length === 0) return [];
   return [
-    `Stop ${nodeOnMachine(view, nodeId)}, and run this command there. It gives nothing up, and prints the commands for both choices:`,
-    `  ${ottlaCommand("recover", [], ["--data-dir", dataDir, ...logs])}`,
+    `A reassignment will delete the replica of ${nameOf(partition)} on node ${partition.removing.join(", ")}. If you have restored a file there, or want to, cancel it now:`,
+    `  ${ottlaCommand("partition reassign", [partition.topic, `${partition.partition}`], ["--cancel", ...flags])}`,
   ];
 }
 
-function recopyCommand({ topic, partition }: DamagedPartition, { withoutNode, withNode }: Recopy, flags: readonly string[]): string {
-  return [withoutNode, withNode]
-    .map((replicas) => ottlaCommand("partition reassign", [topic, `${partition}`], ["--to", replicas.join(","), "--wait", ...flags]))
-    .join(" && ");
+/** Warns of damaged files that can be restored only on other nodes than `nodeId`, because the later steps delete those files. */
+function filesElsewhere(partition: DamagedPartition, nodeId: number, view: View): string[] {
+  const gapsHere = partition.logs.find((log) => log.nodeId === nodeId)?.gaps ?? [];
+  const unrestorable = gapsHere.filter(({ state, file }) => state !== "given-up" && file === null);
+  return partition.logs.flatMap(({ nodeId: otherId, gaps = [] }) => {
+    const gap = gaps.find(
+      ({ state, file, from, until }) =>
+        state !== "given-up" && file !== null && unrestorable.some((here) => here.from < until && from < here.until),
+    );
+    if (gap === undefined) return [];
+    return [
+      `Warning: the damaged file for offsets ${gap.from} to ${gap.until - 1} of ${nameOf(partition)} is on node ${otherId}, not on node ${nodeId}: ${gap.file}`,
+      `You can restore the files of only one node. If you continue on node ${nodeId}, you must give up these offsets, and a later step deletes that file.`,
+      `To restore that file instead, stop ${nodeOnMachine(view, otherId)}, and run this command there:`,
+      `  ${recoverCommand(otherId, [partition], view)}`,
+    ];
+  });
+}
+
+function recoverInstructions(nodeId: number, due: readonly Planned[], view: View): string[] {
+  return [
+    `Stop ${nodeOnMachine(view, nodeId)}, and run this command there. It gives nothing up, and tells you how to continue:`,
+    `  ${recoverCommand(nodeId, logsOfCommand(nodeId, due), view)}`,
+    ...(runsEarlierRelease(nodeId, view)
+      ? [
+          `Node ${nodeId} runs an earlier release. There, --accept-loss gives up the damaged offsets of all partitions that the command lists.`,
+          "That release also does not report which node has the damaged file. If you cannot restore a copy there, try the other replicas' nodes first.",
+        ]
+      : []),
+  ];
+}
+
+function logsOfCommand(nodeId: number, due: readonly Planned[]): DamagedPartition[] {
+  return due.flatMap(({ partition, step }) => ("nodeId" in step && step.nodeId === nodeId ? partition : [])).slice(0, LOGS_PER_COMMAND_MAX);
+}
+
+/** The command names its logs, so that `--accept-loss` cannot give up offsets that must be handled on another node. */
+function recoverCommand(nodeId: number, partitions: readonly DamagedPartition[], view: View): string {
+  const described = view.directories.find((each) => each.nodeId === nodeId);
+  assert(described !== undefined, `node ${nodeId} has described a log but no directory`);
+  const dataDir = described.directory.replace(/[/\\]log$/, "");
+  const logs = partitions.flatMap(({ topic, topicId, partition }) => ["--log", `${uuidFromText(topicId)}-${partition}=${topic}`]);
+  return ottlaCommand("recover", [], ["--data-dir", dataDir, ...(runsEarlierRelease(nodeId, view) ? [] : logs)]);
+}
+
+/** Such a node does not report gaps, and its `ottla recover` has no `--log`. */
+function runsEarlierRelease(nodeId: number, { directories }: View): boolean {
+  return directories.some((each) => each.nodeId === nodeId && each.partitions.every(({ gaps }) => gaps === undefined));
+}
+
+function repairCommand({ topic, partition, replicas }: DamagedPartition, flags: readonly string[]): string {
+  return ottlaCommand("partition repair", [topic, `${partition}`], ["--replicas", replicas.join(","), ...flags]);
 }
 
 function problemOf({ logs }: DamagedPartition): string {
@@ -134,10 +183,4 @@ function nameOf({ topic, partition }: DamagedPartition): string {
 function nodeOnMachine({ cluster }: View, nodeId: number): string {
   const host = cluster.nodes.find((node) => node.nodeId === nodeId)?.host ?? "";
   return host === "" ? `node ${nodeId}` : `node ${nodeId} on the machine ${host}`;
-}
-
-/** Flags for a login are left out, because they may hold a password. */
-function connectionFlags({ bootstrap, context, commandConfig }: Connection): string[] {
-  const flags = { "--bootstrap": bootstrap, "--context": context, "--command-config": commandConfig };
-  return Object.entries(flags).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value]));
 }

@@ -3,11 +3,11 @@ import type { LogDirDescription, LogDirPartition, PartitionDescription, TopicDes
 export type TopicPartitions = Pick<TopicDescription, "name" | "id" | "partitions">;
 
 /** One replica's log, as its broker describes it. */
-export interface ReplicaLog extends Pick<LogDirPartition, "damaged" | "gaps" | "inDoubt"> {
+export interface ReplicaLog extends Pick<LogDirPartition, "damaged" | "gaps" | "inDoubt">, Partial<Pick<LogDirPartition, "hindered">> {
   readonly nodeId: number;
 }
 
-/** A partition that has damaged records on some replica, or a transaction in doubt. */
+/** A partition with the logs of its replicas. */
 export interface DamagedPartition extends Pick<
   PartitionDescription,
   "partition" | "leader" | "replicas" | "inSyncReplicas" | "adding" | "removing"
@@ -18,15 +18,21 @@ export interface DamagedPartition extends Pick<
   readonly logs: readonly ReplicaLog[];
 }
 
+/** The partitions that have damaged records on some replica, or a transaction in doubt. */
 export function findDamagedPartitions(topics: readonly TopicPartitions[], directories: readonly LogDirDescription[]): DamagedPartition[] {
+  return partitionsWithLogs(topics, directories).filter(({ logs }) =>
+    logs.some(({ damaged, inDoubt }) => damaged.length > 0 || inDoubt !== undefined),
+  );
+}
+
+export function partitionsWithLogs(topics: readonly TopicPartitions[], directories: readonly LogDirDescription[]): DamagedPartition[] {
   const described = new Map<string, ReplicaLog>();
   for (const { nodeId, partitions } of directories)
     for (const log of partitions) described.set(`${log.topicId} ${log.partition} ${nodeId}`, { ...log, nodeId });
   return topics.flatMap(({ name, id, partitions }) =>
-    partitions.flatMap((state) => {
+    partitions.map((state) => {
       const logs = state.replicas.flatMap((nodeId) => described.get(`${id} ${state.partition} ${nodeId}`) ?? []);
-      const isAffected = logs.some(({ damaged, inDoubt }) => damaged.length > 0 || inDoubt !== undefined);
-      return isAffected ? { ...state, topic: name, topicId: id, logs } : [];
+      return { ...state, topic: name, topicId: id, logs };
     }),
   );
 }

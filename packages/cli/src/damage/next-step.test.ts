@@ -43,32 +43,32 @@ test.each<[string, DamagedPartition, Step]>([
   [
     "a follower is restored: the damaged leader copies it first",
     partitionWith([lost, lost, intact]),
-    { kind: "copy", sourceId: 3, nodeId: 1, withoutNode: [3, 2], withNode: [1, 2, 3] },
+    { kind: "copy", sourceId: 3, nodeId: 1, withoutNode: [3, 2] },
   ],
   [
     "only followers are left: they copy the leader",
     partitionWith([givenUp, lost, lost]),
-    { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1, 3], withNode: [1, 2, 3] },
+    { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1, 3] },
   ],
   [
     "the preferred leader is damaged too: it does not lead during the copy",
     partitionWith([lost, lost, givenUp], { leader: 2 }),
-    { kind: "copy", sourceId: 3, nodeId: 2, withoutNode: [3, 1], withNode: [3, 1, 2] },
+    { kind: "copy", sourceId: 3, nodeId: 2, withoutNode: [3, 1] },
   ],
   [
     "the given-up offsets are two adjoining gaps of the follower: it copies",
     partitionWith([givenUp, logWith(gap("given-up", null, 5, 7), gap("lost", null, 7, 10))]),
-    { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1], withNode: [1, 2] },
+    { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1] },
   ],
   [
     "the follower has one record that the leader has given up: it is not replaced",
     partitionWith([logWith(gap("given-up", "0.log", 5, 11)), lost]),
-    { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1], withNode: [1, 2] },
+    { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1] },
   ],
   [
     "an older broker does not tell what it has given up: the follower is not replaced",
     partitionWith([olderIntact, lost]),
-    { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1], withNode: [1, 2] },
+    { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1] },
   ],
   ["damage and a transaction in doubt: the damage comes first", partitionWith([{ ...justFound, inDoubt }]), { kind: "decide", nodeId: 1 }],
   [
@@ -77,5 +77,13 @@ test.each<[string, DamagedPartition, Step]>([
     { kind: "resolve", firstOffset: 3, lastOffset: 4 },
   ],
 ])("%s", (_, partition, step) => {
-  expect(nextStep(partition)).toEqual(step);
+  expect(nextStep(partition, [])).toEqual(step);
+});
+
+test("a drain is cancelled first, because the drained node could not get its replica back", () => {
+  expect(nextStep(partitionWith([givenUp, lost, lost]), [2])).toEqual({ kind: "cancel-drain", nodeId: 2 });
+});
+
+test("a drain continues while the replicas may still repair each other", () => {
+  expect(nextStep(partitionWith([justFound, intact, intact]), [2])).toEqual({ kind: "wait" });
 });

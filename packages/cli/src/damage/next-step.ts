@@ -1,17 +1,19 @@
 // Chooses what an operator must do next about damaged records. docs/reference/damaged-records.md gives the reasons for the steps.
 import type { DamagedPartition, ReplicaLog } from "./damaged-partitions.ts";
 
-/** Two reassignments that remove a damaged replica and add it again, so that it copies the partition from a repaired replica. */
+/** The damaged replica on `nodeId` is removed and added again, so that it copies the repaired replica on `sourceId`. */
 export interface Recopy {
   readonly sourceId: number;
   readonly nodeId: number;
+  /** The other replicas. The source is first, so that it becomes the leader, from which an added replica copies. */
   readonly withoutNode: readonly number[];
-  readonly withNode: readonly number[];
 }
 
 export type Step =
   /** These nodes are down. They may still have the records, or were stopped for `ottla recover`. */
   | { readonly kind: "start"; readonly nodeIds: readonly number[] }
+  /** A drain would delete this node's replica, and does not let a replica be added to the node again. */
+  | { readonly kind: "cancel-drain"; readonly nodeId: number }
   /** The replicas are still repairing each other. */
   | { readonly kind: "wait" }
   /** One replica is repaired, and another takes over its records and its transactions' outcomes. */
@@ -24,9 +26,10 @@ export type Step =
   | { readonly kind: "resolve"; readonly firstOffset: number; readonly lastOffset: number };
 
 /** Across partitions, the steps come in this order, so that no node is stopped while a repair may need it. */
-export const stepOrder: readonly Step["kind"][] = ["start", "wait", "copy", "decide", "repeat", "resolve"];
+export const stepOrder: readonly Step["kind"][] = ["start", "cancel-drain", "wait", "copy", "decide", "repeat", "resolve"];
 
-export function nextStep(partition: DamagedPartition): Step {
+/** @param draining the brokers that are being drained */
+export function nextStep(partition: DamagedPartition, draining: readonly number[]): Step {
   const { replicas, logs, leader } = partition;
   const damaged = logs.filter((log) => log.damaged.length > 0);
   const [firstDamaged] = damaged;
@@ -36,17 +39,24 @@ export function nextStep(partition: DamagedPartition): Step {
   }
   const down = replicas.filter((nodeId) => !logs.some((log) => log.nodeId === nodeId));
   if (down.length > 0) return { kind: "start", nodeIds: down };
-  if (isRepairing(partition)) return { kind: "wait" };
+  if (isComparingDamage(partition)) return { kind: "wait" };
+  const drained = replicas.find((nodeId) => draining.includes(nodeId));
+  if (drained !== undefined) return { kind: "cancel-drain", nodeId: drained };
+  if (isCopying(partition)) return { kind: "wait" };
   const repaired = logs.filter((log) => log.damaged.length === 0);
   const source = repaired.find(({ nodeId }) => nodeId === leader) ?? repaired[0];
   if (source === undefined) return { kind: "decide", nodeId: bestPlaceToDecide(firstDamaged, damaged).nodeId };
   // A damaged leader goes first, because an added replica copies from the leader.
   const target = damaged.find(({ nodeId }) => nodeId === leader) ?? firstDamaged;
-  return { kind: hasAllRecordsOf(source, target) ? "copy" : "repeat", ...recopy(partition, source.nodeId, target.nodeId) };
+  const withoutNode = [source.nodeId, ...replicas.filter((nodeId) => nodeId !== source.nodeId && nodeId !== target.nodeId)];
+  return { kind: hasAllRecordsOf(source, target) ? "copy" : "repeat", sourceId: source.nodeId, nodeId: target.nodeId, withoutNode };
 }
 
-function isRepairing({ replicas, inSyncReplicas, leader, adding, removing, logs }: DamagedPartition): boolean {
-  if (leader < 0 || inSyncReplicas.length < replicas.length || adding.length + removing.length > 0) return true;
+function isCopying({ replicas, inSyncReplicas, leader, adding, removing }: DamagedPartition): boolean {
+  return leader < 0 || inSyncReplicas.length < replicas.length || adding.length + removing.length > 0;
+}
+
+function isComparingDamage({ replicas, logs }: DamagedPartition): boolean {
   // A single replica has nobody to ask for the records, so its damage never gets the state "lost".
   return replicas.length > 1 && logs.some(({ gaps = [] }) => gaps.some(({ state }) => state === "damaged"));
 }
@@ -68,11 +78,4 @@ function hasAllRecordsOf(source: ReplicaLog, target: ReplicaLog): boolean {
   const isGapInTarget = ({ from, until }: { from: number; until: number }): boolean =>
     targetGaps.reduce((next, gap) => (gap.from <= next && next < gap.until ? gap.until : next), from) >= until;
   return source.gaps?.every(isGapInTarget) ?? false;
-}
-
-function recopy({ replicas, logs }: DamagedPartition, sourceId: number, nodeId: number): Recopy {
-  // The first replica of a list becomes the leader. While the node copies, that must not be a replica which is still damaged.
-  const withoutNode = [sourceId, ...replicas.filter((id) => id !== sourceId && id !== nodeId)];
-  const staysDamaged = logs.some((log) => log.nodeId === replicas[0] && log.nodeId !== nodeId && log.damaged.length > 0);
-  return { sourceId, nodeId, withoutNode, withNode: staysDamaged ? [...withoutNode, nodeId] : replicas };
 }

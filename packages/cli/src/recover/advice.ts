@@ -15,7 +15,7 @@ export interface Findings {
   readonly transactions: readonly TransactionAtGap[];
 }
 
-export const startAdvice = "Next step: start this node, and run ottla cluster status.";
+export const startAdvice = "Next step: start this node, and run your ottla cluster status command again.";
 
 const stateTexts = {
   committed: "was committed",
@@ -46,12 +46,13 @@ export function describeChoices(findings: Findings): string[] {
     files.length === 0
       ? [
           "A. Restoring a copy is not possible here, because this node does not have the damaged file.",
-          "   If you have an intact copy, start this node, and go to the node that ottla cluster status names.",
+          "   If you have an intact copy, start this node, and run ottla cluster status to find the node that has the file.",
         ]
       : [
           "A. If you have an intact copy of the listed FILE, move the damaged file out of the data directory, and put the copy in its place.",
           "   Then run sync, and check the result with:",
           `     ${ottlaCommand("recover", [], flags)}`,
+          "   If the check lists new offsets, the copy is too old. Keep the damaged file, because it still has the records at those offsets.",
         ];
   return [...opening, "", ...restoring, "", ...describeGivingUp(findings)];
 }
@@ -74,9 +75,10 @@ export function acceptLossCommands({ flags, logs, transactions }: Pick<Findings,
     "First find out how each transaction with an unknown outcome ended. If you have given it an outcome on another replica, use the same.",
     "Otherwise read its records with read_uncommitted, and compare them with your application's results.",
     "Reading needs a running replica: if this node has the only one, start the node, read, and stop it again.",
+    "Use the address and the login that you use for ottla cluster status.",
     ...unknown.flatMap((each) => {
       const partition = logs.partitionOf(each.log);
-      return partition === null ? [] : `  ${readTransactionCommand({ ...partition, ...each }, [])}`;
+      return partition === null ? [] : `  ${readTransactionCommand({ ...partition, ...each }, ["--bootstrap", "HOST:PORT"])}`;
     }),
   ];
   if (unknown.length === 1)
