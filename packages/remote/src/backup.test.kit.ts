@@ -142,7 +142,6 @@ export class ModelBackup {
     return { key, position: 0, length: bytes.length, crc: crc32c(bytes) };
   }
 
-  /** Writes a restore point, at one second for each barrier. The controllers have committed the open transactions of producer 0. */
   /** Collects so that the points from `barrier` on are kept.
    * @returns what was deleted, or null if the objects were left alone */
   async keepFrom(barrier: number, committedPoint = this.committedPoint) {
@@ -154,6 +153,10 @@ export class ModelBackup {
     return objects && { points, objects };
   }
 
+  /**
+   * Writes the next restore point. The point of barrier n gets the timestamp n * 1000 ms. In the point, the controllers have committed the
+   * open transactions of producer 0.
+   */
   async point({ isCommitted = true, edit = (point: pb.RestorePoint) => point } = {}): Promise<PointName> {
     const barrier = ++this.barrier;
     this.upload();

@@ -27,7 +27,8 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
     const { executor } = this;
     return executor.transaction(async (tx) => {
       const result = await executor.runCallback(tx, callback);
-      // This fails after an error that the callback has caught, whereas COMMIT would roll back silently.
+      // In Postgres, a failed statement aborts the transaction even if the callback catches the error, and COMMIT then rolls back without
+      // reporting an error. `select 1` throws in an aborted transaction, so the caller learns that nothing was committed.
       if (executor.syntax.failsAfterError) await executor.query(tx, () => "select 1");
       return result;
     });

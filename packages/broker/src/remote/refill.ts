@@ -219,7 +219,8 @@ class Refill implements PartitionRefill {
     const lacking = this.#lacking(remoteLog);
     const lost = [...(this.#missing?.ranges ?? [lacking])];
     if (JSON.stringify(lost) === this.#reported) return;
-    // If the store works, the offsets that it does have are reported as examined. They then no longer count as lost or given up.
+    // If the store could be searched, the report also lists as `examined` the offsets that the log lacks but the store has. The controllers
+    // then no longer count those offsets as lost or given up.
     const examined = this.#missing === null ? [] : without([lacking], lost);
     await report(this.#replica, this.#leaderEpoch, this.#shared, { examined, lost, suspect: [] }, this.#stop.signal);
     this.#reported = JSON.stringify(lost);

@@ -92,7 +92,10 @@ export class SharePartition implements WaitingFetch {
   /** When {@link closeIfDeleted} last asked the controllers. */
   #askedMs = Number.NEGATIVE_INFINITY;
   #closed: ProtocolError | null = null;
-  /** If the last scan needed tiered records that had not arrived: the partition's `downloadsEnded` at which to try again. */
+  /**
+   * Null unless the last scan stopped to wait for a download from tiered storage. The next scan is then due when the partition's counter
+   * `downloadsEnded` reaches this value.
+   */
   #awaitedDownload: number | null = null;
   /** Whether a write to the controllers is in flight. */
   #isWriting = false;
@@ -138,7 +141,8 @@ export class SharePartition implements WaitingFetch {
     const deliveries = await (hasBegun
       ? restoreDeliveries(components, source, progress, blocks)
       : initialDeliveries(components, source, shareAutoOffsetReset));
-    // The group has no write yet, so make the first write store its start offset.
+    // No leader has written the group's progress in this partition to the controllers yet, so the first write must include its start
+    // offset.
     if (write === 0) deliveries.markStartUnreported();
     const opened = new SharePartition(components, group, source, fence, deliveries);
     // Members can hold earlier locks only if an earlier leader wrote the progress.

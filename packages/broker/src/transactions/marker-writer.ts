@@ -3,7 +3,10 @@ import type { ImageChange } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { type Partitions, type PartitionTaskOptions } from "../partition/partitions.ts";
 
-/** A marker that is not committed (below the partition's high watermark) within this time is written again. */
+/**
+ * How long one attempt waits for a marker to be committed, that is, to be below the partition's high watermark. The next attempt appends
+ * the marker only if the log does not have it, and otherwise just waits again.
+ */
 const COMMIT_WITHIN_MS = 10_000;
 /** Pause after a marker could not be written, because the partition has no leader yet or its log accepts no writes. */
 const RETRY_MS = 50;
@@ -134,9 +137,9 @@ export class MarkerWriter {
       const partition = partitions.get(uuidFromBytes(topicId), index);
       if (partition === undefined) return new Error("its log is not open yet");
       const { leader } = partition;
-      // A new partition leader may find a transaction open in its log only because the end marker was lost, so it asks the controllers
-      // which of those transactions have ended. Wait for the answer: this marker may belong to the producer's next transaction, and the
-      // lost marker must be written first.
+      // A transaction that is open in a new leader's log may in fact have ended, if its marker was lost. So a new leader asks the
+      // controllers about each open transaction. Wait for their response: this marker may belong to the producer's next transaction, and
+      // the lost marker must be written first.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
       // That reply has also brought the metadata up to date. If the marker is no longer pending, the open transaction may be the producer's
       // next one, which a replica that has forgotten the producer's previous marker cannot tell from its log.

@@ -200,8 +200,9 @@ function nameOf({ topicId, partition }: pb.RemoteLogRecord): string {
 }
 
 function isNews({ log, isManifestLost, ranges }: AuditFinding): boolean {
-  // A leader that cannot replace a lost manifest reports only the offsets that no earlier manifest has. So any lost offsets mean that the
-  // loss of the manifest is known.
+  // If a partition's manifest is lost, its leader falls back on the manifest of an earlier restore point, and reports as lost only the
+  // later offsets that it cannot upload again. That report can cover fewer offsets than this finding does, so the ranges are not compared:
+  // any reported loss shows that the leader already knows about the lost manifest.
   return isManifestLost ? (log.damage?.lost ?? []).length === 0 : without(ranges, log.damage?.lost ?? []).length > 0;
 }
 

@@ -293,7 +293,8 @@ export class Coordinator implements ActiveBackup {
     }
     if (!newConflict && replica.state.backup?.pending !== true) return;
     await this.#commit((entry) => {
-      // Ending the barrier lets the brokers delete the records that they have kept for its cuts.
+      // The attempt to make a restore point has failed. While its barrier is pending, the brokers delay deleting the records that the point
+      // would need. Abandoning the barrier lets them delete those records.
       if (entry.state.backup?.pending) changeBackup(entry, () => ({ pending: false }));
       if (!newConflict) return;
       if (entry.state.backup !== null && hasStoreChecks(entry.state)) changeBackup(entry, () => ({ suspended: true }));

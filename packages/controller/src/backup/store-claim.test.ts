@@ -87,23 +87,27 @@ test("the backup starts again when the bucket has been emptied", async () => {
   expect((await cluster.events()).at(-1)).toContain("everything is uploaded again");
 });
 
-test("a cluster started from an old copy of the data directory writes only a rival object", { tags: "slow" }, async () => {
-  const cluster = await withRecords();
-  const copy = cluster.host.image();
-  await cluster.commitOffset(1);
-  await cluster.backedUp();
-  cluster.host.crash();
-  const keys = cluster.stores.bucket(URL).keys();
-  await cluster.reopen(copy.killed({ seed: 2 }));
-  await cluster.commitOffset(2);
-  await cluster.pass(2 * INTERVAL_MS);
-  expect((await cluster.status()).problems).toMatchObject([{ reason: expect.stringContaining("an old copy or a clone") }]);
-  const added = cluster.stores
-    .bucket(URL)
-    .keys()
-    .filter((key) => !keys.includes(key));
-  expect(added).toEqual([expect.stringMatching(/^claims\/rival-/)]);
-});
+test(
+  "a cluster started from an old copy of its disk backs up nothing, and only notes the conflict in the store",
+  { tags: "slow" },
+  async () => {
+    const cluster = await withRecords();
+    const copy = cluster.host.image();
+    await cluster.commitOffset(1);
+    await cluster.backedUp();
+    cluster.host.crash();
+    const keys = cluster.stores.bucket(URL).keys();
+    await cluster.reopen(copy.killed({ seed: 2 }));
+    await cluster.commitOffset(2);
+    await cluster.pass(2 * INTERVAL_MS);
+    expect((await cluster.status()).problems).toMatchObject([{ reason: expect.stringContaining("an old copy or a clone") }]);
+    const added = cluster.stores
+      .bucket(URL)
+      .keys()
+      .filter((key) => !keys.includes(key));
+    expect(added).toEqual([expect.stringMatching(/^claims\/rival-/)]);
+  },
+);
 
 test("the next active controller continues the backup", async () => {
   const cluster = await TestCluster.of([1, 2, 3], { config: { remoteStorageUrl: URL, remoteBackupIntervalMs: 1000 } });

@@ -14,8 +14,9 @@ import { type Survey, survey } from "./store-survey.ts";
 const MAX_WATCH_MS = 600_000;
 const WATCHES_PER_RETENTION = 4;
 /**
- * A controller waits this many watch periods before it deletes anything. By then, any running copy of the cluster has looked at the store
- * and written a rival object.
+ * A controller waits this many watch periods before it deletes anything. Another copy of the cluster, such as a clone of its disks, may use
+ * the same store. Within this time, that copy sees that the store has a new owner, and announces itself by writing a rival object, which
+ * stops the owner from deleting (ADR 0026).
  */
 const WATCHES_BEFORE_DELETING = 3;
 /** The ids of this many owner objects are remembered, because an object whose write seemed to fail may still appear. */

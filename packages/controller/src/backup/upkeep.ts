@@ -35,8 +35,9 @@ export class Upkeep {
   /** The barrier at the time of the last repair. Points up to it may still be damaged. Null once a later barrier is completed. */
   #repairedAt: number | null = null;
   /**
-   * The barrier at the time of the last full check. A check reads only the newest uploads, so points up to this barrier may need objects
-   * that it has not read. Null once a later barrier is completed.
+   * The number of the newest barrier (an attempt to make a restore point) when the last check that an operator requested ended. That check
+   * downloads only what each partition's current manifest lists, so restore points up to this barrier may need objects that it has not
+   * read. Null once a later barrier is completed.
    */
   #verifiedAt: number | null = null;
 

@@ -316,7 +316,7 @@ test.each([
   },
 );
 
-test("if the controllers have lost entries, a transaction with a higher number than their latest has an unknown outcome", () => {
+test("controllers that have lost log entries report an unknown outcome for a transaction that is newer than any they know", () => {
   const rig = new Rig();
   const producer = transact(rig, rig.begin(), true, false);
   rig.join(producer, 0);

@@ -11,9 +11,9 @@ import type { State } from "../state/state.ts";
 export function inferenceFromEvents(state: State, topicId: Uint8Array, partition: number): (unknown: UnknownOutcome) => FoundOutcome {
   const record = state.topics.get(uuidFromBytes(topicId))?.partitions[partition];
   if (record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record)) return (unknown) => unknown;
-  // Some partition's unclean election has left the event history, so the outcome stays unknown. A previous leader may have put the
-  // transaction in doubt for that reason alone, and so skipped its marker. This partition may have lost nothing, and "inferred" keeps its
-  // leader from presuming an abort.
+  // The event history has overflowed and dropped an unclean election, which may have been in this partition. A previous leader may have put
+  // the transaction in doubt for that reason alone, and so skipped its marker. So the events prove nothing, and the outcome stays unknown.
+  // It is wrapped in "inferred" to keep the leader from presuming an abort, because this partition may have lost nothing.
   if (hasForgottenElection(state)) return (unknown) => ({ kind: "inferred", withoutGap: unknown });
   return (unknown) => (unknown.isLatestOngoing ? { kind: "inferred", withoutGap: { kind: "proven", state: "ongoing" } } : unknown);
 }

@@ -38,7 +38,7 @@ export function initProducer(context: Context, { transactionalId, timeoutMs, for
   // abort is complete.
   if (existing?.state === pb.TransactionState.ONGOING)
     return { ending: true, ...identityOf(endTransactionOf(entry, existing, { commit: false, raiseEpoch: true })) };
-  // A transaction is ending from the decision to commit or abort until all its partitions have confirmed the marker.
+  // If the last transaction is decided, but some of its partitions have not confirmed the commit or abort marker, the producer must wait.
   if (existing && isEnding(existing)) throwStillEnding(context, existing);
   const next = existing ? nextProducerEpoch(entry, existing) : { producerId: newProducerId(entry), producerEpoch: 0 };
   const record: pb.TransactionRecord = {

@@ -9,7 +9,10 @@ import { type Range, readRange } from "./read.ts";
 /** This many keys take about 50 MB of memory. A partition with more keys is read in several passes. */
 const KEYS_PER_PASS = 250_000;
 const MAX_UNHASHED_KEY_BYTES = 31;
-/** How often the records after the range are read. Once is not enough, because compaction may replace them with newer ones meanwhile. */
+/**
+ * The most rounds in which the log after the range is searched for newer records of a key. Each round reads what was appended since the
+ * previous round. One round is not enough, because compaction may meanwhile replace a record with a newer one beyond the round's end.
+ */
 const LATER_ROUNDS = 3;
 
 /**

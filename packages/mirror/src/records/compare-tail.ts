@@ -12,8 +12,8 @@ const TAIL_GROWTH = 16;
 const LOST = "the source has lost records that were copied";
 
 /**
- * Notices a source that was truncated and has grown again. A truncation replaces all that follows it, so the logs are compared back to the
- * last record that both have.
+ * Detects that the source's log was truncated and has grown again. All records from the point of truncation on are then new, so it is
+ * enough to compare the end of the range. The comparison goes back until it finds a record that both logs have.
  * @returns the source's leader epoch at the range's last offset, if it is known
  * @throws DivergedError
  */

@@ -50,7 +50,8 @@ export function fromKnex<Tx extends { readonly isTransaction?: boolean; raw(sql:
     dialect,
     transaction: async (callback) =>
       await Reflect.apply(Reflect.get(knex, "transaction"), knex, [callback, { doNotRejectOnRollback: false }]),
-    // Unlike `await`, calling `then` starts the query immediately, so it runs before any later query of the application.
+    // Knex starts a query only when its `then` is called, and `await` would call `then` a microtask later. We call it directly, so that
+    // this query runs before any query that the application starts afterwards.
     query: async (tx, sql, values) => tx.raw(splitAtPlaceholders(sql).join("?"), values as never).then((result) => rowsOf(dialect, result)),
     isTransaction: (tx) => tx.isTransaction === true && isOpen(tx),
   };

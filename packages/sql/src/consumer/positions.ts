@@ -83,8 +83,8 @@ export class Positions<Tx> {
   /** Notes what a transaction has stored. */
   async advance(partition: Partition, aligned: Aligned, nextOffset: number): Promise<void> {
     aligned.nextOffset = nextOffset;
-    // Without autoCommit, nothing else commits to the group. The group's offset matters to a consumer without the database, and if the
-    // table is ever lost.
+    // Without autoCommit, nothing else commits to the group. The group's offset is needed in two cases. A consumer that does not use the
+    // database starts from it. And if the table of offsets is lost, an operator can tell the consumers to continue from it.
     if (!this.#parts.settings.autoCommit) await this.#commit([{ partition, offset: nextOffset }], { silenceMs: COMMIT_SILENCE_MS });
   }
 

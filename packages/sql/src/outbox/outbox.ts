@@ -24,8 +24,8 @@ export interface RelayOptions extends Pick<ProducerOptions, "compression" | "par
   /** How often an idle relay looks for the rows of other processes. 250 ms by default. */
   readonly pollIntervalMs?: number;
   /**
-   * The timeout of the relay's transactions, and on Kafka also of its group session. A frozen relay holds up the outbox for about this
-   * long. 10 000 ms by default.
+   * The timeout of the relay's transactions. Over Kafka's protocol, it is also the session timeout of the relay's consumer group. A frozen
+   * relay holds up the outbox for about this long. 10 000 ms by default.
    */
   readonly transactionTimeoutMs?: number;
 }

@@ -101,8 +101,8 @@ export class OutboxRows<Tx> {
     if (rows.every(({ bytes }) => bytes <= SMALL_ROW_BYTES)) return rows;
     let total = 0;
     const fitting = rows.filter(({ bytes }, at) => (total += bytes) <= BATCH_BYTES || at === 0);
-    // Whether a row is blocked is taken from the first query. A row that was unparked since is not in this batch, and later rows with its
-    // key must not overtake it.
+    // Whether a row is blocked is taken from the first query. If a parked row is unparked between the two queries, it is not in this batch.
+    // Later rows with its key must then stay blocked, or they would be sent before it.
     const blocked = new Set(fitting.flatMap(({ id, isBlocked }) => (isBlocked ? [id] : [])));
     return (
       await this.byIds(
