@@ -385,3 +385,27 @@ test("without --numbers or --no-numbers a hint names the columns that have only 
   expect(await values(undecided, "name\nAnn\n")).toEqual(['{"name":"Ann"}']);
   expect(warnings).toEqual([]);
 });
+
+test.each([
+  ["decimal commas", "1234,5", "-7,75"],
+  ["thousands separators", "1,234.50", "2.000.000,00"],
+  ["currency signs", "$12.50", "7 €"],
+])("with --numbers a column in which all numbers have %s causes a warning", async (_, first, second) => {
+  await values(numbers, `id,price\n1,"${first}"\n2,"${second}"\n`);
+  expect(warnings[0]).toContain(`line 2 has "${first}", which cannot be stored as a number`);
+});
+
+test("with --numbers columns of dates, postal codes, long ids and IP addresses cause no warning", async () => {
+  const rows = ["31.01.2024,00123,12345678901234567890,192.168.100.200", "01.02.2024,00456,12345678901234567891,10.0.0.1"];
+  await values(numbers, ["day,zip,id,address", ...rows].join("\n"));
+  expect(warnings).toEqual([]);
+});
+
+test.each([
+  [20, '"c19" have only'],
+  [21, '"c19" and 1 more have only'],
+])("without --numbers and with %i numeric columns, the hint names twenty columns and counts the others", async (count, end) => {
+  const names = Array.from({ length: count }, (_, at) => `c${at}`);
+  await values({ ...csv, csv: { ...csv.csv, numbers: undefined } }, `${names.join()}\n${names.map(() => 1).join()}`);
+  expect(warnings).toEqual([expect.stringContaining(end)]);
+});

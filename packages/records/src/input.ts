@@ -12,6 +12,9 @@ import { NumberColumns, numericCellJson } from "./number-columns.ts";
 import { nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
 import { type Advice, advice, commandLineWording, option, worded, type Wording } from "./advice.ts";
 
+/** The hint about columns of numbers names at most this many, and only counts the others. */
+const HINTED_COLUMNS_MAX = 20;
+
 /** How `ottla produce` and the HTTP gateway turn their input into records. */
 export interface InputFormat {
   readonly format: "line" | "json" | "json-values" | "csv";
@@ -144,10 +147,12 @@ export async function* inputRecords(
     }
     linesBefore = line;
   }
-  const names = columns.names.map((name) => `"${name}"`);
+  const { names } = columns;
+  const named = names.slice(0, HINTED_COLUMNS_MAX).map((name) => `"${name}"`);
+  const others = names.length > named.length ? ` and ${names.length - named.length} more` : "";
   if (format.csv.numbers === undefined && format.encodes !== true && names.length > 0 && !signal.aborted)
     warn(
-      advice`Hint: ${names.length === 1 ? "column" : "columns"} ${names.join(", ")} ${names.length === 1 ? "has" : "have"} only numbers, which were stored as strings, such as "1"; ${option("numbers")} stores them as numbers, and ${option("no-numbers")} suppresses this hint\n`,
+      advice`Hint: ${names.length === 1 ? "column" : "columns"} ${named.join(", ")}${others} ${names.length === 1 ? "has" : "have"} only numbers, which were stored as strings, such as "1"; ${option("numbers")} stores them as numbers, and ${option("no-numbers")} suppresses this hint\n`,
     );
 }
 

@@ -6,6 +6,10 @@ const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 /** A double represents every decimal number with up to this many significant digits without loss. */
 const EXACT_DIGITS = 15;
 
+/** Amounts as spreadsheets format them: with a decimal comma, separators between thousands, or a currency or percent sign. */
+const FORMATTED_NUMBER =
+  /^[-+]?(?:\p{Sc} ?-?)?(?:0|[1-9]\d{0,14}|[1-9]\d{0,2}(?:[,'\s]\d{3})+|[1-9]\d{0,2}(?:\.\d{3})+(?=,))(?:[.,]\d{1,15})?(?:\s?[\p{Sc}%])?$/u;
+
 /** A warning describes at most this many columns, and only counts the others. */
 const WARNED_COLUMNS_MAX = 5;
 /** A warning shows at most this many characters of a cell or of a column's name. */
@@ -15,10 +19,12 @@ const SHOWN_CHARACTERS_MAX = 40;
 interface ColumnContent {
   numberCount: number;
   textCount: number;
+  /** Whether all cells that are not numbers are amounts in another notation, such as `1,50`. */
+  areTextsFormattedNumbers: boolean;
   /** The first cell that is not a number, already quoted for a message, and its place in the input. */
   firstText: { readonly quoted: string; readonly place: string } | null;
-  /** The distinct cells that are not numbers. Only two are kept, which is enough to tell whether they are all the same. */
-  readonly distinctTexts: Set<string>;
+  /** The JSON of the cells that are not numbers, as long as they are all the same short text; otherwise null. */
+  placeholder: string | null;
 }
 
 /** Finds the CSV columns that contain only numbers and empty cells, and writes the cells of those columns as JSON numbers. */
@@ -36,14 +42,20 @@ export class NumberColumns {
     if (cell === "") return '""';
     let content = this.#columns.get(column);
     if (content === undefined)
-      this.#columns.set(column, (content = { numberCount: 0, textCount: 0, firstText: null, distinctTexts: new Set() }));
+      this.#columns.set(
+        column,
+        (content = { numberCount: 0, textCount: 0, areTextsFormattedNumbers: true, firstText: null, placeholder: null }),
+      );
+    const json = JSON.stringify(cell);
     if (isNumber(cell)) content.numberCount++;
     else {
+      const isRepeated = content.textCount === 0 ? cell.length <= SHOWN_CHARACTERS_MAX : json === content.placeholder;
+      content.placeholder = isRepeated ? json : null;
       content.textCount++;
+      content.areTextsFormattedNumbers &&= cell.length <= SHOWN_CHARACTERS_MAX && FORMATTED_NUMBER.test(cell);
       content.firstText ??= { quoted: quoteShortened(cell), place };
-      if (content.distinctTexts.size < 2) content.distinctTexts.add(quoteShortened(cell));
     }
-    return JSON.stringify(cell);
+    return json;
   }
 
   /** Returns a cell as JSON: a number (null if empty) where {@link observe} has seen only numbers in the column, otherwise a string. */
@@ -67,17 +79,17 @@ export class NumberColumns {
     return [
       ...described,
       ...(moreCount > 0 ? [more] : []),
-      `Hint: to store a column as numbers, make each of its cells either empty, which is stored as null, or a number such as -12.5, with no leading zeros and at most ${EXACT_DIGITS} digits\n`,
+      `Hint: to store a column as numbers, make each of its cells either empty, which is stored as null, or a number such as -12.5, with no leading zeros, no separators between thousands and at most ${EXACT_DIGITS} digits\n`,
     ];
   }
 }
 
 /**
  * Whether a column with text in it is probably meant to be numeric: at least half of its cells are numbers, or its only text is one repeated
- * placeholder such as `n/a`. A column of names with an occasional number is neither.
+ * placeholder such as `n/a`, or its texts are amounts in another notation. A column of names with an occasional number is none of these.
  */
-function looksNumeric({ numberCount, textCount, distinctTexts }: ColumnContent): boolean {
-  return numberCount >= textCount || (numberCount > 0 && distinctTexts.size === 1);
+function looksNumeric({ numberCount, textCount, placeholder, areTextsFormattedNumbers }: ColumnContent): boolean {
+  return numberCount >= textCount || (numberCount > 0 && placeholder !== null) || areTextsFormattedNumbers;
 }
 
 /** Quotes the user's text for a message of one line, with control characters escaped. */
@@ -93,13 +105,14 @@ export function numericCellJson(column: string, cell: string, place: string): st
   if (cell === "") return "null";
   if (isNumber(cell)) return cell;
   throw new InputError(
-    `${place} has ${JSON.stringify(cell)} in column "${column}", which is not a JSON number of at most ${EXACT_DIGITS} digits; remove this column from the list of numeric columns`,
+    `${place} has ${quoteShortened(cell)} in column ${quoteShortened(column)}, which is not a JSON number of at most ${EXACT_DIGITS} digits; remove this column from the list of numeric columns`,
   );
 }
 
 /** Whether the text is a JSON number that loses no digits as a double. Long ids would lose digits, so they stay strings. */
 function isNumber(text: string): boolean {
   if (!NUMBER.test(text) || !Number.isFinite(Number(text))) return false;
+  if (text.length <= EXACT_DIGITS) return true;
   const digits = text
     .replace(/[eE].*$/, "")
     .replace(/\D/g, "")
