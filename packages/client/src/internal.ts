@@ -1,8 +1,10 @@
 // @ottla/client/internal: what Ottla's other packages need beyond the public API. It may change in any version.
+export { isDenied } from "./admin/access/is-denied.ts";
 export { missingRight } from "./admin/access/missing-right.ts";
 export { summarizeCluster } from "./admin/cluster/health-summary.ts";
 export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
 export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
+export { describeSegments } from "./admin/cluster/segments.ts";
 export { DATABASE_MARK, DATABASE_RESET_MARK } from "./admin/groups/group-offsets.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
 export type { UnreadBatch } from "./consumer/unread-batch.ts";

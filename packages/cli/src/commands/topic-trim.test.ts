@@ -200,23 +200,75 @@ test("topic list sums the sizes of all replicas, and says so if a broker is miss
   });
 });
 
-test("a user who may not describe the cluster can list and trim topics, and is told why sizes are unknown", { tags: "slow" }, async () => {
-  await using secured = await TestNode.start({
-    "sasl.initial.users": "admin=secret,dora=secret",
-    "authorizer.class.name": "acl",
-    "super.users": "User:admin",
-  });
-  const passwordFile = join(secured.directory, "password");
-  await writeFile(passwordFile, "secret");
-  const as = (user: string, line: string): ReturnType<typeof ottla> =>
-    ottla(secured, `${line} --user ${user} --password-file ${passwordFile}`);
-  await as("admin", "topic create orders");
-  await as("admin", "acl allow dora delete topic:orders");
-  const expected = {
-    code: 0,
-    output: expect.stringContaining("orders"),
-    errors: expect.stringContaining("permission Describe on the cluster"),
+test.each(["bootstrap", "kafkaBootstrap"] as const)(
+  "a user with few permissions can list and trim topics at the %s address, and sends no request that would be denied",
+  { tags: "slow" },
+  async (address) => {
+    await using secured = await BrokerCluster.start(1, {
+      "sasl.initial.users": "admin=secret,dora=secret",
+      "authorizer.class.name": "acl",
+      "super.users": "User:admin",
+    });
+    const passwordFile = join(node.directory, "password");
+    await writeFile(passwordFile, "secret");
+    const as = (user: string, line: string): ReturnType<typeof ottla> =>
+      ottla(secured, `${line} --user ${user} --password-file ${passwordFile}`);
+    // The Kafka listener of this cluster has no login.
+    const asDora = (line: string): ReturnType<typeof ottla> =>
+      address === "bootstrap" ? as("dora", line) : ottla({ bootstrap: secured.kafkaBootstrap }, line);
+    await as("admin", "topic create orders");
+    const user = address === "bootstrap" ? "dora" : "ANONYMOUS";
+    await as("admin", `acl allow ${user} delete topic:orders`);
+    const sentOf = (names: RegExp): string[] => [...secured.requestNames].filter((name) => names.test(name));
+
+    secured.requestNames.clear();
+    expect(await asDora("topic list")).toEqual({
+      code: 0,
+      output: expect.stringContaining("orders"),
+      errors: "Sizes are left out: they need the permission Describe on the cluster\n",
+    });
+    expect(sentOf(/describe(LogDirs|Quorum)/i)).toEqual([]);
+
+    secured.requestNames.clear();
+    expect(await asDora("topic trim orders --before end")).toEqual({
+      code: 0,
+      output: expect.stringContaining("orders"),
+      errors: expect.stringContaining("How much disk space that frees is unknown"),
+    });
+    expect(sentOf(/describe(LogDirs|Quorum|Configs)|deleteRecords/i)).toEqual([expect.stringMatching(/deleteRecords/i)]);
+
+    await as("admin", `acl allow ${user} describe cluster`);
+    expect(await asDora("topic list")).toMatchObject({ output: expect.stringContaining("0 B"), errors: "" });
+  },
+);
+
+test("a confirmed trim to the end keeps the records that were written while the question was open", { tags: "slow" }, async () => {
+  const minFreeBytes = 2 ** 40 - 12 * KIB * KIB;
+  await using cluster = await TestNode.start({ "log.min.free.bytes": String(minFreeBytes) });
+  const admin = cluster.ottla.admin();
+  await admin.createTopics([{ name: "large" }, { name: "little" }]);
+  await using producer = cluster.ottla.producer({ compression: "none" });
+  await producer.send("little", { value: "shown" });
+  while ((await admin.describeLogDirs()).every(({ freeBytes }) => freeBytes >= minFreeBytes))
+    await producer.send("large", { value: "x".repeat(900 * KIB) });
+  const ask = async (): Promise<string> => {
+    await admin.deleteTopics(["large"]);
+    await fill(cluster, "little", 3);
+    return "y";
   };
-  expect(await as("dora", "topic list")).toEqual(expected);
-  expect(await as("dora", "topic trim orders --before end")).toEqual(expected);
+  const terminal = { interactive: false, showsOutput: true, write: async () => {}, error: () => {}, ask };
+  const env = { OTTLA_BOOTSTRAP: cluster.bootstrap.join() };
+  await run(["topic", "trim", "little", "--before", "end"], { terminal, env, signal: new AbortController().signal });
+  const offsets = await Promise.all(
+    (["earliest", "latest"] as const).map((at) => admin.listOffsets([{ topic: "little", partition: 0, at }])),
+  );
+  expect(offsets.flat().map(({ offset }) => offset)).toEqual([1, 4]);
+});
+
+test("on a full disk, topic create says why it waits before its timeout has ended", { tags: "slow" }, async () => {
+  await using full = await TestNode.start({ "log.min.free.bytes": String(2 ** 40) });
+  const creating = command(full, "topic", "create", "orders");
+  await vi.waitFor(() => expect(creating.printed.errors).toMatch(/^Waiting: .*The broker's disk is full/), 10_000);
+  creating.interrupt();
+  await creating.code;
 });

@@ -16,7 +16,7 @@ import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems, showJson } from "../output/show.ts";
-import { formatBytes } from "../output/size.ts";
+import { counted, formatBytes } from "../output/size.ts";
 
 interface Options extends ClusterFlags {
   readonly partition?: string;
@@ -30,7 +30,8 @@ const whileProducersWrite =
 
 const help = `
 A broker frees disk space only when it can delete a whole segment file. Before it deletes, the command says how many records go, how much
-space that frees on each broker, and which commands would free more. On a terminal it asks first if a broker's disk is full and would stay full.`;
+space that frees on each broker, and which commands would free more. If a broker's disk is full and would stay full, the command
+asks for confirmation on a terminal. --before end also deletes the records that arrive while the command runs, unless it has asked.`;
 
 export function trimCommand(context: CommandContext): Command {
   return new Command("trim")
@@ -50,7 +51,7 @@ export function trimCommand(context: CommandContext): Command {
         const topic = await describePartitions(ottla.admin(), name, partition, context.signal);
         const [storage, settings] = await Promise.all([
           fetchTopicStorage(ottla, topic, context.signal),
-          fetchTopicSettings(ottla.admin(), name, context.signal),
+          fetchTopicSettings(ottla, name, context.signal),
         ]);
         const forecast = forecastDeletion(storage, (stored) => (endsBefore(stored, before) ? 0 : before));
         const deletion = { subject: "This trim", storage, settings, forecast, partition };
@@ -87,21 +88,29 @@ async function trim(
 ): Promise<void> {
   const { terminal, signal } = context;
   // The brokers refuse to trim a compacted topic, and their error says why.
-  if (refusalOfCompacted(deletion) === null) {
-    terminal.error(asText(explanation(deletion, before)));
-    if (!(await isConfirmed(deletion, options, context))) return;
-  }
-  const requests = topic.partitions.map(({ partition }) => ({ topic: topic.name, partition, before }));
+  const isRefused = refusalOfCompacted(deletion) !== null;
+  if (!isRefused) terminal.error(asText(explanation(deletion, before)));
+  const answer = isRefused ? "not-asked" : await askIfDiskStaysFull(deletion, options, context);
+  if (answer === "no") return terminal.error("Nothing was deleted\n");
+  // The question may have stood open for minutes, and the user has agreed to lose only the records that were shown.
+  const requests = deletion.storage.partitions.map(({ partition, offsets }) => ({
+    topic: topic.name,
+    partition,
+    before: before === "end" && answer === "yes" ? (offsets?.end ?? before) : before,
+  }));
   let deleted = await ottla.admin().deleteRecords(requests, { signal });
   let after = deletion.forecast.disks.length === 0 ? null : await fetchTopicStorage(ottla, topic, signal);
-  if (before === "end" && after !== null && keptPartitions(deletion.storage, after).length > 0) {
-    deleted = await trimAgain(ottla.admin(), deleted, keptPartitions(deletion.storage, after), signal);
+  const kept = before === "end" && answer === "not-asked" && after !== null ? keptPartitions(deletion.storage, after) : [];
+  if (kept.length > 0) {
+    deleted = await trimAgain(ottla.admin(), deleted, kept, signal);
     after = await fetchTopicStorage(ottla, topic, signal);
   }
   await printItems(terminal, options.json, deleted, {
     columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "STARTS AT", align: "right" }],
     row: (one) => [one.topic, one.partition, one.logStartOffset],
   });
+  const laterCount = before === "end" ? unannouncedCount(deletion.storage, deleted) : 0;
+  if (laterCount > 0) terminal.error(`The trim has also deleted ${counted(laterCount, "record")} that producers wrote while it ran.\n`);
   if (after !== null) terminal.error(outcome(deletion, before, after));
 }
 
@@ -131,12 +140,15 @@ function refusalOfCompacted({ storage: { topic }, settings }: Deletion): string 
 }
 
 /** Asks only a person who tries to free a full disk with a trim that cannot. Scripts rely on all other trims running without a question. */
-async function isConfirmed({ forecast }: Deletion, { execute, json }: Options, { terminal, signal }: CommandContext): Promise<boolean> {
+async function askIfDiskStaysFull(
+  { forecast }: Deletion,
+  { execute, json }: Options,
+  { terminal, signal }: CommandContext,
+): Promise<"yes" | "no" | "not-asked"> {
   const { ask, showsOutput } = terminal;
-  if (execute || json || ask === undefined || showsOutput !== true || !forecast.disks.some(staysFull)) return true;
-  if (/^(y|yes)$/i.test((await ask("A full disk stays full. Delete the records anyway? [y/N] ", signal)).trim())) return true;
-  terminal.error("Nothing was deleted\n");
-  return false;
+  if (execute || json || ask === undefined || showsOutput !== true || !forecast.disks.some(staysFull)) return "not-asked";
+  const typed = await ask("This trim does not free enough space on a full disk. Delete the records anyway? [y/N] ", signal);
+  return /^(y|yes)$/i.test(typed.trim()) ? "yes" : "no";
 }
 
 /** The partitions in which a replica still has a segment that it had before the trim. */
@@ -179,6 +191,12 @@ async function trimAgain(
   }
 }
 
+/** How many records a trim to the end has deleted beyond those that it had announced. */
+function unannouncedCount({ partitions }: TopicStorage, deleted: readonly DeletedRecords[]): number {
+  const ends = new Map(partitions.map(({ partition, offsets }) => [partition, offsets?.end]));
+  return sum(deleted.map(({ partition, logStartOffset }) => logStartOffset - (ends.get(partition) ?? logStartOffset)));
+}
+
 /** Says what the trim has really freed, which is less than the forecast if a replica lags. */
 function outcome({ storage, partition }: Deletion, before: Before, after: TopicStorage): string {
   const segments = formerSegments(storage, after);
@@ -187,7 +205,7 @@ function outcome({ storage, partition }: Deletion, before: Before, after: TopicS
   const freed = `Freed ${formatBytes(freedBytes)}${after.unknown.length > 0 ? " on the brokers that list their segments" : ""}.`;
   if (before !== "end" || keptBytes === 0) return `${freed}\n`;
   const again = trimCommandLine(storage.topic, partition, "end");
-  return `${freed} Another ${formatBytes(keptBytes)} are in segments that also hold newer records. To delete those too, run again: ${again}\n`;
+  return `${freed} Another ${formatBytes(keptBytes)} are in segments that also hold newer records. To delete those too, stop the producers and run again: ${again}\n`;
 }
 
 function asText(lines: readonly string[]): string {

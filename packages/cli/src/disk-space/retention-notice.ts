@@ -20,7 +20,7 @@ export async function retentionNotice(
 ): Promise<string[]> {
   const limits = [...retentionNames, ...localRetentionNames].filter((name) => Number(changes[name] ?? -1) >= 0);
   if (limits.length === 0) return [];
-  const current = await fetchTopicSettings(ottla.admin(), topic, signal);
+  const current = await fetchTopicSettings(ottla, topic, signal);
   if (current === null) return [unknownLine(topic, "this user cannot read the settings of the topic")];
   const lowered = limits.filter((name) => Number(current.get(name)) < 0 || Number(changes[name]) <= Number(current.get(name)));
   if (lowered.length === 0) return [];

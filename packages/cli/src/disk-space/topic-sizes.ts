@@ -1,4 +1,5 @@
 import type { Admin, LogDirDescription, Ottla, TopicDescription } from "@ottla/client";
+import { isDenied } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 
 /** A list of topics must not wait long for a broker that is down. */
@@ -20,21 +21,23 @@ export async function withSizes(
   signal: AbortSignal,
 ): Promise<{ topics: (TopicDescription & TopicSize)[]; notes: string[] }> {
   const silenceMs = (await ottla.protocol()) === "kafka" ? KAFKA_SILENCE_MS : SILENCE_MS;
-  const nodeIds = [...new Set(topics.flatMap(brokersOf))].toSorted((a, b) => a - b);
+  const lacksPermission = topics.length > 0 && (await isDenied(ottla.context.cluster, { operation: "describe" }, signal));
+  const nodeIds = lacksPermission ? [] : [...new Set(topics.flatMap(brokersOf))].toSorted((a, b) => a - b);
   const answers = await Promise.all(nodeIds.map((nodeId) => directoriesOf(ottla.admin(), nodeId, { signal, silenceMs })));
   const answered = new Set(nodeIds.filter((_, at) => Array.isArray(answers[at])));
   const bytes = bytesByTopic(answers.filter((answer) => Array.isArray(answer)).flat());
   const missing = nodeIds.filter((nodeId) => !answered.has(nodeId));
-  const isDenied = answers.some((answer) => answer instanceof ProtocolError && answer.error === "CLUSTER_AUTHORIZATION_FAILED");
+  const wasDenied = answers.some((answer) => answer instanceof ProtocolError && answer.error === "CLUSTER_AUTHORIZATION_FAILED");
   return {
     topics: topics.map((topic) => {
       const brokers = brokersOf(topic);
       const sizeBytes = brokers.some((nodeId) => answered.has(nodeId)) ? (bytes.get(topic.name) ?? 0) : null;
       return { ...topic, sizeBytes, sizeIsComplete: brokers.every((nodeId) => answered.has(nodeId)) };
     }),
-    notes: isDenied
-      ? ["Sizes are left out: they need the permission Describe on the cluster"]
-      : missing.map((nodeId) => `The sizes leave out the replicas on broker ${nodeId}, which did not report them`),
+    notes:
+      lacksPermission || wasDenied
+        ? ["Sizes are left out: they need the permission Describe on the cluster"]
+        : missing.map((nodeId) => `The sizes leave out the replicas on broker ${nodeId}, which did not report them`),
   };
 }
 

@@ -1,6 +1,7 @@
 // Collects what the brokers know about the files of one topic. Whatever they do not tell becomes a sentence in `unknown`, and never an
 // error, because a deletion must work without this information.
-import type { Admin, Ottla, TopicDescription } from "@ottla/client";
+import type { Ottla, TopicDescription } from "@ottla/client";
+import { describeSegments, isDenied } from "@ottla/client/internal";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { listedOffsets } from "../described-topics.ts";
 import { minFreeBytesOf } from "./min-free-bytes.ts";
@@ -63,9 +64,10 @@ export async function fetchTopicStorage(ottla: Ottla, topic: TopicDescription, s
 }
 
 /** @returns null if the cluster does not show the settings to this user */
-export async function fetchTopicSettings(admin: Admin, topic: string, signal: AbortSignal): Promise<TopicSettings | null> {
+export async function fetchTopicSettings(ottla: Ottla, topic: string, signal: AbortSignal): Promise<TopicSettings | null> {
+  if (await isDenied(ottla.context.cluster, { operation: "describeConfigs", topic }, signal)) return null;
   try {
-    const [described] = await admin.describeConfigs([{ topic }], { signal, silenceMs: BROKER_SILENCE_MS });
+    const [described] = await ottla.admin().describeConfigs([{ topic }], { signal, silenceMs: BROKER_SILENCE_MS });
     return new Map(described?.configs.map(({ name, value }) => [name, value]));
   } catch (error) {
     if (error instanceof ProtocolError) return null;
@@ -88,23 +90,36 @@ export function isTiered(settings: TopicSettings): boolean {
 async function brokerReports(ottla: Ottla, { name, partitions }: TopicDescription, signal: AbortSignal): Promise<BrokerReport[]> {
   if ((await ottla.protocol()) === "kafka")
     return [{ unknown: "the Kafka protocol does not describe segments (Ottla does on its gRPC listener, port 9093 by default)" }];
+  const [hidesSegments, hidesSettings] = await Promise.all([
+    isDenied(ottla.context.cluster, { operation: "describe" }, signal),
+    isDenied(ottla.context.cluster, { operation: "describeConfigs" }, signal),
+  ]);
+  if (hidesSegments) return [{ unknown: "this user lacks the permission Describe on the cluster" }];
   const nodeIds = [...new Set(partitions.flatMap(({ replicas }) => replicas))].toSorted((a, b) => a - b);
-  return await Promise.all(nodeIds.map((nodeId) => reportOf(ottla.admin(), name, nodeId, signal)));
+  return await Promise.all(nodeIds.map((nodeId) => reportOf(ottla, name, nodeId, { hidesSettings, signal })));
 }
 
-async function reportOf(admin: Admin, topic: string, nodeId: number, signal: AbortSignal): Promise<BrokerReport> {
+async function reportOf(
+  ottla: Ottla,
+  topic: string,
+  nodeId: number,
+  { hidesSettings, signal }: { readonly hidesSettings: boolean; readonly signal: AbortSignal },
+): Promise<BrokerReport> {
   const options = { signal, silenceMs: BROKER_SILENCE_MS };
   try {
-    const listed = await admin.segmentsOf(topic, nodeId, options);
+    const listed = await describeSegments(ottla.context.cluster, topic, nodeId, options);
     if (listed === null) return { unknown: `broker ${nodeId} runs an older version, or has too many segments to list them` };
     const { freeBytes, totalBytes, partitions } = listed;
     return {
-      disk: { nodeId, freeBytes, minFreeBytes: await minFreeBytesOf(admin, { nodeId, totalBytes }, options) },
+      disk: {
+        nodeId,
+        freeBytes,
+        minFreeBytes: hidesSettings ? null : await minFreeBytesOf(ottla.admin(), { nodeId, totalBytes }, options),
+      },
       segments: new Map(partitions.map(({ partition, segments }) => [partition, segments])),
     };
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    const isDenied = error.error === "CLUSTER_AUTHORIZATION_FAILED";
-    return { unknown: isDenied ? "this user lacks the permission Describe on the cluster" : `broker ${nodeId} does not answer` };
+    return { unknown: `broker ${nodeId} does not answer` };
   }
 }

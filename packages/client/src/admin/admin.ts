@@ -43,7 +43,6 @@ import { fetchClusterView } from "./cluster/health-view.ts";
 import { describeLogDirs } from "./cluster/log-dirs.ts";
 import { changeVoters, describeQuorum } from "./cluster/quorum.ts";
 import { alterReplicationFactor, cancelReassignments, drain, electLeaders, listReassignments, reassign } from "./cluster/replicas.ts";
-import { type BrokerSegments, describeSegments } from "./cluster/segments.ts";
 import { describeTraffic } from "./cluster/traffic.ts";
 import type { ConfigChanges, ConfigResource, DescribedConfigs } from "./configs/api.ts";
 import { alterConfigs, describeConfigs } from "./configs/configs.ts";
@@ -426,12 +425,6 @@ export class Admin {
    */
   async describeLogDirs(options: CallOptions & { nodes?: readonly number[] } = {}): Promise<LogDirDescription[]> {
     return await describeLogDirs(this.#cluster, options.nodes, callLimits(options));
-  }
-
-  /** For the command line, which tells how much disk space a deletion frees. It needs Ottla's own protocol.
-   * @internal */
-  async segmentsOf(topic: string, nodeId: number, options: CallOptions = {}): Promise<BrokerSegments | null> {
-    return await describeSegments(this.#cluster, topic, nodeId, callLimits(options));
   }
 
   /**

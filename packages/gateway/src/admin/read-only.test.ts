@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { callNames } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { adminMethods } from "./administer.ts";
@@ -11,4 +12,10 @@ test("a read-only gateway allows every method and call whose name says that it r
 
 test.each(["consumerHeartbeat", "shareFetch", "commitOffsets", "initProducerId"])("%s counts as a change", (name) => {
   expect(isReadingCall(name, {})).toBe(false);
+});
+
+test("the gateway serves no internal method of Admin, except those that a release has served", () => {
+  const report = readFileSync(new URL("../../../../api/client.api.md", import.meta.url), "utf8");
+  const internal = adminMethods.filter((name) => !report.includes(`\n    ${name}(`));
+  expect(internal).toEqual(["knownClusterId", "knownLeaderEpoch", "hasHistory", "batchLimitsOf"]);
 });

@@ -3,13 +3,17 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { resolvedTopic, withTopics } from "../topics/resolve.ts";
 
 /** The segment files that one broker holds of one topic, and the space on its disk. */
-export interface BrokerSegments {
+interface BrokerSegments {
   readonly freeBytes: number;
   readonly totalBytes: number;
   readonly partitions: readonly { readonly partition: number; readonly segments: readonly pb.LogSegment[] }[];
 }
 
-/** @returns null if the broker does not list the segments: it runs an older version, or has too many */
+/**
+ * For the command line, which tells how much disk space a deletion frees. It needs Ottla's own protocol. It is not a method of `Admin`,
+ * because the HTTP API serves all of those.
+ * @returns null if the broker does not list the segments: it runs an older version, or has too many
+ */
 export function describeSegments(cluster: Cluster, topic: string, nodeId: number, limits: CallLimits): Promise<BrokerSegments | null> {
   return withTopics(cluster, "describe the segments of", [{ topic, partition: null }], limits, async (topics) => {
     const { idBytes: topicId, partitions } = resolvedTopic(topics, topic);

@@ -1,4 +1,4 @@
-import { errorName, type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { errorName, type pb, type ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import { ANY_BROKER_ATTEMPT_MS, type CallLimits, type Cluster } from "../../connection/cluster.ts";
 import { OptionError } from "../../errors.ts";
 import { rejectKafkajsOption } from "../../options.ts";
@@ -21,10 +21,16 @@ export async function createTopics(
   if (!ifNotExists) warnIfMisplaced(cluster, topics, "ifNotExists");
   if (!validateOnly) warnIfMisplaced(cluster, topics, "validateOnly");
   const remaining = countdown(cluster, limits);
+  let hasWarned = false;
+  const onRetry = ({ error: code, message }: ProtocolError): void => {
+    if (code !== "KAFKA_STORAGE_ERROR" || hasWarned) return;
+    hasWarned = true;
+    cluster.logger.warn({ code, error: message }, "a broker cannot create topics because of its disk; trying again");
+  };
   const answer = await cluster.call(
     "createTopics",
     { case: "createTopics", value: { topics: topics.map(toNewTopic), validateOnly } },
-    limits,
+    { ...limits, onRetry },
   );
   const present = answer.topics.filter(({ errorCode }) => errorCode === 0 || errorName(errorCode) === "TOPIC_ALREADY_EXISTS");
   if (!validateOnly)
