@@ -102,6 +102,23 @@ test("while all controllers run but cannot elect a leader, a read keeps its whol
   expect(tookMs).toBeGreaterThanOrEqual(30_000);
 });
 
+test("a read that keeps its timeout reports the outage, and succeeds once the controllers are back", async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start(VOTERS);
+  for (const nodeId of [2, 3]) nodes.kill(nodeId);
+  await nodes.clock.advance(5_000);
+  const ottla = nodes.client();
+  await nodes.clock.run(ottla.connect());
+  const causes = new Set<string | undefined>();
+  const onChecked = (outage: ControllerOutage | null): void => void causes.add(outage?.cause);
+  const options = { signal: new AbortController().signal, onChecked, keepsTimeouts: true };
+  const listing = ottla.guardAgainstOutage(options, () => ottla.admin().listGroups()).catch((error: unknown) => error);
+  await nodes.clock.advance(15_000);
+  await nodes.start([2, 3], VOTERS);
+  expect(await nodes.clock.run(listing)).toEqual([]);
+  expect(causes).toContain("no-majority");
+});
+
 const links = [["a nearby network", { roundTripMs: 0, bytesPerSecond: 1e9 }] as const, ...Object.entries(linkProfiles)];
 
 test.each(links)("an ordinary election is no outage, and a read waits for it, on %s", async (_, { roundTripMs, bytesPerSecond }) => {

@@ -198,5 +198,13 @@ test.each([
   ["topic describe orders", 0],
 ])("without a majority of the controllers %s explains that, and does not wait for its timeout", async (line, code) => {
   const stderr = expect.stringMatching(/^Warning: the controllers have lost their majority.*out of date.*Start nodes 2, 3 again/s);
-  expect(await cluster.run(`${line} --timeout 3600000`)).toMatchObject({ code, stderr });
+  const result = await cluster.run(line);
+  expect(result).toMatchObject({ code, stderr });
+  expect(result.stderr).not.toContain("30000 ms");
+});
+
+test("without a majority of the controllers partition list shows leaders and states as unknown", async () => {
+  const { stdout } = await cluster.run("partition list orders");
+  expect(stdout).toMatch(/^orders +0 +unknown /m);
+  expect(stdout).not.toContain("offline");
 });

@@ -1,24 +1,28 @@
 import type { ControllerOutage, Ottla } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
-import type { CommandContext } from "./invocation.ts";
+import type { ClusterOptions } from "./invocation.ts";
 
 /**
  * Runs the part of a command that only reads from the cluster. If the controllers are lost, this prints why and what to do, and `work` shows
- * what it can get or fails within seconds.
+ * what it can get or fails within seconds. A user who has given --timeout wants to wait that long, so then `work` does not fail early.
+ * @param work gets a function that tells whether the cluster's metadata is out of date at the moment
  */
-export async function explainingControllerOutage<T>(ottla: Ottla, context: CommandContext, work: () => Promise<T>): Promise<T> {
-  const { terminal, signal } = context;
+export async function explainingControllerOutage<T>(
+  ottla: Ottla,
+  { context: { terminal, signal }, hasOwnTimeout = false }: Pick<ClusterOptions, "context" | "hasOwnTimeout">,
+  work: (isOutdated: () => boolean) => Promise<T>,
+): Promise<T> {
   const seen: { latest: ControllerOutage | null; printedCause: string | null } = { latest: null, printedCause: null };
   const onChecked = (outage: ControllerOutage | null): void => {
     seen.latest = outage;
     if (outage === null || outage.cause === seen.printedCause) return;
     seen.printedCause = outage.cause;
     terminal.error(
-      `Warning: ${outage.reason}. Whatever this command shows may be out of date, above all leaders and in-sync replicas.\n${outage.explanation}\n${nextStepsText(outage)}\n`,
+      `Warning: ${outage.reason}. The output of this command may be out of date.\n${outage.explanation}\n${nextStepsText(outage)}\n`,
     );
   };
   try {
-    return await ottla.guardAgainstOutage({ signal, onChecked }, work);
+    return await ottla.guardAgainstOutage({ signal, onChecked, keepsTimeouts: hasOwnTimeout }, () => work(() => seen.latest !== null));
   } catch (cause) {
     const { latest } = seen;
     if (latest === null || latest.cause === "cut-off" || !(cause instanceof ProtocolError) || !cause.retriable) throw cause;

@@ -24,6 +24,8 @@ export interface ClusterOptions extends Connection {
   readonly context: CommandContext;
   /** Whether {@link withClient} explains a loss of the controllers and ends its waits early, which is safe only for commands that read. */
   readonly explainsOutage?: boolean;
+  /** Whether the user has given --timeout. */
+  readonly hasOwnTimeout?: boolean;
 }
 
 /** The names of the subcommands that only read from the cluster and then end, such as `topic list` and `offsets group`. */
@@ -45,6 +47,7 @@ export function withClusterOptions(command: Command): Command {
     .setOptionValue("onlyReads", readingSubcommands.has(command.name()))
     .option("--context <name>", "a connection saved with ottla context add (OTTLA_CONTEXT)")
     .option("--timeout <ms>", "how long one request may take", "30000")
+    .on("option:timeout", () => command.setOptionValue("hasOwnTimeout", true))
     .option("--json", "print JSON, for programs", false);
 }
 
@@ -55,6 +58,8 @@ export interface ClusterFlags extends ConnectionFlags {
   readonly json: boolean;
   /** Not a flag: it follows from the name of the subcommand. */
   readonly onlyReads?: boolean;
+  /** Not a flag: it is set if the user has given --timeout. */
+  readonly hasOwnTimeout?: boolean;
 }
 
 /** @throws UsageError */
@@ -65,18 +70,21 @@ export function clusterOptions(options: ClusterFlags, context: CommandContext): 
     timeoutMs: parseWholeNumber("--timeout", options.timeout, 1),
     context,
     explainsOutage: options.onlyReads === true,
+    hasOwnTimeout: options.hasOwnTimeout === true,
   };
 }
 
 /** Runs `work` with a client that has reached a node, and closes the client afterwards.
+ * @param work `isOutdated` tells a command that only reads whether the broker has lost the controllers, so that its metadata is out of date
  * @throws Error within seconds when no node can be reached */
-export async function withClient<T>(options: ClusterOptions, work: (ottla: Ottla) => Promise<T>): Promise<T> {
+export async function withClient<T>(options: ClusterOptions, work: (ottla: Ottla, isOutdated: () => boolean) => Promise<T>): Promise<T> {
   const connection = initialConnection(options);
   return await withClientUnchecked(
     options,
     async (ottla) => {
       await connection.connect(ottla);
-      return await (options.explainsOutage ? explainingControllerOutage(ottla, options.context, () => work(ottla)) : work(ottla));
+      if (!options.explainsOutage) return await work(ottla, () => false);
+      return await explainingControllerOutage(ottla, options, (isOutdated) => work(ottla, isOutdated));
     },
     connection.logger,
   );

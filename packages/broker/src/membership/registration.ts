@@ -62,7 +62,7 @@ export class Registration {
         if (!this.#worthRetrying(error))
           return onFatal(new Error(`The controllers refuse this broker: ${messageOf(error)}`, { cause: error }));
         const reason = messageOf(error);
-        logger[reason === this.#loggedReason ? "debug" : "warn"]({ err: error }, `Cannot register the broker yet, trying again: ${reason}`);
+        logger[reason === this.#loggedReason ? "debug" : "warn"]({}, `Cannot register the broker yet, trying again: ${reason}`);
         this.#loggedReason = reason;
         this.#begun = false;
       },

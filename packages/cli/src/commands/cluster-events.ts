@@ -30,7 +30,7 @@ export function clusterEventsCommand(context: CommandContext): Command {
         await requireGrpc(ottla, "ottla cluster events");
         const admin = ottla.admin();
         // The limit applies to events of the chosen kinds, so with --kind all events are fetched (limit 0) and filtered first.
-        const all = await explainingControllerOutage(ottla, context, () =>
+        const all = await explainingControllerOutage(ottla, cluster, () =>
           admin.describeEvents({ limit: kinds === null ? limit : 0, signal: context.signal }),
         );
         const events = wanted(all).slice(-limit);

@@ -1,6 +1,7 @@
 import type { ClusterNode, ControllerOutage } from "@ottla/client";
 import type { ClusterView } from "@ottla/client/internal";
 import { nextStepsText } from "../controller-outage.ts";
+import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
 import { counted, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";
 
@@ -38,6 +39,8 @@ export function outageStatusText(outage: ControllerOutage, { cluster, topics, di
     "This view of the cluster is out of date, so it does not show leaders, in-sync replicas or the states of partitions.\n\n",
     `Cluster ${cluster.clusterId}, last known to have ${counted(topics.length, "topic")} and ${counted(partitionCount, "partition")}\n\n`,
     `${nodes}\n`,
+    // A full disk can be the reason why a controller is missing.
+    ...fullDiskNotices({ cluster, directories }).map((notice) => `${notice}\n`),
     nextStepsText(outage),
   ].join("");
 }

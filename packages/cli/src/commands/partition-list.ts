@@ -5,7 +5,7 @@ import { needsPreferredElection, troubleOf, withUnreadyLeader } from "@ottla/cli
 import { noteHiddenTopics, throwIfListIsHidden } from "../acls/missing-right.ts";
 import { describedTopics } from "../described-topics.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
-import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
+import { outdatedReplicaCells, replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { printItems } from "../output/show.ts";
 
@@ -24,7 +24,7 @@ export function partitionListCommand(context: CommandContext): Command {
     .option("--away", "only those that are not led by their preferred replica", false)
     .action(async (names: string[], options: Options) => {
       const cluster = clusterOptions(options, context);
-      await withClient(cluster, async (ottla) => {
+      await withClient(cluster, async (ottla, isOutdated) => {
         const admin = ottla.admin();
         const topics = await describedTopics(ottla, names.length === 0 ? undefined : names, context.signal);
         // ACLs may hide topics from this user. If the list is empty for that reason, the command fails; if it may be incomplete, a note
@@ -51,8 +51,8 @@ export function partitionListCommand(context: CommandContext): Command {
           row: (one) => [
             one.topic,
             one.partition,
-            ...replicaCells(one),
-            [one.trouble ?? "", describeReassignment(one)].filter((text) => text !== "").join("; "),
+            ...(isOutdated() ? outdatedReplicaCells(one) : replicaCells(one)),
+            isOutdated() ? "" : [one.trouble ?? "", describeReassignment(one)].filter((text) => text !== "").join("; "),
           ],
         });
       });

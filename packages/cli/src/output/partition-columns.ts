@@ -20,3 +20,8 @@ export function replicaCells({ leader, leaderEpoch, replicas, inSyncReplicas, el
     eligibleReplicas.length === 0 ? null : eligibleReplicas.join(","),
   ];
 }
+
+/** Replaces {@link replicaCells} while the metadata is out of date. Only the controllers could confirm leaders and in-sync replicas. */
+export function outdatedReplicaCells({ replicas }: PartitionDescription): Cell[] {
+  return ["unknown", null, replicas.join(","), "unknown", null];
+}

@@ -1,7 +1,6 @@
-import { CLUSTER_RESOURCE } from "@ottla/protocol";
 import { delay } from "@ottla/runtime";
 import type { Cluster } from "../../connection/cluster.ts";
-import { missingRight } from "../access/missing-right.ts";
+import { isDenied } from "../access/is-denied.ts";
 import type { Admin } from "../admin.ts";
 import type { ControllerOutage } from "./api.ts";
 import { findControllerOutage } from "./find-outage.ts";
@@ -18,6 +17,8 @@ export interface OutageGuardOptions {
   readonly signal: AbortSignal;
   /** Called with the result of each check, which is null while the brokers have contact with the controllers. */
   readonly onChecked: (outage: ControllerOutage | null) => void;
+  /** Whether calls keep retrying until their timeout during an outage, for a user who wants to wait for the controllers. */
+  readonly keepsTimeouts?: boolean;
 }
 
 /**
@@ -30,16 +31,15 @@ export async function guardAgainstOutage<T>(
   options: OutageGuardOptions,
   work: () => Promise<T>,
 ): Promise<T> {
-  if (!cluster.isOttla) return await work();
-  // The check needs this permission. Without it, each check would be logged as a denied request.
-  if ((await missingRight(admin, { resourceType: "cluster", resource: CLUSTER_RESOURCE }, options.signal)) !== null) return await work();
+  if (!cluster.isOttla || (await isDenied(cluster, { operation: "describe" }, options.signal))) return await work();
   const ended = new AbortController();
   const signal = AbortSignal.any([options.signal, ended.signal]);
   const check = async (): Promise<void> => {
     const outage = await findControllerOutage(admin, { signal });
     // While an election may be under way, or another broker can answer, a call keeps its whole timeout.
     const isRetryingFutile = outage?.cause === "no-majority" || outage?.cause === "unknown";
-    cluster.maxSilenceMs = isRetryingFutile ? cluster.withRoundTrips(OUTAGE_SILENCE_MS) : Number.POSITIVE_INFINITY;
+    cluster.maxSilenceMs =
+      isRetryingFutile && !options.keepsTimeouts ? cluster.withRoundTrips(OUTAGE_SILENCE_MS) : Number.POSITIVE_INFINITY;
     options.onChecked(outage);
   };
   await check();
