@@ -65,7 +65,7 @@ async function describePartitions(admin: Admin, name: string, only: number | nul
   const [topic] = await admin.describeTopics([name], { signal });
   const partitions = topic?.partitions.filter(({ partition }) => only === null || partition === only) ?? [];
   if (topic !== undefined && partitions.length > 0) return { ...topic, partitions };
-  const message = `Cannot delete records of ${name}-${only}: the topic has partitions 0 to ${(topic?.partitions.length ?? 0) - 1}`;
+  const message = `Cannot delete records of ${name}-${only}: the topic has partitions 0 to ${(topic?.partitions.length ?? 0) - 1} [UNKNOWN_TOPIC_OR_PARTITION]`;
   throw new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", message);
 }
 
