@@ -203,8 +203,8 @@ test.each([
   expect(result.stderr).not.toContain("30000 ms");
 });
 
-test("without a majority of the controllers partition list shows leaders and states as unknown", async () => {
-  const { stdout } = await cluster.run("partition list orders");
-  expect(stdout).toMatch(/^orders +0 +unknown /m);
+test.each(["partition list", "topic describe"])("without a majority of the controllers %s shows leaders as unknown", async (line) => {
+  const { stdout } = await cluster.run(`${line} orders`);
+  expect(stdout).toMatch(/ 0 +unknown /);
   expect(stdout).not.toContain("offline");
 });

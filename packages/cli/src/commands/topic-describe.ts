@@ -3,7 +3,7 @@ import { ProtocolError } from "@ottla/protocol";
 import { troubleOf } from "@ottla/client/internal";
 import { describeDamage, findDamagedPartitions, type ReplicaLog } from "../damage/damaged-partitions.ts";
 import type { CommandContext } from "../invocation.ts";
-import { replicaCells, replicaColumns } from "../output/partition-columns.ts";
+import { outdatedReplicaCells, replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { showJson } from "../output/show.ts";
 import { formatBytes, formatCount } from "../output/size.ts";
@@ -37,6 +37,7 @@ export async function describeTopics(
   names: readonly string[],
   json: boolean,
   { terminal, signal }: CommandContext,
+  isOutdated: () => boolean = () => false,
 ): Promise<void> {
   const admin = ottla.admin();
   const [topics, configs, directories] = await Promise.all([
@@ -72,7 +73,7 @@ export async function describeTopics(
     await terminal.write(`${topic.name}  (id ${topic.id})\n`);
     for (const { name, value, withoutEffect } of topic.configs ?? [])
       await terminal.write(`  ${name}=${value}${withoutEffect ? "  (stored, without effect here)" : ""}\n`);
-    await terminal.write(partitionTable(topic.partitions));
+    await terminal.write(partitionTable(topic.partitions, { isOutdated: isOutdated() }));
     await terminal.write(`${recordTotal(topic.partitions, { isCompacted })}\n`);
     if (topic.partitions.some(({ damagedReplicas }) => damagedReplicas.length > 0))
       await terminal.write("For the next step with the damaged records, run ottla cluster status\n");
@@ -100,7 +101,10 @@ function leaderLog(directories: readonly LogDirDescription[], topic: string, { p
   return { start: found.logStartOffset, end: found.highWatermark, size: found.sizeBytes, damaged: found.damaged };
 }
 
-function partitionTable(partitions: readonly (PartitionDescription & LeaderLog & { damagedReplicas: readonly ReplicaLog[] })[]): string {
+function partitionTable(
+  partitions: readonly (PartitionDescription & LeaderLog & { damagedReplicas: readonly ReplicaLog[] })[],
+  { isOutdated }: { isOutdated: boolean },
+): string {
   return table(
     [
       { title: "PARTITION", align: "right" },
@@ -112,11 +116,13 @@ function partitionTable(partitions: readonly (PartitionDescription & LeaderLog &
     ],
     partitions.map((one) => [
       one.partition,
-      ...replicaCells(one),
+      ...(isOutdated ? outdatedReplicaCells(one) : replicaCells(one)),
       one.start,
       one.end,
       one.size === null ? null : formatBytes(one.size),
-      [troubleOf(one) ?? "", describeReassignment(one), describeDamage(one.damagedReplicas)].filter((text) => text !== "").join("; "),
+      [isOutdated ? "" : (troubleOf(one) ?? ""), describeReassignment(one), describeDamage(one.damagedReplicas)]
+        .filter((text) => text !== "")
+        .join("; "),
     ]),
   );
 }

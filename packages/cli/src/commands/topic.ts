@@ -140,7 +140,7 @@ function describeCommand(context: CommandContext): Command {
     .addHelpText("after", `\n${describeColumns}`)
     .action(async (names: string[], options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);
-      await withClient(cluster, (ottla) => describeTopics(ottla, names, cluster.json, context));
+      await withClient(cluster, (ottla, isOutdated) => describeTopics(ottla, names, cluster.json, context, isOutdated));
     });
 }
 
