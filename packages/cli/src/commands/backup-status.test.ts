@@ -52,7 +52,7 @@ function clusterStatus(backup: BackupDescription | null): { healthy: boolean | n
     backup,
   };
   const summary = summarizeCluster(view, nowMs);
-  return { healthy: summary.healthy, text: statusText(summary, view) };
+  return { healthy: summary.healthy, text: statusText(summary, view, []) };
 }
 
 test("a working backup is shown with its points and its size", () => {

@@ -9,7 +9,11 @@ import { table } from "../output/table.ts";
  * Formats the output of `ottla cluster status` while the metadata is out of date. It leaves out leaders, in-sync replicas and the states of
  * partitions, because only the controllers could confirm them.
  */
-export function outageStatusText(outage: ControllerOutage, { cluster, topics, directories }: ClusterView): string {
+export function outageStatusText(
+  outage: ControllerOutage,
+  { cluster, topics, directories }: ClusterView,
+  connectionFlags: readonly string[],
+): string {
   const partitionCount = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
   const nodes = table(
     [
@@ -40,7 +44,7 @@ export function outageStatusText(outage: ControllerOutage, { cluster, topics, di
     `Cluster ${cluster.clusterId}, last known to have ${counted(topics.length, "topic")} and ${counted(partitionCount, "partition")}\n\n`,
     `${nodes}\n`,
     // A full disk can be the reason why a controller is missing.
-    ...fullDiskNotices({ cluster, directories }).map((notice) => `${notice}\n`),
+    ...fullDiskNotices({ cluster, directories }, connectionFlags).map((notice) => `${notice}\n`),
     nextStepsText(outage),
   ].join("");
 }

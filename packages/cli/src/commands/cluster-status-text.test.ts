@@ -34,7 +34,7 @@ test("the status names transactions that hold readers up: open for over a minute
   };
   const status = summarizeCluster(view, Date.now());
   expect(status).toMatchObject({ healthy: true, longTransactions: [{ transactionalId: "old" }, { transactionalId: "stuck" }] });
-  expect(statusText(status, view)).toContain(
+  expect(statusText(status, view, [])).toContain(
     "Needs attention\nConsumers with read_committed wait for old (open for 2 min 5 s), stuck (aborting for 1 h 2 min): see ottla transaction describe\n",
   );
 });
@@ -60,7 +60,7 @@ test("the status names certificates that end within 30 days", () => {
     mayDescribeNodes: true,
     isKafka: false,
   };
-  const text = statusText(summarizeCluster(view, Date.now()), view);
+  const text = statusText(summarizeCluster(view, Date.now()), view, []);
   expect(text).toMatch(/The certificate of node 1 expires on \d{4}-\d\d-\d\d: renew its file/);
   expect(text).not.toContain("certificate of node 2");
   expect(text).toContain("The certificate of node 3 expired on");
@@ -79,7 +79,7 @@ test("on Kafka, a broker that appears only in replica lists counts as fenced, an
     mayDescribeNodes: true,
     isKafka: true,
   };
-  const text = statusText(summarizeCluster(view, Date.now()), view);
+  const text = statusText(summarizeCluster(view, Date.now()), view, []);
   expect(text).toMatch(/^Unhealthy: 1 partition has no leader, broker 2 is fenced\nCluster c, 1 topic, 1 partition\n/);
 });
 

@@ -32,13 +32,13 @@ Partitions that need attention:
   under-replicated a replica is not in sync`;
 
 /** Formats the output of `ottla cluster status`: the health line, notices, nodes, controllers, and the partitions that need attention. */
-export function statusText(status: ClusterSummary, view: ClusterView): string {
+export function statusText(status: ClusterSummary, view: ClusterView, connectionFlags: readonly string[]): string {
   const { cluster, quorum } = view;
   return [
     `${status.headline}${status.troubles.length > 0 ? `: ${status.troubles.join(", ")}` : ""}\n`,
     // One line for each right that the user lacks to see the whole status.
     ...view.missingRights.map((missing) => `${missing}\n`),
-    ...fullDiskNotices(view),
+    ...fullDiskNotices(view, connectionFlags),
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
     ...(status.nearLimits ?? []).map(({ message }) => `${message}\n`),
     ...longTransactionNotice(status),

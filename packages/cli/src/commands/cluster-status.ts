@@ -19,10 +19,11 @@ export function clusterStatusCommand(context: CommandContext): Command {
       await withClient({ ...cluster, explainsOutage: false }, async (ottla) => {
         const view = await fetchClusterView(ottla.admin(), { signal: context.signal });
         const status = summarizeCluster(view, Date.now());
+        const connectionFlags = repeatedFlags(options, cluster);
         if (cluster.json)
           await showJson(context.terminal, { ...status, ...view.cluster, quorum: view.quorum, directories: view.directories });
-        else if (view.outage) await context.terminal.write(outageStatusText(view.outage, view));
-        else await context.terminal.write(statusText(status, view) + damageNotice(view, repeatedFlags(options, cluster)));
+        else if (view.outage) await context.terminal.write(outageStatusText(view.outage, view, connectionFlags));
+        else await context.terminal.write(statusText(status, view, connectionFlags) + damageNotice(view, connectionFlags));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
         if (options.exitCode && status.healthy === null) throw healthUnknownError(view);
       });

@@ -1,4 +1,5 @@
 import { Command } from "commander";
+import { repeatedFlags } from "../connection/repeated-flags.ts";
 import { retentionNotice } from "../disk-space/retention-notice.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
@@ -52,7 +53,12 @@ export function alterCommand(context: CommandContext): Command {
         await withClient(cluster, async (ottla) => {
           if (factor !== null) await requireGrpc(ottla, "--replication-factor of ottla topic alter");
           const admin = ottla.admin();
-          const notice = await retentionNotice(ottla, name, changes.set, context.signal);
+          const notice = await retentionNotice(
+            ottla,
+            { topic: name, connectionFlags: repeatedFlags(options, cluster) },
+            changes.set,
+            context.signal,
+          );
           if (options.partitions !== undefined)
             await admin.createPartitions(name, parseWholeNumber("--partitions", options.partitions, 1), request);
           if (changesSettings) await admin.alterConfigs([changes], request);

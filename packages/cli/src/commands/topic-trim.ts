@@ -1,6 +1,7 @@
 import type { Admin, DeletedRecords, Ottla, TopicDescription } from "@ottla/client";
 import { ottlaCommand, ProtocolError } from "@ottla/protocol";
 import { Command } from "commander";
+import { repeatedFlags } from "../connection/repeated-flags.ts";
 import { type Deletion, forecastLines, furtherTrimLines, tieredAdvice, trimCommandLine } from "../disk-space/forecast-text.ts";
 import { type Before, forecastDeletion, staysFull, sum } from "../disk-space/forecast.ts";
 import {
@@ -54,7 +55,7 @@ export function trimCommand(context: CommandContext): Command {
           fetchTopicSettings(ottla, name, context.signal),
         ]);
         const forecast = forecastDeletion(storage, (stored) => (endsBefore(stored, before) ? 0 : before));
-        const deletion = { subject: "This trim", storage, settings, forecast, partition };
+        const deletion = { subject: "This trim", storage, settings, forecast, partition, connectionFlags: repeatedFlags(options, cluster) };
         await (options.dryRun ? showOnly(deletion, before, options, context) : trim(ottla, topic, deletion, before, options, context));
       });
     });
@@ -115,7 +116,7 @@ async function trim(
 }
 
 function explanation(deletion: Deletion, before: Before): string[] {
-  const { storage, settings, forecast } = deletion;
+  const { storage, settings, forecast, connectionFlags } = deletion;
   const tooShort = storage.partitions.filter((stored) => endsBefore(stored, before));
   const isUnknown = forecast.disks.length === 0;
   return [
@@ -123,7 +124,7 @@ function explanation(deletion: Deletion, before: Before): string[] {
       ({ partition, offsets }) => `Partition ${partition} ends at offset ${offsets?.end}, so it cannot be trimmed to ${before}.`,
     ),
     ...forecastLines(deletion),
-    ...(settings !== null && isTiered(settings) ? [tieredAdvice(storage.topic)] : []),
+    ...(settings !== null && isTiered(settings) ? [tieredAdvice(storage.topic, connectionFlags)] : []),
     ...(before === "end" && isUnknown ? [whileProducersWrite] : furtherTrimLines(deletion)),
   ];
 }
@@ -132,10 +133,10 @@ function endsBefore({ offsets }: StoredPartition, before: Before): boolean {
   return before !== "end" && offsets !== null && offsets.end < before;
 }
 
-function refusalOfCompacted({ storage: { topic }, settings }: Deletion): string | null {
+function refusalOfCompacted({ storage: { topic }, settings, connectionFlags }: Deletion): string | null {
   if (settings === null || !hasCleanupPolicy(settings, "compact") || hasCleanupPolicy(settings, "delete") || isMirror(settings))
     return null;
-  const alter = ottlaCommand("topic alter", [topic], ["--set", "cleanup.policy=compact,delete"]);
+  const alter = ottlaCommand("topic alter", [topic], ["--set", "cleanup.policy=compact,delete", ...connectionFlags]);
   return `Topic ${topic} cannot be trimmed, because it keeps the last record of each key (cleanup.policy=compact). Choose another topic. If its keys may be lost, to a trim and to retention.ms, first run: ${alter}`;
 }
 
@@ -198,13 +199,13 @@ function unannouncedCount({ partitions }: TopicStorage, deleted: readonly Delete
 }
 
 /** Says what the trim has really freed, which is less than the forecast if a replica lags. */
-function outcome({ storage, partition }: Deletion, before: Before, after: TopicStorage): string {
+function outcome({ storage, partition, connectionFlags }: Deletion, before: Before, after: TopicStorage): string {
   const segments = formerSegments(storage, after);
   const freedBytes = sum(segments.map(({ sizeBytes, isKept }) => (isKept ? 0 : sizeBytes)));
   const keptBytes = sum(segments.map(({ sizeBytes }) => sizeBytes)) - freedBytes;
   const freed = `Freed ${formatBytes(freedBytes)}${after.unknown.length > 0 ? " on the brokers that list their segments" : ""}.`;
   if (before !== "end" || keptBytes === 0) return `${freed}\n`;
-  const again = trimCommandLine(storage.topic, partition, "end");
+  const again = trimCommandLine(storage.topic, partition, "end", connectionFlags);
   return `${freed} Another ${formatBytes(keptBytes)} are in segments that also hold newer records. To delete those too, stop the producers and run again: ${again}\n`;
 }
 

@@ -16,10 +16,12 @@ export interface Deletion {
   readonly forecast: Forecast;
   /** Set if only this partition is concerned. */
   readonly partition: number | null;
+  /** The flags with which a printed command reaches this cluster. Without them, it could delete a topic of the same name in another one. */
+  readonly connectionFlags: readonly string[];
 }
 
 /** @param partition null for all partitions */
-export function trimCommandLine(topic: string, partition: number | null, before: Before, ...flags: readonly string[]): string {
+export function trimCommandLine(topic: string, partition: number | null, before: Before, flags: readonly string[]): string {
   const only = partition === null ? [] : ["--partition", String(partition)];
   return ottlaCommand("topic trim", [topic], [...only, "--before", String(before), ...flags]);
 }
@@ -40,9 +42,9 @@ export function forecastLines(deletion: Deletion): string[] {
 }
 
 /** The lines that say why the deletion does not free more, and which commands would. Empty if nothing is left to free. */
-export function furtherTrimLines({ storage, forecast, partition }: Deletion): string[] {
+export function furtherTrimLines({ storage, forecast, partition, connectionFlags }: Deletion): string[] {
   const { topic } = storage;
-  const trimAll = trimCommandLine(topic, partition, "end");
+  const trimAll = trimCommandLine(topic, partition, "end", connectionFlags);
   if (forecast.disks.length === 0)
     return [`${WHOLE_SEGMENTS} (segment.bytes, 1 GiB by default), so this may free nothing. To delete all records: ${trimAll}`];
   const { furtherTrims } = forecast;
@@ -54,14 +56,14 @@ export function furtherTrimLines({ storage, forecast, partition }: Deletion): st
     `${WHOLE_SEGMENTS}. Each of these commands frees more:`,
     ...partial.map(
       (trim) =>
-        `  ${trimCommandLine(topic, trim.partition, trim.before)}  # deletes ${counted(trim.moreRecords, "more record")}, leaves ${formatCount(trim.leftRecords)} in the partition, frees ${formatBytes(trim.moreBytes)} more`,
+        `  ${trimCommandLine(topic, trim.partition, trim.before, connectionFlags)}  # deletes ${counted(trim.moreRecords, "more record")}, leaves ${formatCount(trim.leftRecords)} in the partition, frees ${formatBytes(trim.moreBytes)} more`,
     ),
     `  ${trimAll}  # deletes all records of the ${partition === null ? "topic" : "partition"}, frees ${formatBytes(keptBytes)} more`,
   ];
 }
 
-export function tieredAdvice(topic: string): string {
-  const alter = ottlaCommand("topic alter", [topic], ["--set", "local.retention.bytes=1048576"]);
+export function tieredAdvice(topic: string, connectionFlags: readonly string[]): string {
+  const alter = ottlaCommand("topic alter", [topic], ["--set", "local.retention.bytes=1048576", ...connectionFlags]);
   return `Topic ${topic} is tiered, so this also deletes the records from the object store. To remove the uploaded records only from the disks, and lose none: ${alter}`;
 }
 

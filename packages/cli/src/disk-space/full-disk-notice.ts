@@ -9,7 +9,10 @@ const LARGEST_TOPICS_MAX = 3;
 type Disk = ClusterView["directories"][number];
 
 /** For `ottla cluster status`: a paragraph for each broker that refuses writes because its disk is full, with the next step. */
-export function fullDiskNotices({ cluster, directories }: Pick<ClusterView, "cluster" | "directories">): string[] {
+export function fullDiskNotices(
+  { cluster, directories }: Pick<ClusterView, "cluster" | "directories">,
+  connectionFlags: readonly string[],
+): string[] {
   return directories
     .filter(({ freeBytes, leastFreeBytes }) => freeBytes < leastFreeBytes)
     .map((disk) => {
@@ -18,11 +21,11 @@ export function fullDiskNotices({ cluster, directories }: Pick<ClusterView, "clu
       const address = node === undefined ? "" : ` (${node.host}:${node.port})`;
       const space = `${formatBytes(freeBytes)} of ${formatBytes(totalBytes)} are free at ${directory}`;
       const headline = `The disk of broker ${nodeId}${address} is full: ${space}. The broker needs ${formatBytes(leastFreeBytes - freeBytes)} more to accept writes again.`;
-      return `${[headline, ...nextSteps(disk)].join("\n  ")}\n`;
+      return `${[headline, ...nextSteps(disk, connectionFlags)].join("\n  ")}\n`;
     });
 }
 
-function nextSteps(disk: Disk): string[] {
+function nextSteps(disk: Disk, connectionFlags: readonly string[]): string[] {
   const { nodeId, freeBytes, totalBytes, leastFreeBytes, partitions } = disk;
   const recordBytes = sum(partitions.map(({ sizeBytes }) => sizeBytes));
   const usage = `Records take ${formatBytes(recordBytes)} of it, and other files ${formatBytes(Math.max(0, totalBytes - freeBytes - recordBytes))}.`;
@@ -38,6 +41,6 @@ function nextSteps(disk: Disk): string[] {
   return [
     `${usage} The largest topics on broker ${nodeId}: ${largest.map(([topic, bytes]) => `${topic} (${formatBytes(bytes)})`).join(", ")}.`,
     grow,
-    `If you must delete records instead, this shows what that would free, and deletes nothing: ${trimCommandLine(first[0], null, "end", "--dry-run")}`,
+    `If you must delete records instead, this shows what that would free, and deletes nothing: ${trimCommandLine(first[0], null, "end", ["--dry-run", ...connectionFlags])}`,
   ];
 }

@@ -7,6 +7,12 @@ import { fetchTopicSettings, fetchTopicStorage, hasCleanupPolicy, isMirror, isTi
 const retentionNames = ["retention.ms", "retention.bytes"];
 const localRetentionNames = ["local.retention.ms", "local.retention.bytes"];
 
+interface Target {
+  readonly topic: string;
+  /** The flags with which a printed command reaches the topic's cluster. */
+  readonly connectionFlags: readonly string[];
+}
+
 /**
  * The lines that say what a lower retention of a topic will free. Call it before the settings change, because the brokers may delete at
  * once. Empty if the changes lower no retention.
@@ -14,35 +20,35 @@ const localRetentionNames = ["local.retention.ms", "local.retention.bytes"];
  */
 export async function retentionNotice(
   ottla: Ottla,
-  topic: string,
+  target: Target,
   changes: Readonly<Record<string, string | null>>,
   signal: AbortSignal,
 ): Promise<string[]> {
   const limits = [...retentionNames, ...localRetentionNames].filter((name) => Number(changes[name] ?? -1) >= 0);
   if (limits.length === 0) return [];
-  const current = await fetchTopicSettings(ottla, topic, signal);
-  if (current === null) return [unknownLine(topic, "this user cannot read the settings of the topic")];
+  const current = await fetchTopicSettings(ottla, target.topic, signal);
+  if (current === null) return [unknownLine(target, "this user cannot read the settings of the topic")];
   const lowered = limits.filter((name) => Number(current.get(name)) < 0 || Number(changes[name]) <= Number(current.get(name)));
   if (lowered.length === 0) return [];
   const settings = new Map([...current, ...Object.entries(changes)]);
   if ([...retentionNames, "cleanup.policy"].some((name) => changes[name] === null))
-    return [unknownLine(topic, "it depends on the default of a setting that this command resets")];
-  const exception = exceptionFor(topic, settings, lowered);
+    return [unknownLine(target, "it depends on the default of a setting that this command resets")];
+  const exception = exceptionFor(target, settings, lowered);
   if (exception !== null) return exception;
   try {
-    return await retentionForecast(ottla, topic, settings, signal);
+    return await retentionForecast(ottla, target, settings, signal);
   } catch (error) {
-    if (error instanceof ProtocolError) return [unknownLine(topic, error.message)];
+    if (error instanceof ProtocolError) return [unknownLine(target, error.message)];
     throw error;
   }
 }
 
 /** The lines for a topic whose disk space does not follow retention.ms and retention.bytes; null for an ordinary topic. */
-function exceptionFor(topic: string, settings: TopicSettings, lowered: readonly string[]): string[] | null {
+function exceptionFor({ topic, connectionFlags }: Target, settings: TopicSettings, lowered: readonly string[]): string[] | null {
   const freesNothing = "This retention frees no disk space";
   if (isMirror(settings)) return [`${freesNothing}: ${topic} is a mirror, which deletes only what its source has deleted.`];
   if (!hasCleanupPolicy(settings, "delete")) {
-    const alter = ottlaCommand("topic alter", [topic], ["--set", "cleanup.policy=compact,delete"]);
+    const alter = ottlaCommand("topic alter", [topic], ["--set", "cleanup.policy=compact,delete", ...connectionFlags]);
     return [`${freesNothing}: ${topic} has cleanup.policy=compact. To let retention delete even the last record of a key: ${alter}`];
   }
   const lowersTotal = lowered.some((name) => retentionNames.includes(name));
@@ -50,31 +56,31 @@ function exceptionFor(topic: string, settings: TopicSettings, lowered: readonly 
     return lowersTotal ? null : [`${freesNothing}: a local retention applies only to a topic with remote.storage.enable=true.`];
   return [
     `How much disk space this retention frees is unknown: the brokers delete only those records of ${topic} that are uploaded to the object store. While the store is down, it frees nothing.`,
-    ...(lowersTotal ? [tieredAdvice(topic)] : []),
+    ...(lowersTotal ? [tieredAdvice(topic, connectionFlags)] : []),
   ];
 }
 
-async function retentionForecast(ottla: Ottla, topic: string, settings: TopicSettings, signal: AbortSignal): Promise<string[]> {
-  const [described] = await ottla.admin().describeTopics([topic], { signal });
+async function retentionForecast(ottla: Ottla, target: Target, settings: TopicSettings, signal: AbortSignal): Promise<string[]> {
+  const [described] = await ottla.admin().describeTopics([target.topic], { signal });
   if (described === undefined) return [];
   const storage = await fetchTopicStorage(ottla, described, signal);
   // The leader decides for all replicas, by its own segments.
   if (storage.partitions.some(({ leader, replicas }) => !replicas.some(({ nodeId }) => nodeId === leader)))
-    return [unknownLine(topic, storage.unknown.join("; ") || "a partition has no leader")];
+    return [unknownLine(target, storage.unknown.join("; ") || "a partition has no leader")];
   const limits = { ms: Number(settings.get("retention.ms")), bytes: Number(settings.get("retention.bytes")) };
   const forecast = forecastDeletion(storage, (partition) => offsetAfterRetention(partition, limits));
   if (forecast.disks.every(({ freedBytes, keptBytes }) => freedBytes + keptBytes === 0)) return [];
   const subject = "At the next check (log.retention.check.interval.ms, every 5 minutes by default), this retention";
-  const deletion = { subject, storage, settings, forecast, partition: null };
+  const deletion = { subject, storage, settings, forecast, partition: null, connectionFlags: target.connectionFlags };
   const further = furtherTrimLines(deletion);
   const rule =
     "Retention keeps a segment until its newest record is older than retention.ms, or the later segments alone reach retention.bytes.";
   return [...forecastLines(deletion), ...(further.length > 0 ? [rule, ...further] : [])];
 }
 
-function unknownLine(topic: string, reason: string): string {
+function unknownLine({ topic, connectionFlags }: Target, reason: string): string {
   return (
     `How much disk space this retention frees is unknown: ${reason}. Retention deletes only whole segment files (segment.bytes, 1 GiB by ` +
-    `default), so it may free nothing. To delete all records instead: ${trimCommandLine(topic, null, "end")}`
+    `default), so it may free nothing. To delete all records instead: ${trimCommandLine(topic, null, "end", connectionFlags)}`
   );
 }
