@@ -1,11 +1,15 @@
 import type { ProvenOutcome, UnknownOutcome } from "@ottla/metadata";
 
-/** "presumed aborted": the real outcome is unknown, but the leader aborts the transaction instead of leaving it in doubt. */
+/**
+ * What a new leader concludes about a transaction that is open in its log. "in doubt": the leader cannot safely end the transaction, so it
+ * stays open until a repair or an operator resolves it. "presumed aborted": the real outcome is unknown, but the leader aborts the
+ * transaction instead of leaving it in doubt.
+ */
 export type Outcome = "ongoing" | "committed" | "aborted" | "presumed aborted" | "in doubt";
 
 /** What a leader knows by itself about a transaction that is open in its log. */
 export interface LocalFacts {
-  /** Whether the log has a gap anywhere from the transaction's first batch on. */
+  /** Whether the log has a gap (damaged or lost offsets) anywhere from the transaction's first batch on. */
   readonly hasGap: boolean;
   /** Whether the partition's metadata proves that all elections after the transaction's last batch were clean. */
   readonly hasOnlyCleanElections: boolean;
@@ -30,10 +34,12 @@ export interface LocalFacts {
  */
 export function decideOutcome(found: ProvenOutcome | UnknownOutcome, local: LocalFacts): Outcome {
   if (found.kind === "proven") {
-    // Rule 1 or 2. Damaged offsets may be repaired later, and hold the producer's next transaction, which a new marker would then end.
+    // Rule 1 or 2. No marker is written after damaged offsets: a later repair may show that they hold the start of the producer's next
+    // transaction, and the new marker would then end that transaction instead.
     return found.state !== "ongoing" && local.isFollowedByDamage ? "in doubt" : found.state;
   }
-  // Rule 3. A deleted transaction continues too, because it does no harm to take it for the producer's latest.
+  // Rule 3. A transaction whose records are all deleted also counts as ongoing, because it does no harm to mistake it for the producer's
+  // latest transaction.
   const cannotHaveLostMarker = !local.hasGap && local.hasOnlyCleanElections;
   if (found.isLatestOngoing && (cannotHaveLostMarker || local.isDeleted)) return "ongoing";
   // No rule gives an outcome. A presumed abort needs a marker too, so it must not follow damaged offsets either.

@@ -9,7 +9,8 @@ export function localFactsOf({ replica, record }: Leader, { firstOffset, lastOff
   const { log, producers, settings } = replica;
   return {
     hasGap: log.hasGapWithin(firstOffset, log.endOffset),
-    // The leader that accepted the last batch had identified the transaction, so an earlier unclean election does not matter.
+    // Only elections after the transaction's last batch count. The leader that accepted that batch knew which transaction was open, so an
+    // earlier unclean election does not matter.
     hasOnlyCleanElections: (log.epochAt(lastOffset) ?? -1) >= (record.completeSinceEpoch ?? Infinity),
     isFollowedByDamage: producers.unseenGapAfter(lastOffset) !== undefined,
     isDeleted: lastOffset !== -1 && lastOffset < replica.startOffset,

@@ -8,7 +8,8 @@ export function decideInferredOutcome({ withoutGap }: InferredOutcome, local: Lo
   // Neither the events nor the log show that this partition has lost anything. An unclean election that the controllers have forgotten may
   // have been in another partition, so it is no reason to presume an abort here.
   if (!local.hasGap) return decideOutcome(withoutGap, { ...local, allowsUncleanElection: false });
-  // The gap may hold the transaction's marker, so the inference does not hold.
+  // The log has a gap, which may hold the transaction's marker. So the controllers' inference is discarded, and the outcome counts as
+  // unknown.
   const isLatestOngoing = withoutGap.kind === "proven" ? withoutGap.state === "ongoing" : withoutGap.isLatestOngoing;
   return decideOutcome({ kind: "unknown", isLatestOngoing }, local);
 }

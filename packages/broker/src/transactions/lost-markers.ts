@@ -9,9 +9,12 @@ import { decideOutcome, type Outcome } from "./decide-outcome.ts";
 import { localFactsOf, provenLastEnded } from "./identify.ts";
 import { decideInferredOutcome } from "./inferred-outcome.ts";
 
-/** Pause before the controllers are asked again how transactions ended. During an upgrade they may not know this command yet. */
+/** The pause before the controllers are asked again for outcomes, after a request has failed or has not covered every open transaction. */
 const ASK_AGAIN_MS = 1_000;
-/** No caller waits for these markers. If one is lost before it is replicated, the next leader writes it again. */
+/**
+ * The timeout for replicating a marker that is written here. Nothing waits for the result: if the marker is lost before it is replicated,
+ * the next leader writes it again.
+ */
 const COMMIT_WITHIN_MS = 10_000;
 
 export interface LostMarkersOptions {
@@ -38,8 +41,8 @@ export class LostMarkers {
    * Writes the missing end markers of a new leader's log. Until the controllers have answered, producers with an open transaction in the
    * log are blocked. Their next batch may belong to a new transaction, so it must not be appended before the missing marker.
    *
-   * Call this again when the log has recovered from a failure, because it may have lost these markers again. Also call it when damaged
-   * offsets were repaired, because that may show the outcome of a transaction in doubt.
+   * Call this method again when the log has recovered from a failure, because the log may have lost these markers again. Also call it when
+   * damaged offsets were repaired, because the repaired batches may show the outcome of a transaction in doubt.
    */
   async writeMissing(leader: Leader): Promise<void> {
     if (leader.inheritedTransactions.isAwaitingReply || this.#openTransactions(leader).length === 0) return;
@@ -77,7 +80,8 @@ export class LostMarkers {
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       logger.debug({ err: error }, `Cannot find out yet whether ${name} has lost end markers of transactions; trying again`);
-      // The controllers do not support this command until they are upgraded. Producers must not be blocked until then.
+      // Controllers of an earlier version do not support this command. Their upgrade may take long, so the producers are unblocked without
+      // an answer.
       if (error.error === "UNSUPPORTED_VERSION") leader.inheritedTransactions.unblockProducers();
       return false;
     }
@@ -137,7 +141,7 @@ export class LostMarkers {
 
 /**
  * The key includes the last offset, because the controllers' reply holds only for the batches that the log had when the leader asked. A
- * batch that was appended since may belong to the producer's next transaction.
+ * batch that was appended after the request may belong to the producer's next transaction.
  */
 function keyOf({ producerId, lastOffset }: OpenTransaction): string {
   return `${producerId} ${lastOffset}`;

@@ -5,8 +5,9 @@ import { joinTransaction } from "./join-transaction.ts";
 export type LeaseCheck = Pick<pb.CommitTopicOffsetsReply, "lease" | "isStale">;
 
 /**
- * Checks that a commit of offsets comes over the connection that holds the lease (ADR 0029). Any other connection may be one that the
- * producer has abandoned, so its commit is rejected. That connection gets the lease, so a client that still uses it succeeds on a retry.
+ * Checks that a transactional commit of offsets comes over the connection that holds the lease, which is the right to commit for this
+ * producer and group (ADR 0029). Any other connection may be one that the producer has abandoned, so its commit is rejected as stale. The
+ * lease then moves to the rejected connection, so that a client which still uses that connection succeeds on a retry.
  * @throws the errors of {@link joinTransaction}; ProtocolError INVALID_TXN_STATE if the group is in no open transaction
  */
 export function checkLease(context: Context, { transaction: producer, group, lease }: pb.CommitTopicOffsetsCommand): LeaseCheck {
@@ -14,7 +15,8 @@ export function checkLease(context: Context, { transaction: producer, group, lea
   if (!producer) return { lease: 0, isStale: false };
   const { transactionalId, producerId } = producer;
   if (lease === undefined) {
-    // A broker of an earlier version sends no lease. The producer may have moved to that broker, and abandoned the lease's connection.
+    // A broker of an earlier version sends no lease. The producer may have moved to that broker and abandoned the connection that holds the
+    // lease, so the lease is revoked.
     offsetLeases.revoke(producerId, group);
     return { lease: 0, isStale: false };
   }

@@ -7,9 +7,10 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
   const { entry, endingTransactions } = context;
   const confirmed = new Map<pb.MarkersRecord, PartitionSet>();
   for (const { producerId, producerEpoch, number, topicId, partition } of markers) {
-    // The markers record describes the producer's transaction that is ending, and lists the partitions whose markers are awaited.
+    // The markers record exists while the producer has a transaction that is decided but not complete. It lists the partitions whose
+    // confirmation is awaited.
     const record = entry.state.markers.get(producerId);
-    // A confirmation for any transaction but the one that is ending is ignored.
+    // A confirmation that belongs to another transaction than the record's is ignored.
     if (record?.producerEpoch !== producerEpoch || record.number !== number) continue;
     const partitions = confirmed.get(record) ?? new PartitionSet();
     confirmed.set(record, partitions.add(uuidFromBytes(topicId), partition));
@@ -17,7 +18,8 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
   for (const [record, partitions] of confirmed) {
     const confirmedSoFar = endingTransactions.addConfirmations(record, partitions);
     const unconfirmed = PartitionSet.of(record.partitions).filter((topic, partition) => !confirmedSoFar.has(topic, partition));
-    // With `tellsNextLeader` the broker repeats its confirmations after a controller election, so partial progress need not be written.
+    // A broker that sets `tellsNextLeader` repeats its confirmations to the next active controller after an election, so partial progress
+    // need not be written.
     if (unconfirmed.size === 0 || !tellsNextLeader) writeProgress(context, record, unconfirmed);
   }
   return {};
@@ -40,7 +42,8 @@ function writeProgress({ entry, endingTransactions }: Context, record: pb.Marker
   entry.write({ case: "removeMarkers", value: { producerId: record.producerId } });
   endingTransactions.notifyEnded(record.producerId);
   const transaction = entry.state.transactions.get(record.transactionalId);
-  // The producer may have got a new producer id since, and its next transaction may be in progress.
+  // The state is changed only if it still describes the transaction of these markers. Otherwise the producer has got a new producer id in
+  // the meantime, and the state may describe its next transaction.
   if (transaction?.state !== (record.committed ? pb.TransactionState.COMMITTING : pb.TransactionState.ABORTING)) return;
   const state = record.committed ? pb.TransactionState.COMMITTED : pb.TransactionState.ABORTED;
   entry.write({ case: "transaction", value: { ...transaction, state, changedMs: entry.decidedAtMs, partitions: [] } });

@@ -4,7 +4,8 @@ import { isEnding } from "./find-transaction.ts";
 
 /**
  * Describes the transactions of the given transactional ids. Without ids it lists all transactions, omitting their partitions and groups. A
- * cluster may have thousands of ids but few open transactions, so `onlyUnfinished` limits the list to those that are open or ending.
+ * cluster may have thousands of ids but few open transactions, so `onlyUnfinished` limits the list to transactions that are open or wait
+ * for their markers ({@link isEnding}).
  */
 export function describeTransactions({ entry }: Context, call: pb.DescribeTransactionsCall): pb.DescribeTransactionsAnswer {
   const { transactions } = entry.state;

@@ -21,15 +21,16 @@ export function endTransaction(context: Context, command: pb.EndTransactionComma
   if (!producer) throw new ProtocolError("INVALID_REQUEST", "Cannot end a transaction: the request names no producer");
   const existing = entry.state.transactions.get(producer.transactionalId);
   // The request may carry the producer's previous epoch: an earlier reply was lost, or the cluster has aborted the transaction, for
-  // instance on a timeout. Accept it as a repetition if it asks for the outcome that was already decided. It must also have `raiseEpoch`,
-  // because only then does the producer take its new epoch from the reply. `transactionOf` fences all other requests with the previous
-  // epoch.
+  // instance on a timeout. Such a request is accepted as a repetition if it asks for the outcome that was already decided. The request must
+  // also have `raiseEpoch` (transactions v2), because only then does the producer take its new epoch from the reply. `transactionOf` fences
+  // all other requests with the previous epoch.
   const sameOutcome: readonly pb.TransactionState[] = commit ? [COMMITTING, COMMITTED] : [ABORTING, ABORTED];
   const isRepeated = raiseEpoch && existing && isFormerIdentity(existing, producer) && sameOutcome.includes(existing.state);
   const record = isRepeated ? existing : transactionOf(context, producer);
   if (record.state === ONGOING) {
     if (isStaleNumber(record, expectedNumber)) return { ...replyFor(record), isStale: true };
-    // A producer that aborts may have abandoned a commit of offsets without retrying it. If that commit arrives late, it must fail.
+    // A producer that aborts may have abandoned a commit of offsets without retrying it. Revoking the leases (offset-leases.ts) makes that
+    // commit fail if it arrives late.
     if (!commit) for (const group of record.groups) context.offsetLeases.revoke(record.producerId, group);
     const ended = endTransactionOf(entry, record, { commit, raiseEpoch });
     if (isEnding(ended)) context.endingTransactions.addWaitingBroker(record.producerId, context.nodeId);
@@ -46,7 +47,8 @@ export function endTransaction(context: Context, command: pb.EndTransactionComma
     );
   }
   if (record.state === (commit ? COMMITTING : ABORTING)) {
-    // Wait for the markers by having the command retried. Once it has waited long enough, `mayWait` is false, and the reply says `ending`.
+    // Wait for the markers by having the command retried. Once the command has waited long enough, `mayWait` is false, and the reply has
+    // `ending: true`.
     if (context.mayWait) throwStillEnding(context, record);
     return replyFor(record);
   }
@@ -89,8 +91,8 @@ export function abortTransaction({ entry }: Context, { transactionalId }: pb.Abo
 }
 
 /**
- * Ends an open transaction, in one entry of the log: its offsets are committed or dropped, and the leaders of its partitions are told the
- * outcome.
+ * Decides the outcome of an open transaction, in one entry of the controllers' log. The entry commits or drops the transaction's offsets,
+ * and has a markers record, from which the leaders of the transaction's partitions learn the outcome.
  * @param o.raiseEpoch bumps the producer epoch, which fences late batches of the ended transaction
  * @returns the new record
  */

@@ -9,9 +9,10 @@ interface Confirmed {
 }
 
 /**
- * Collects, by producer, the partitions that have confirmed their transaction marker. This is kept only in the active controller's memory:
- * after an election, brokers confirm again. Once all partitions have confirmed, one log entry records that. The broker whose client is
- * waiting is notified before that entry commits, because the outcome itself was committed earlier.
+ * Tracks the transactions whose outcome is decided, but whose markers are still being written. For each producer, it collects the
+ * partitions that have confirmed their marker. These confirmations are kept only in the active controller's memory: after an election,
+ * brokers confirm again. Once all partitions have confirmed, one log entry completes the transaction. The broker whose client is waiting is
+ * notified before that entry commits, which is safe because the outcome itself was committed earlier.
  */
 export class EndingTransactions {
   readonly #confirmed = new Map<number, Confirmed>();
@@ -46,7 +47,10 @@ export class EndingTransactions {
     if (nodeId !== undefined) this.#notify(nodeId, producerId);
   }
 
-  /** Forgets transactions that all partitions have confirmed, once the entry that says so is committed: until then it may be undone. */
+  /**
+   * Forgets a transaction's confirmations once the log entry that completes the transaction is committed. They are kept until then, because
+   * an uncommitted entry may be undone.
+   */
   onCommitted(records: readonly pb.MetadataRecord[]): void {
     for (const { record } of records) if (record.case === "removeMarkers") this.#confirmed.delete(record.value.producerId);
   }

@@ -21,7 +21,11 @@ export function findOutcomes({ entry }: Context, command: pb.FindOutcomesCommand
   return encodeOutcomes(findings);
 }
 
-/** Looks the transaction up in the producer's history: by its number (rule 1 of ADR 0012), or else by its epoch alone (rule 2). */
+/**
+ * Looks the transaction up in the producer's history: by its number (rule 1 of "Lost markers" in ADR 0012), or else by its epoch alone
+ * (rule 2). Transactions are numbered from 1 in each producer epoch. `open.lastEnded` is the number of the producer's last marker in the
+ * partition's log, so the transaction that is open there has the next number.
+ */
 function findOutcome(
   { transactions: known, markers }: State,
   { topicId, partition }: pb.FindOutcomesCommand,
@@ -39,8 +43,8 @@ function findOutcome(
   const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
   const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
   const number = open.lastEnded + 1;
-  // Whether the numbers show that the log's open transaction is not the latest one that the controllers know. It is usually an earlier
-  // one, but can be a later one if the controllers have lost log entries.
+  // Whether the numbers show that the log's open transaction is not the latest transaction that the controllers know. The log's transaction
+  // is usually the earlier of the two, but can be the later one if the controllers have lost log entries.
   const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
   const isOpenInPartition = PartitionSet.of(openIn).has(uuidFromBytes(topicId), partition);
   if (isOpenInPartition && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
@@ -62,9 +66,9 @@ function isSameEpoch(one: Omit<NumberedTransaction, "number">, other: pb.OpenTra
 }
 
 /**
- * Whether leaders wrote the previous transaction's marker before the first batch of the latest one, so that a log's `lastEnded` is exact.
- * They do from the metadata.version at which `formerState` is set. At lower versions, `lastEnded` is also too low in a partition that
- * merely took no part in some transactions.
+ * Whether a log's `lastEnded` is exactly the number of the producer's previous transaction. That holds from the metadata.version at which
+ * `formerState` is set, because leaders then write the previous transaction's marker before the first batch of the next transaction. At
+ * lower versions, `lastEnded` can be too low merely because the partition took no part in some transactions.
  */
 function areNumbersInLogs(record: pb.TransactionRecord | undefined): boolean {
   return record?.formerState !== NO_TRANSACTION;
@@ -75,8 +79,9 @@ function wasCommitted(record: pb.TransactionRecord, latest: NumberedTransaction,
   const ended = endedTransactions(record, latest).filter((each) => isSameEpoch(each, open));
   if (open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER) return ended.find(({ number }) => number === open.lastEnded + 1)?.committed;
   // Without a number, the log's open transaction can be any ended transaction of its epoch. It is not the ongoing transaction, or the
-  // caller would have found the partition among that transaction's partitions. So the outcomes of all those transactions must be known and
-  // equal. For an earlier epoch, the record can show that only if the epoch had a single transaction.
+  // caller would have found the partition among that transaction's partitions. So an outcome is proven only if the outcomes of all ended
+  // transactions of that epoch are known and equal. For an earlier epoch, the record can show that only if the epoch had a single
+  // transaction.
   const endedInLatestEpoch = record.state === ONGOING ? latest.number - 1 : latest.number;
   const candidates = isSameEpoch(latest, open) ? endedInLatestEpoch : 1;
   const committed = ended[0]?.committed;

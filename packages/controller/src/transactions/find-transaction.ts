@@ -48,8 +48,11 @@ export function currentNumber({ state, number }: pb.TransactionRecord): number {
   return state === ONGOING ? number : number + 1;
 }
 
-/** Whether a request may be meant for an earlier transaction than the current one (ADR 0029).
- * @param expectedNumber 0 if the producer's epoch tells its transactions apart, or the broker runs an earlier version */
+/**
+ * Whether a request may have arrived late, and be meant for an earlier transaction than the current one (ADR 0029).
+ * @param expectedNumber the number of the transaction that the broker takes the request to be for. It is 0, and nothing is checked, if each
+ *   of the producer's transactions has its own epoch, or if the broker runs an earlier version
+ */
 export function isStaleNumber(record: pb.TransactionRecord, expectedNumber: number): boolean {
   return expectedNumber !== 0 && expectedNumber !== currentNumber(record);
 }

@@ -10,7 +10,10 @@ const MAX_EPOCH = 32_766;
 /** The id and epoch with which a transactional producer writes. */
 type Identity = Pick<pb.TransactionRecord, "producerId" | "producerEpoch">;
 
-/** Whether the producer had this id and epoch before its last request raised the epoch. */
+/**
+ * Whether the request has the id and epoch that the producer had before its epoch was last raised, be it by the producer's own request, a
+ * timeout or an operator's abort.
+ */
 export function isFormerIdentity(record: pb.TransactionRecord, { producerId, producerEpoch }: pb.TransactionalProducer): boolean {
   const isCurrent = record.producerId === producerId && record.producerEpoch === producerEpoch;
   return !isCurrent && record.formerProducerId === producerId && record.formerProducerEpoch === producerEpoch;

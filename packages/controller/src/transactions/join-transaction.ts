@@ -9,8 +9,8 @@ import { currentNumber, throwStillEnding, isEnding, isStaleNumber, transactionOf
 /**
  * Adds partitions and a group to a producer's transaction (Kafka's AddPartitionsToTxn and AddOffsetsToTxn). The first addition begins the
  * transaction.
- * @throws RetryLaterError while the last transaction is ending; ProtocolError INVALID_TXN_STATE, UNKNOWN_TOPIC_OR_PARTITION,
- * UNKNOWN_TOPIC_ID, and the errors of {@link transactionOf}
+ * @throws RetryLaterError while the previous transaction waits for its markers; ProtocolError INVALID_TXN_STATE,
+ *   UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, and the errors of {@link transactionOf}
  */
 export function joinTransaction(context: Context, command: pb.JoinTransactionCommand): pb.JoinTransactionReply {
   const { entry, requester } = context;

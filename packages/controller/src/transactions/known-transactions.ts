@@ -15,9 +15,11 @@ export interface EndedTransaction extends NumberedTransaction {
   readonly committed: boolean;
 }
 
-/** The transaction that `record.state` describes.
- * @param pending its marker, while partitions have yet to confirm it
- * @returns undefined if there is none, or if an abort has raised the epoch and the transaction's number is no longer stored */
+/**
+ * The transaction that `record.state` describes.
+ * @param pending that transaction's markers record, which exists until all partitions have confirmed their marker
+ * @returns undefined if there is none, or if an abort has raised the epoch and the transaction's number is no longer stored
+ */
 export function latestTransaction(record: pb.TransactionRecord, pending: pb.MarkersRecord | undefined): NumberedTransaction | undefined {
   if (record.number > 0) return record;
   const number = pending?.fencedNumber ?? (isLatestCommitted(record) ? 1 : undefined);
@@ -40,7 +42,8 @@ function previousTransaction(record: pb.TransactionRecord, latest: NumberedTrans
   const { producerId, producerEpoch, number } = latest;
   if (number > 1) return { producerId, producerEpoch, number: number - 1 };
   if (producerEpoch > 0) return { producerId, producerEpoch: producerEpoch - 1, number: 1 };
-  // The previous transaction used up the epochs of another producer id. The record keeps that id until the next transaction ends.
+  // `latest` is in epoch 0, so a previous transaction can only have had the last epoch of the former producer id. The record keeps that id
+  // until `latest` ends.
   return record.formerProducerId === producerId ? undefined : { ...formerIdentity(record), number: 1 };
 }
 

@@ -3,9 +3,9 @@ import { BoundedMap, type Random } from "@ottla/host";
 const LEASES_MAX = 100_000;
 
 /**
- * For each producer and group, the lease of the one connection that may commit offsets with transactions v1 (ADR 0029). Transaction
- * numbers cannot detect a late TxnOffsetCommit, because it goes to the group's coordinator, over a connection that does not see
- * transactions begin and end.
+ * With transactions v1, only one connection at a time may commit offsets for a producer and group (ADR 0029). That connection holds the
+ * "lease", a random number that the broker adds to each commit. Transaction numbers cannot detect a late TxnOffsetCommit, because that
+ * request goes to the group's coordinator, over a connection that does not see transactions begin and end.
  *
  * Leases are kept only in the active controller's memory. Forgetting a lease is safe, and costs its producer one retry.
  */
@@ -16,7 +16,10 @@ export class OffsetLeases {
     return this.#leases.get(keyOf(producerId, group)) === lease;
   }
 
-  /** Replaces the current lease. The new one is random, so that no lease from before an election matches it. 0 means no lease. */
+  /**
+   * Replaces the current lease. The new lease is random, so that no lease from before a controller election matches it. It is never 0,
+   * which stands for no lease.
+   */
   grant(producerId: number, group: string, random: Random): number {
     const lease = 1 + random.below(2 ** 32 - 1);
     this.#leases.set(keyOf(producerId, group), lease);

@@ -36,8 +36,10 @@ function abortIfOpen(entry: PendingEntry, transactionalId: string, producerEpoch
   return false;
 }
 
-/** Forgets transactional ids that have not been used for `expirationMs`, as many as fit one entry of the log.
- * @returns whether more are left to forget */
+/**
+ * Forgets up to `MAX_EXPIRED_PER_ENTRY` transactional ids that have not been used for `expirationMs`.
+ * @returns true if it has stopped at that limit, so that more ids may be left to forget
+ */
 function expireIds(entry: PendingEntry, expirationMs: number): boolean {
   let count = 0;
   for (const record of [...entry.state.transactions.all()]) {

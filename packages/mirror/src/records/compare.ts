@@ -1,4 +1,4 @@
-// Compares a range of a partition on both sides.
+// Compares a range of a partition's offsets between the two sides of a mirror: the source cluster and the target cluster.
 import type { DecodedRecord } from "@ottla/protocol";
 import type { Codecs } from "@ottla/runtime";
 import type { Route } from "../route.ts";
@@ -21,7 +21,10 @@ export interface Comparison {
 }
 
 interface CompareOptions {
-  /** Lets either side lack records, because each compacts by itself. */
+  /**
+   * Whether the topic is compacted. A record that only one side has is then no difference, because each cluster compacts on its own
+   * schedule.
+   */
   readonly isCompacted: boolean;
   readonly onRead?: OnRecords;
   /** No further batch is read once the source's batches have this size. */

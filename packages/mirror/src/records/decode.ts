@@ -3,8 +3,11 @@ import { type Codecs, deadline } from "@ottla/runtime";
 import { type Range, type ReadBatch, readRange } from "./read.ts";
 import type { Side } from "../side.ts";
 
-/** The records of a batch within a range. Each is made only when it is reached, because a small batch may hold millions.
- * @throws ProtocolError if the batch cannot be decoded, also during the iteration */
+/**
+ * The records of a batch within a range. Each record is decoded only when the iteration reaches it, because a small compressed batch may
+ * hold millions of records.
+ * @throws ProtocolError if the batch cannot be decoded, also during the iteration
+ */
 export async function recordsOf(
   batch: ReadBatch,
   { from, until }: Pick<Range, "from" | "until">,

@@ -1,9 +1,13 @@
-// Turns the batches that the source has sent into a sequence of batches that covers every offset.
+// Turns the batches that the source has sent into an "import": batches that the target appends at the same offsets (ADR 0027). An import
+// must cover every offset, so empty batches stand in for aborted batches, transaction markers and compacted offsets.
 import { emptyBatch, limits } from "@ottla/protocol";
 import { MirrorError } from "../errors.ts";
 import type { ReadBatch } from "./read.ts";
 
-/** Leaves room for the empty batches before and after the last batch. */
+/**
+ * An import takes no further source batch once it has this many batches. The margin below the limit is for the empty batches that may still
+ * be added before and after the last source batch.
+ */
 const MAX_BATCHES = limits.importedBatches - 32;
 
 export interface Import {
@@ -25,9 +29,10 @@ export class DivergedError extends MirrorError {
 }
 
 /**
- * Takes as many batches as one import may have. All other offsets are covered by empty batches.
+ * Takes as many of the source's batches as one import may have, and covers the offsets between them with empty batches.
  * @param from the target's end offset
- * @param emptyUntil the source has no batch with an offset from `from` up to this one
+ * @param emptyUntil where the import ends if `batches` is empty. The caller knows that the source has no batch between `from` and this
+ *   offset
  * @throws DivergedError
  */
 export function planImport(batches: Iterable<ReadBatch>, from: number, emptyUntil: number): Import {
@@ -67,7 +72,10 @@ export function planImport(batches: Iterable<ReadBatch>, from: number, emptyUnti
   return { bytes: joined(parts), endOffset, lastEpoch, missesRecords };
 }
 
-/** Without transactions and compaction the parts still lie side by side in the response, and need no copy. */
+/**
+ * Concatenates the batches. If no empty batch was put between them, they usually still lie side by side in the fetch response, and are
+ * returned without copying.
+ */
 function joined(parts: readonly Uint8Array[]): Uint8Array {
   const [first] = parts;
   if (first === undefined) return new Uint8Array();

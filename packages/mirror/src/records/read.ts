@@ -11,9 +11,9 @@ const MIN_FETCH_BYTES = 64 << 10;
 export const MAX_FETCH_BYTES = 4 << 20;
 const MAX_WAIT_MS = 250;
 const EMPTY_FETCHES_OF_GAP = 12;
-/** Settings that show a broker with another storage than Apache Kafka's. */
+/** Matches the names of topic settings that only brokers with another storage engine than Apache Kafka's have. */
 const OF_OTHER_STORAGE = /^(?:redpanda|warpstream|automq|confluent\.tier)\./;
-/** Settings that show Apache Kafka before 3.6, which lists none for tiered storage. */
+/** Topic settings by which we recognize Apache Kafka before 3.6, where `remote.storage.enable` is not listed. */
 const OF_OLD_KAFKA = ["message.format.version", "preallocate"];
 
 export interface Position extends PartitionRequest {
@@ -24,15 +24,18 @@ export interface Position extends PartitionRequest {
 
 export interface ReadBatch extends ImportedBatch {
   /**
-   * False for an aborted batch, a marker or an empty batch. If it is true, the producer id has been cleared in `bytes`, although `header`
-   * still has it.
+   * False for an aborted batch, a transaction marker or an empty batch. If it is true, `bytes` is ready for the target: its producer id has
+   * been cleared, although `header` still has the id.
    */
   readonly hasRecords: boolean;
-  /** Whether compaction has removed records from it, or just before it. */
+  /** Whether compaction has removed records from this batch, or from the offsets just before it. */
   readonly followsCompaction: boolean;
 }
 
-/** The size of the next fetch: the free room in the window, but at least enough to be worth a request. */
+/**
+ * The size of the next fetch: the free room in the window, which limits the bytes in flight to what the link can carry, but at least enough
+ * to be worth a request.
+ */
 export function nextFetchBytes(window: AdaptiveWindow): number {
   return Math.max(MIN_FETCH_BYTES, window.roomBytes);
 }
@@ -103,7 +106,8 @@ export function* batchesOf(fetched: pb.FetchedPartition, from: number): Generato
   for (const { header, bytes } of batches(fetched.records)) {
     const isSkipped = aborted.has(header) || header.isControl;
     if (header.lastOffset < nextOffset) continue;
-    // This also checks the CRC of skipped batches. Otherwise a damaged header could make us skip committed records.
+    // `detachBatch` checks the CRC, so it is called for skipped batches too. Otherwise a damaged header could make us skip committed
+    // records.
     detachBatch(bytes, header);
     const followsCompaction =
       header.baseOffset > nextOffset || isGapMarker(header) || (!isSkipped && header.recordCount <= header.lastOffsetDelta);
@@ -113,8 +117,9 @@ export function* batchesOf(fetched: pb.FetchedPartition, from: number): Generato
 }
 
 /**
- * Whether a partition has no batch between a fetch's offset and its stable offset, as after Kafka's cleaner has removed the last one
- * (KAFKA-17076). Apache Kafka sends at least one batch from its disk if there is any. Other brokers may not.
+ * Whether repeated empty fetches prove that a partition has no batch between the fetch offset and the last stable offset. That happens when
+ * Kafka's log cleaner has removed the last batch (KAFKA-17076). The proof holds only for Apache Kafka without tiered storage, which sends
+ * at least one batch if there is any. Other brokers may send nothing although they have batches.
  */
 export function endsInGap({ cluster }: Side, topic: Topic | PartitionRequest["topic"], emptyFetches: number): boolean {
   if (emptyFetches < EMPTY_FETCHES_OF_GAP || !("settings" in topic)) return false;

@@ -14,8 +14,8 @@ interface Range {
 }
 
 /**
- * The group's offset, and who has committed it: `database` is this package, `consumer` is a consumer without the database, and `unknown` is
- * a reset with another tool or a client that commits no leader epochs.
+ * The group's offset, and who has committed it. `database` is this package. `consumer` is a consumer that does not use the database.
+ * `unknown` is either a reset with a tool other than Ottla's, or a client that commits no leader epochs; the two look the same.
  */
 export type GroupOffset = { readonly offset: number } & (
   | ({ readonly by: "database" } & Range)
@@ -26,7 +26,11 @@ export function markOf({ topic }: Partition, { firstOffset, nextOffset }: Range)
   return [DATABASE_MARK, uuidToText(topic.id), firstOffset, nextOffset].join(" ");
 }
 
-/** Null if the group's offset says nothing about what was processed. */
+/**
+ * Reads the offset that the group has committed for a partition.
+ * @returns null if there is none, or if it says nothing about what was processed: it is a start offset, comes from a reset with Ottla's
+ *   tools, or has the mark of another topic id
+ */
 export async function readGroupOffset(
   admin: Admin,
   group: string,
@@ -44,7 +48,10 @@ export async function readGroupOffset(
   return { by: "database", offset, firstOffset: Number(first), nextOffset: Number(next) };
 }
 
-/** The partitions of a topic, by the offset at which the database began to read them. */
+/**
+ * Groups a topic's partitions by the `firstOffset` in their marks, which is the offset at which the group began to apply records to the
+ * database.
+ */
 export async function readFirstOffsets(admin: Admin, group: string, topic: string, signal: AbortSignal): Promise<Map<string, number[]>> {
   const byOffset = new Map<string, number[]>();
   for (const committed of await admin.fetchGroupOffsets(group, undefined, { signal })) {

@@ -4,7 +4,10 @@ import { type ClientContext, isSameTopicId, type Partition, type RawRecord } fro
 import { murmur2, uuidToText } from "@ottla/protocol";
 import type { Position } from "./offset-rows.ts";
 
-/** The fingerprint of a transaction marker, or of a record that compaction has removed. */
+/**
+ * Stands in for a record's fingerprint (see {@link fingerprintOf}) at an offset that has no record, because it holds a transaction marker
+ * or compaction has removed the record.
+ */
 const NO_RECORD = "none";
 
 export function positionAfter(client: ClientContext, partition: Partition, record: RawRecord): Position {
@@ -43,8 +46,8 @@ export async function isStillInLog(
   const hasEpoch = (): Promise<boolean> => new Admin(client.cluster).hasHistory(history, { signal });
   const hasTopicIds = !isSameTopicId(topic, uuidToText(id), undefined);
   if (isSameCluster && hasTopicIds && history.leaderEpoch >= 0 && (await hasEpoch())) return true;
-  // The leader epoch has not confirmed the position, but a mirror has other epochs than its source. So we compare the record itself, unless
-  // compaction has removed it.
+  // The leader epoch has not confirmed the position. That does not prove a loss, because a mirror has the same records as its source under
+  // other epochs. So we compare the record itself, unless compaction has removed it.
   const found = await readFingerprint(client, of, offset, signal);
   if (found !== NO_RECORD) return found === fingerprint;
   return (fingerprint === NO_RECORD && !isSameCluster) || (await hasEpoch());

@@ -6,8 +6,9 @@ import { textOf, textOrNull } from "../sql/columns.ts";
 import type { Executor } from "../sql/executor.ts";
 
 /**
- * The prefix of a claim whose transaction has not stored its offset yet. If a claim with this prefix was committed, a callback has
- * committed its writes without the offset.
+ * A "claim" is a random id that a transaction writes into a partition's row to lock it. The claim has this prefix, and is called open,
+ * until the transaction stores its offset. So an open claim that is committed shows that a callback has committed its writes without the
+ * offset.
  */
 const OPEN = "open ";
 
@@ -19,7 +20,7 @@ export interface Position {
 
 export interface OffsetRow extends Position {
   readonly topicId: string;
-  /** Where this database began to read. */
+  /** The offset at which the group began to apply the partition's records to this database. */
   readonly firstOffset: number;
   /** Identifies the last transaction that locked the row. */
   readonly claim: string | null;
@@ -41,7 +42,7 @@ export class OffsetRows<Tx> {
     return this.#sql.names.offsets;
   }
 
-  /** By the label of the partition. */
+  /** Reads all rows of the group, keyed by the partition's label, such as "orders-3". */
   all(tx: Tx): Promise<Map<string, OffsetRow>> {
     return this.#select(tx, (bind) => `group_id = ${bind(this.#group)}`);
   }
@@ -70,7 +71,10 @@ export class OffsetRows<Tx> {
     await this.#sql.query(tx, (bind) => `insert into ${this.#table} (${columns}) values (${values.map(bind).join(", ")}) ${unlessPresent}`);
   }
 
-  /** Closes the claim, and stores the position if there is one. Without that open claim it changes nothing. */
+  /**
+   * Removes the prefix {@link OPEN} from our claim, and stores the position if there is one. If the row does not have our open claim,
+   * nothing changes.
+   */
   async close(tx: Tx, partition: Partition, claim: string, position: Position | null): Promise<OffsetRow | undefined> {
     await this.#sql.query(tx, (bind) => {
       const moved = position === null ? "" : `next_offset = ${bind(position.nextOffset)}, last_record = ${bind(position.lastRecord)}, `;

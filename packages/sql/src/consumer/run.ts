@@ -20,12 +20,15 @@ import { Positions } from "./positions.ts";
 import type { Batch, RunSettings } from "./settings.ts";
 import { type Outcome, transact, type Work } from "./transaction.ts";
 
-/** How soon an idle consumer notices that the database was restored. */
+/**
+ * The interval at which the consumer "aligns": it reads the offsets in the database, and seeks to them where it is elsewhere (see
+ * positions.ts). That is how an idle consumer notices that the database was restored.
+ */
 const ALIGN_EVERY_MS = 5_000;
-/** No further record is added to a transaction after this time, so that it holds its locks briefly. */
+/** With `eachRecord`, no further record is added to a transaction after this time, so that the transaction holds its locks briefly. */
 const MAX_FILL_MS = 100;
 
-/** Implements `Consumer.runExactlyOnce` with a database. A transaction has records of one partition. */
+/** Implements `Consumer.runExactlyOnce` with a database. Each database transaction has records of only one partition. */
 export class DatabaseRun<Tx> {
   readonly #sql: Executor<Tx>;
   readonly #parts: ConsumerParts;
@@ -35,7 +38,10 @@ export class DatabaseRun<Tx> {
   readonly #deadLetters: Sender<Tx>;
   readonly #outage: Outage;
   readonly #ending = new AbortController();
-  /** The most records of the next transaction. It is halved after each failure, until the record at fault is alone. */
+  /**
+   * For each partition, the maximum number of records in its next transaction. It is halved after each failure, until the record at fault
+   * is alone in a transaction.
+   */
   readonly #limits = new WeakMap<Partition, number>();
   #decodeError: RecordDecodeError | null = null;
   #hasReachedDatabase = false;
@@ -58,8 +64,8 @@ export class DatabaseRun<Tx> {
       await this.#align();
       while (!this.#ending.signal.aborted) {
         const end = await this.#readUntilAlignmentIsDue();
-        // The end of reading, or an error, counts only if all partitions were aligned. Otherwise it came from reading at the group's
-        // offsets, which may differ from the database's.
+        // If reading has ended or failed, the run ends only if all partitions were already at the database's offsets. Otherwise the
+        // consumer was reading at the group's offsets, and the end or the error may not occur at the database's, so it reads again.
         if ((await this.#align()) || end === null) continue;
         if ("error" in end) throw end.error;
         return;
@@ -70,7 +76,10 @@ export class DatabaseRun<Tx> {
     }
   }
 
-  /** @returns whether any partition was not aligned */
+  /**
+   * Moves the partitions to the offsets in the database, with retries.
+   * @returns whether any partition was not known to be at the database's offset
+   */
   async #align(): Promise<boolean> {
     const { signal } = this.#ending;
     while (!signal.aborted) {
@@ -87,7 +96,7 @@ export class DatabaseRun<Tx> {
     return false;
   }
 
-  /** @returns null unless reading has ended or failed */
+  /** @returns null if it is time to align again; `{}` if the consumer has no more records to read; `{ error }` if reading has failed */
   async #readUntilAlignmentIsDue(): Promise<{ error?: unknown } | null> {
     const { client, source } = this.#parts;
     const delivery = this.#delivery;
@@ -105,7 +114,7 @@ export class DatabaseRun<Tx> {
         if (outcome.kind === "committed") delivery.markProcessed();
         else delivery.undo();
         if (outcome.kind === "unaligned") break;
-        // With an embedded database nothing above lets the event loop turn, and heartbeats would stop.
+        // Yield to the event loop. With an embedded database such as SQLite, none of the awaits above does so, and heartbeats would stop.
         await new Promise<void>((resolve) => client.cluster.host.clock.soon(resolve));
       }
       return null;
@@ -120,7 +129,7 @@ export class DatabaseRun<Tx> {
     const { each, retry, deadLetterTopic } = this.#settings;
     const { host, logger } = this.#parts.client.cluster;
     const { signal } = this.#ending;
-    // `redeliver` is only for batches.
+    // Only an `eachBatch` callback may call `redeliver`, so the batch is closed before an `eachRecord` callback runs.
     if (each === "record") partition.openBatch.end();
     for (let attempt = 1; ; attempt++) {
       const outcome = await this.#transact(raw.length, (tx) => this.#apply(tx, batch, partition, raw));
@@ -142,7 +151,10 @@ export class DatabaseRun<Tx> {
     }
   }
 
-  /** Runs the callback for the records. It may still be running after its transaction has timed out, so it must not change this object. */
+  /**
+   * Runs the callback for the records. This method may still be running after its transaction has timed out, so it must not change the
+   * fields of this class.
+   */
   async #apply(tx: Tx, batch: Batch, partition: Partition, raw: readonly RawRecord[]): ReturnType<Work<Tx>> {
     const { each, callback } = this.#settings;
     const { client } = this.#parts;
@@ -177,7 +189,7 @@ export class DatabaseRun<Tx> {
     const { partition, records, index } = this.#delivery.inProgress;
     const record = records[index - 1];
     assert(record !== undefined, "a record is in progress");
-    // If the record is already in the dead-letter topic, this consumer would read it again and again.
+    // A record that comes from the dead-letter topic is not sent there again, because this consumer would read it and fail on it forever.
     if (deadLetterTopic === record.topic) throw error;
     const added = deadLetterHeaders(record, group, attempts, describe(error));
     const own = record.headers.filter(({ key }) => key !== DELIVER_AT).slice(0, limits.recordHeaders - added.length);
@@ -196,7 +208,10 @@ export class DatabaseRun<Tx> {
     return outcome;
   }
 
-  /** A failure of the database counts as `unaligned`, because only the stored offset can tell whether the transaction was committed. */
+  /**
+   * Runs the work in a transaction for the partition in progress. A failure of the database gives the outcome `unaligned`, which makes the
+   * consumer read the stored offset again. Only that offset can tell whether the transaction was committed.
+   */
   async #transact(recordCount: number, work: Work<Tx>): Promise<Outcome> {
     const { partition } = this.#delivery.inProgress;
     const aligned = this.#positions.of(partition);

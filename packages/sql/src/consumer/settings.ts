@@ -41,7 +41,7 @@ export function runSettings<R, Tx>(
   const callback = (eachRecord ?? eachBatch) as RunSettings<Tx>["callback"] | undefined;
   if (typeof callback !== "function" || (eachRecord !== undefined && eachBatch !== undefined))
     throw new OptionError("eachRecord", "Cannot run without a function, or with both functions: give either eachRecord or eachBatch");
-  // MySQL ignores spaces at the end of a key.
+  // MySQL ignores spaces at the end of a key, so the groups "a" and "a " would share their rows.
   if (group.length > MAX_GROUP_LENGTH || group.endsWith(" "))
     throw new OptionError(
       "group",
@@ -52,7 +52,7 @@ export function runSettings<R, Tx>(
   return {
     each: eachRecord === undefined ? "batch" : "record",
     callback: telemetry === null ? untraced : (next, tx) => telemetry.process(next, { group }, () => untraced(next, tx)),
-    // The consumer has validated `batch`, and does the waiting.
+    // The consumer has already validated `batch`, and it is also the consumer that waits for a batch to fill.
     maxRecords: options.batch?.records ?? DEFAULT_MAX_RECORDS,
     retry: retrySettings(options.retry, 1),
     deadLetterTopic,

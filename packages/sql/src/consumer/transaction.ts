@@ -14,12 +14,15 @@ export type Outcome =
   | { readonly kind: "unaligned" }
   | { readonly kind: "rejected"; readonly error: unknown };
 
-/** Resolves with the position after its records; null if it has processed none. */
+/**
+ * Processes records in the transaction. Resolves with the position after the last processed record, or with null if it has processed none.
+ */
 export type Work<Tx> = (tx: Tx) => Promise<Position | null>;
 
 /**
- * Runs the work in one transaction with the offset. The row is locked and compared first, which fences a consumer that has lost the
- * partition, and waits for an earlier COMMIT whose outcome is unknown.
+ * Runs the work and stores the new offset in one transaction. First, the partition's row is locked, and its offset is compared with
+ * `nextOffset`. The comparison fences a consumer that has lost the partition, and the lock waits for an earlier COMMIT whose outcome is
+ * unknown.
  * @throws errors of the database, after which the transaction may have been committed; SqlError
  */
 export async function transact<Tx>(
@@ -34,14 +37,16 @@ export async function transact<Tx>(
   const { failsAfterError, isEmbedded } = sql.syntax;
   const table = sql.tables.offsets;
   const subject = `${partition.label} for group "${group}"`;
-  // The outcome is noted here and not read from the error, because a driver may replace our error by the error of its ROLLBACK.
+  // The outcome is noted in `verdict` and not read from the thrown error, because a driver may replace our error by the error of its
+  // ROLLBACK.
   const verdict: { rejection?: Outcome; fatal?: SqlError; isWorkDone?: true } = {};
   const onRolledBack = async (tx: Tx, cause?: unknown): Promise<never> => {
-    // In MySQL a retry is safe, because `Syntax.guard` has kept the callback's later statements from being committed.
+    // In MySQL we throw an ordinary error, which leads to a retry. That is safe, because `Syntax.guard` turns autocommit off, so the
+    // statements that the callback ran after the rollback were not committed.
     if (!failsAfterError && !isEmbedded) throw cause ?? new Error(`the callback for ${subject} has continued after a rollback`);
     verdict.fatal = brokenError(table, subject, nextOffset, cause);
-    // The transaction has ended, so this open claim is committed immediately, like the callback's later statements. It then stops a
-    // restarted consumer from repeating those statements.
+    // The transaction has ended, so the callback's later statements were committed one by one. The open claim that we write now (see
+    // offset-rows.ts) is committed in the same way, and stops a restarted consumer from repeating those statements.
     await rows.lock(tx, partition, claim, nextOffset);
     throw verdict.fatal;
   };
@@ -55,7 +60,8 @@ export async function transact<Tx>(
       const row = await rows.read(tx, partition).catch((failure: unknown) => {
         if (!isCausedByWrites(failure) && !isDenied(failure)) throw error;
       });
-      // SQLite itself rolls back after some errors.
+      // If our claim is gone, the transaction was rolled back during the callback. SQLite is exempt, because it rolls back by itself after
+      // some errors, so a missing claim there does not show that the callback has ended the transaction.
       if (row !== undefined && row.claim !== claim && !isEmbedded) await onRolledBack(tx, error);
       if (!isTransient(error) && !(error instanceof SqlError)) verdict.rejection = { kind: "rejected", error };
       throw error;

@@ -1,4 +1,5 @@
-// Only the elected process relays. It is fencing that keeps two relays from sending the same rows (ADR 0028).
+// A consumer group elects one process as the relay, which sends the outbox's rows to their topics. The election alone does not keep two
+// relays from sending the same rows. Fencing the transactional id does that (ADR 0028).
 import { ClosedError, OptionError, type Ottla } from "@ottla/client";
 import { type Candidate, ensureTopic, standForElection } from "@ottla/client/internal";
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
@@ -20,7 +21,8 @@ const PERMANENT: readonly ErrorName[] = [
 ];
 
 /**
- * Implements `Outbox.run`. After a failure it leaves the group, so that a process that can reach the database and the cluster takes over.
+ * Implements `Outbox.run`. After a failure, this process leaves the group and joins again after a backoff, so that a process that can reach
+ * the database and the cluster may take over.
  */
 export async function runRelay<Tx>(parts: RelayParts<Tx>, monitor: Monitor<Tx>, stop: AbortSignal | undefined): Promise<void> {
   const { cluster } = parts.ottla.context;
@@ -57,7 +59,8 @@ function candidateOf<Tx>(
     createMember: (options) => ottla.consumer(options),
     async lead(signal) {
       await new Relay(parts, name, signal).run(() => outage.end());
-      // The end of a term does not end the election.
+      // This process is no longer the elected one. Returning would make it leave the election for good, whereas throwing keeps it a
+      // candidate.
       signal.throwIfAborted();
     },
     async watch(standing, signal) {
@@ -65,9 +68,10 @@ function candidateOf<Tx>(
       for (;;) {
         monitor.checkLater();
         await delay(cluster.host.clock, OVERDUE_MS / 2, signal);
-        // Without this, nobody would be elected again once the topic is deleted.
+        // Create the outbox's topic again if it was deleted, because the group can elect nobody without it.
         await ensureTopic(cluster, name, TOPIC_CONFIGS, signal);
-        // The elected relay may run on a copy of the database, where it never sees our rows.
+        // The elected relay may run on a copy of the database, where it never sees our rows. So if rows wait and nothing has changed
+        // between two checks, this process takes over.
         const backlog: string | null = standing.isLeading ? null : await abortable(readBacklog(parts), signal);
         if (backlog !== null && backlog === before) {
           const text = "the elected relay of the outbox sends nothing, and may run on a copy of the database; taking over";
@@ -80,7 +84,10 @@ function candidateOf<Tx>(
   };
 }
 
-/** @returns a text that changes whenever a relay works on this database; null if no row waits */
+/**
+ * @returns the oldest waiting row's id and the relay table's row, as a text that changes whenever a relay makes progress on this database;
+ *   null if no row waits
+ */
 function readBacklog<Tx>({ ottla, sql }: RelayParts<Tx>): Promise<string | null> {
   return sql.timed(ottla.context.cluster.host.clock, DEFAULT_TIMEOUT_MS, async (tx) => {
     const [oldest] = await new OutboxRows(sql).next(tx, 1);

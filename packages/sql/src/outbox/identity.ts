@@ -7,13 +7,17 @@ import { describe, isCausedByWrites, isTransient } from "../sql/failures.ts";
 import { readRelayRow } from "./progress.ts";
 
 /**
- * How long a send waits for the lookup of our own identity. The send holds one connection and the lookup needs a second one, so with a full
- * pool the wait might never end.
+ * How long a send waits while the outbox looks up the identity of its own database. The send holds one connection and the lookup needs a
+ * second one, so with a full pool the wait might never end.
  */
 const MAX_WAIT_MS = 1_000;
 const MAX_ALIASES = 1_000;
 
-/** Notices a `tx` that writes to the outbox of another database or schema, where this outbox's relay would never see the row. */
+/**
+ * Notices a `tx` that writes to the outbox of another database or schema, where this outbox's relay would never see the row. It compares
+ * the "identity" that `tx` reports with the identity on the outbox's own connection. An identity is a text that differs between two outbox
+ * tables (`Syntax.identity` in dialects.ts).
+ */
 export class IdentityCheck<Tx> {
   readonly #cluster: Cluster;
   readonly #sql: Executor<Tx>;
@@ -21,7 +25,8 @@ export class IdentityCheck<Tx> {
   /** Parallel sends of a transaction share one check. */
   readonly #running = new WeakMap<object, Promise<void>>();
   /**
-   * Other identities that have proved to be the same database, because they have our relay's row. The nodes of a Galera cluster are such.
+   * Identities that differ from ours but have proved to be the same database, because their relay table has the same random name as ours.
+   * For example, each node of a Galera cluster has its own identity.
    */
   readonly #aliases = new BoundedMap<string, true>(MAX_ALIASES);
   #lookup: { readonly relayName: Promise<string | undefined>; readonly isInTime: Promise<boolean> } | null = null;
@@ -48,7 +53,8 @@ export class IdentityCheck<Tx> {
     const identity = await this.#identityIn(tx, names);
     if (identity === null) return;
     if (identity === sql.outboxIdentity || this.#aliases.has(identity)) return void this.#passed.add(tx as object);
-    // Our own identity is unknown at first, and a restart or a failover changes it.
+    // Our own identity is unknown at first, and a restart or a failover of the database changes it. So it is looked up again before a
+    // mismatch is reported.
     const { relayName, isInTime } = (this.#lookup ??= this.#lookUp());
     if (!(await isInTime)) return void relayName.then(() => this.#isForeign(identity) && this.#report(identity)).catch(() => {});
     if (!this.#isForeign(identity)) return;
@@ -85,7 +91,10 @@ export class IdentityCheck<Tx> {
     return { relayName, isInTime: isInTime.finally(cancel) };
   }
 
-  /** Reads the name in the relay's row. It is not read in Postgres, where a missing privilege would abort the transaction. */
+  /**
+   * Reads the outbox's random name from the relay table. In Postgres it returns undefined without reading, because a missing privilege
+   * would abort the transaction there.
+   */
   async #relayName(tx: Tx): Promise<string | undefined> {
     return this.#sql.syntax.failsAfterError ? undefined : (await readRelayRow(this.#sql, tx).catch(ignoreUnlessTransient))?.name;
   }
@@ -104,7 +113,10 @@ export class IdentityCheck<Tx> {
   }
 }
 
-/** Other errors of the check are ignored: the row is already inserted, and a transaction that has not awaited the send may have ended. */
+/**
+ * Rethrows a transient error of the identity check, and ignores any other error. The send's row is already inserted by then, and the check
+ * may have failed only because the application ended its transaction without awaiting the send.
+ */
 function ignoreUnlessTransient(error: unknown): null {
   if (isTransient(error)) throw error;
   return null;

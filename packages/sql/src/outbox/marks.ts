@@ -1,6 +1,6 @@
-// The application's transaction may end in the middle of a send that takes several statements. So such a send first places a mark, which a
-// rollback removes, and inserts its rows only while the mark exists. A mark must not disturb the application's transaction: it starts no
-// snapshot, and reads nothing that other transactions write.
+// The application's transaction may end in the middle of a send that takes several statements. So such a send first places a "mark": a
+// small write in that transaction, which a rollback removes. The send inserts its rows only while the mark exists. A mark must not disturb
+// the application's transaction: it starts no snapshot, and reads nothing that other transactions write.
 import { SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
 import { describe, hasCode, isDenied } from "../sql/failures.ts";
@@ -13,11 +13,14 @@ const NOT_AWAITED = "A transaction has committed without all records of an outbo
 const SETTINGS = 256n;
 
 export interface Mark {
-  /** Whether the mark was placed within a transaction. In Postgres this is always true, and `remove` finds out instead. */
+  /**
+   * Whether the mark was placed within a transaction. In Postgres it always resolves with true, and a missing transaction shows only when
+   * `remove` returns false.
+   */
   confirm(): Promise<boolean>;
   /** Returns the part of an INSERT that lists the rows, written so that nothing is inserted if the mark is gone. */
   guard(tuples: readonly string[]): string;
-  /** @returns false if the mark was gone, so that an INSERT may have inserted nothing without failing */
+  /** @returns false if the mark was already gone. In that case an earlier INSERT of the send may have inserted nothing without failing */
   remove(): Promise<boolean>;
 }
 
@@ -30,7 +33,10 @@ export function placeMark<Tx>(sql: Executor<Tx>, tx: Tx, token: bigint, nowMs: n
   return rowMark(sql, tx, -token, nowMs).catch((error: unknown) => (isDenied(error) ? probesOnly(sql, tx) : Promise.reject(error)));
 }
 
-/** In Postgres, the mark is a token in a setting that is local to the transaction. Outside a transaction, it disappears immediately. */
+/**
+ * In Postgres, the mark is a token in a setting that is local to the transaction. If no transaction is open, the token disappears as soon
+ * as it is set.
+ */
 async function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint): Promise<Mark> {
   const setting = `'ottla.sends_${id % SETTINGS}'`;
   const tokens = `coalesce(current_setting(${setting}, true), '')`;
@@ -48,8 +54,8 @@ async function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint): Promise<M
 }
 
 /**
- * In MySQL and SQLite, the mark is a parked row without a topic. If the transaction commits it and the rest of the send fails, the row
- * stays in the table, and is reported like any parked row.
+ * In MySQL and SQLite, the mark is a row of the outbox table that has no topic and is parked, so the relay skips it. If the transaction
+ * commits the mark and the rest of the send fails, the row stays in the table, and is reported like any parked row.
  */
 async function rowMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint, nowMs: number): Promise<Mark> {
   const isMysql = sql.adapter.dialect === "mysql";
@@ -95,7 +101,8 @@ async function isInMysqlTransaction(run: (sql: string) => Promise<unknown>): Pro
   } catch (error) {
     if (hasCode(error, /^1305$/)) return false;
     if (!hasCode(error, /^1295$/)) throw error;
-    // This driver prepares every statement, and MySQL cannot prepare a savepoint. So we use a statement that fails within a transaction.
+    // This driver prepares every statement, and MySQL cannot prepare a savepoint. So we test with another statement, which MySQL rejects if
+    // a transaction is open.
     return await run("set transaction read write").then(
       () => false,
       (refusal: unknown) => hasCode(refusal, /^1568$/) || Promise.reject(refusal),

@@ -3,7 +3,10 @@ import { delay, onAbort } from "@ottla/runtime";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { OutboxRows, type OutboxStatus } from "./rows.ts";
 
-/** A row that waits this long is reported. The time is longer than the session of a relay that has died, so a failover causes no report. */
+/**
+ * A row that waits this long is reported. With the default `transactionTimeoutMs`, a relay that has died is replaced much sooner, so a
+ * failover causes no report.
+ */
 export const OVERDUE_MS = 60_000;
 
 const GAUGES = [
@@ -12,7 +15,10 @@ const GAUGES = [
   ["ottla.outbox.age", "s", "The age of the oldest waiting row.", ({ oldestAgeMs }: OutboxStatus) => oldestAgeMs / 1000],
 ] as const;
 
-/** Reports rows that do not leave the outbox, even in a process that runs no relay. It stops when the client is closed. */
+/**
+ * Logs an error about rows that are parked or have waited too long, even in a process that runs no relay. It stops when the client is
+ * closed.
+ */
 export class Monitor<Tx> {
   readonly #client: ClientContext;
   readonly #sql: Executor<Tx>;
@@ -43,7 +49,7 @@ export class Monitor<Tx> {
     }
   }
 
-  /** Checks once a minute from now on, until the outbox is empty. */
+  /** Checks the outbox once a minute from now on, until the outbox is empty or a check fails. */
   checkLater(): void {
     this.#isCheckDue = true;
     if (this.#isWatching) return;

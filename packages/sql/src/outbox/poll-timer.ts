@@ -1,18 +1,22 @@
 import { type Clock, delay, onAbort } from "@ottla/runtime";
 
 /**
- * The first wait after a send, and after a poll that found rows. Both are short: a send in this process is usually committed within a
- * moment, and rows from other processes tend to be followed by more.
+ * The wait after the first poll that finds nothing, depending on what came before that poll: an `outbox.send` in this process, or a poll
+ * that found rows. Both waits are short: a send in this process is usually committed within a moment, and rows from other processes tend to
+ * be followed by more.
  */
 const AFTER_SEND_MS = 1;
 const AFTER_ROWS_MS = 8;
 /**
- * The fixed cost of a batch is about that of a hundred rows. So after a smaller batch that still suggests a steady load, the relay waits
- * for more rows to gather.
+ * The fixed cost of a batch is about the same as the cost of 100 rows. So after a batch of at least `fromRows` rows, which suggests a
+ * steady load, but fewer than `belowRows`, the relay waits `ms` for more rows to gather.
  */
 const LINGER = { fromRows: 4, belowRows: 100, ms: 15 };
 
-/** Decides when the relay polls: immediately after any activity, and then after waits that double up to the interval. */
+/**
+ * Decides when the relay polls the outbox table. After a send or a poll that found rows, the relay polls immediately, except for
+ * {@link LINGER}. While it finds nothing, its waits double up to the poll interval.
+ */
 export class PollTimer implements Disposable {
   readonly #clock: Clock;
   readonly #intervalMs: number;

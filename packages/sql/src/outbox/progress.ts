@@ -1,4 +1,5 @@
-// How far the relay has come, in the database and in the cluster (ADR 0028).
+// The relay records its progress twice: as a receipt in the outbox's own topic, and in the database's relay table. A new relay compares the
+// two to find out whether the last batch was sent but not yet deleted (ADR 0028).
 import type { Ottla, OutgoingRecord, Producer } from "@ottla/client";
 import { murmur2 } from "@ottla/protocol";
 import { asBuffer, hashOf, stallDeadline } from "@ottla/runtime";
@@ -13,11 +14,17 @@ const TAIL_GROWTH = 16;
 export interface Progress {
   /** How many batches were sent. */
   readonly batch: number;
-  /** A hash over the rows of all those batches. It tells apart two histories that have the same number of batches. */
+  /**
+   * A hash over the rows of all those batches. Unlike the count, it shows when a restored database has sent as many batches, but with other
+   * rows.
+   */
   readonly digest: string;
 }
 
-/** Written to the outbox's own topic in the transaction of each batch. */
+/**
+ * The record that proves that a batch was sent, with the ids of the batch's rows. It is written to the outbox's own topic, in the same
+ * Kafka transaction as the batch.
+ */
 export interface Receipt extends Progress {
   readonly ids: readonly string[];
 }
@@ -25,7 +32,7 @@ export interface Receipt extends Progress {
 export interface RelayRow extends Progress {
   /** The name of the outbox's topic, which is also its group id and its transactional id. */
   readonly name: string;
-  /** Identifies the relay that may change the tables. */
+  /** The random id of the active relay, which each relay writes when it takes over. Only that relay may delete or park rows. */
   readonly claim: string | null;
 }
 
@@ -57,9 +64,9 @@ export async function readRelayRow<Tx>(sql: Executor<Tx>, tx: Tx): Promise<Relay
 }
 
 /**
- * Fences all earlier relays, and reads their last receipt. It writes a record and reads up to that record, because the topic's readable end
- * may not yet include a transaction that is already committed.
- * @returns the receipt, and the offset of the record that it has written
+ * Fences all earlier relays, and reads the last receipt. The topic's last stable offset may still be below a receipt that is already
+ * committed. So this function writes a record of its own, and reads up to that record.
+ * @returns the receipt, and the offset of the record that this function has written
  */
 export async function fence(
   ottla: Ottla,
@@ -68,7 +75,7 @@ export async function fence(
   signal: AbortSignal,
 ): Promise<{ receipt: Receipt; offset: number }> {
   const { offset } = await producer.transaction((tx) => tx.send(topic, { partition: 0, key: "started", value: "" }), { signal });
-  // A broker that recognizes a retry as a duplicate may not report its offset. The relay then takes over again.
+  // A broker that recognizes a retry as a duplicate may not report its offset. The error makes the relay start over, with a new record.
   if (offset < 0) throw new Error(`the broker has not reported the offset of a record in topic "${topic}"`);
   for (let tail = TAIL_GROWTH; ; tail *= TAIL_GROWTH) {
     const text = await lastReceiptWithin(ottla, { topic, from: Math.max(0, offset - tail), until: offset }, signal);

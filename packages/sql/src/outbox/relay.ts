@@ -24,14 +24,18 @@ export interface RelayParts<Tx> {
   readonly ottla: Ottla;
   readonly sql: Executor<Tx>;
   /**
-   * The most rows of the next batch. Each failure halves it. That isolates a row that the cluster rejects, and also finds a batch size that
-   * a slow link can carry in time.
+   * The maximum number of rows in the next batch. After a failed batch it is half of that batch's rows. The halving isolates a row that the
+   * cluster rejects, and also finds a batch size that a slow link can carry in time.
    */
   limit: number;
   readonly settings: { readonly producer: ProducerOptions; readonly pollIntervalMs: number; readonly transactionTimeoutMs: number };
 }
 
-/** The active relay, until its first failure. It never retries a step itself: the next relay finds out which step remains (ADR 0028). */
+/**
+ * Sends the outbox's rows to their topics while this process is elected. If the cluster rejects rows, the relay tries smaller batches, and
+ * parks the rows at fault: it flags them in the table, so that polls skip them. Any other failure ends this relay without a retry, and the
+ * next relay finds out from the last receipt which step remains (ADR 0028).
+ */
 export class Relay<Tx> {
   readonly #parts: RelayParts<Tx>;
   readonly #name: string;
@@ -74,8 +78,8 @@ export class Relay<Tx> {
   }
 
   /**
-   * Claims the database first, and then fences the transactional id. So if this relay still has its claim afterwards, it has fenced every
-   * other relay that could send.
+   * Writes this relay's random id (its "claim") into the relay table first, and then fences the transactional id. Every relay keeps this
+   * order. So if the table still has this claim afterwards, this relay has fenced every other relay that could send.
    */
   async #takeOver(): Promise<void> {
     const { ottla, sql } = this.#parts;
@@ -114,10 +118,12 @@ export class Relay<Tx> {
       this.#receiptOffset = await this.#producer.transaction(
         async (tx) => {
           assert(tx instanceof OpenTransaction, "a transaction is not from this client");
-          // Another relay may have sent these rows while this one was frozen. The next takeover finds out from the last receipt.
+          // An expired transactional id fences nobody, so another relay may have sent these rows while this one was frozen. This relay
+          // therefore ends, and the next one finds out from the last receipt.
           if (tx.followsExpiry) throw new Error(`the transactional id "${this.#name}" has expired since the last batch`);
           for (const [topic, ofTopic] of groupBy(rows, (row) => row.topic)) void tx.sendAll(topic, ofTopic.map(recordOf));
-          // If anything fails, the transaction rejects with the first error, which names the topic at fault.
+          // The error of this send is dropped, because the transaction rejects anyway with the first error of any send, which names the
+          // topic at fault.
           const { offset } = await tx.send(this.#name, receiptRecord(receipt)).catch(() => ({ offset: Infinity }));
           if (offset <= this.#receiptOffset) throw new Error(`topic "${this.#name}" has lost records`);
           return offset;
@@ -133,7 +139,8 @@ export class Relay<Tx> {
   }
 
   /**
-   * Parks the rows that the cluster has rejected, if they can be identified. If rows are at fault, the transaction was never committed.
+   * Parks the rows that the cluster has rejected. If they cannot be identified yet, it parks nothing, and the next batch is smaller.
+   * Continuing cannot send a row twice, because a transaction with a rejected row was never committed.
    * @throws the error, unless rows are at fault
    */
   async #onRejected(rows: readonly OutboxRow[], error: unknown): Promise<void> {
@@ -155,8 +162,8 @@ export class Relay<Tx> {
   }
 
   /**
-   * @param rejection why the cluster has rejected the rows. It is null for rows that only wait behind a parked row, which may have been
-   * unparked since the poll
+   * @param rejection why the cluster has rejected the rows; null for rows that are only blocked by a parked row with the same key. That row
+   *   may have been unparked after the poll, so such rows are parked only if they are still blocked
    */
   #park(rows: readonly OutboxRow[], rejection: string | null): Promise<void> {
     return this.#locking(async (tx) => {

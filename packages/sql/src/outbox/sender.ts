@@ -24,12 +24,13 @@ const INSERT_BYTES = 1_000_000;
 
 export type AnyTopic = string | Topic<unknown, unknown>;
 export type AnyRecord = OutgoingRecord<unknown, unknown>;
-/** The rows of each statement. */
+/** The encoded records of a send, with one array of rows for each INSERT. */
 type Encoding = NewRow[][] | Promise<NewRow[][]>;
 
 /**
- * For each transaction, the last send with a mark that is in progress, whichever outbox it uses. A later send waits for it, so that it does
- * not overtake that send, or release the savepoint with which that send tests for a transaction.
+ * For each transaction, the latest unfinished send that uses a mark (see marks.ts), whichever outbox it goes to. A later send waits for
+ * that send. Otherwise the later send could insert its rows first, or release the savepoint with which the earlier send tests whether a
+ * transaction is open.
  */
 const markedSends = new WeakMap<object, Promise<void>>();
 
@@ -57,7 +58,8 @@ export class Sender<Tx> {
     const original = originalOf(given);
     const tx = Object(original) === original ? (adapter.resolve?.(original) ?? original) : original;
     const isTransaction = Object(tx) === tx && !records.includes(undefined as never) && this.#sql.isTransaction(tx);
-    // If the caller passed a stand-in (see `lend`), the transaction is certainly its own, even if its callback has lost the async context.
+    // `isCallerOutside` relies on the async context, which a callback can lose. It is not asked if the caller passed a stand-in for the
+    // transaction (see `lend` in lending.ts), because a stand-in works only while its transaction is open.
     if (isTransaction === false || (given === original && adapter.isCallerOutside?.() === true)) throw noTransactionError();
     this.monitor.checkLater();
     // The records are encoded before the wait for earlier sends, because the caller may reuse its buffers.
@@ -72,7 +74,10 @@ export class Sender<Tx> {
     });
   }
 
-  /** Rows that are already encoded are passed to the driver synchronously, and so before the caller's COMMIT or ROLLBACK. */
+  /**
+   * If the rows are already encoded and the adapter has no `lockChanges`, the first INSERT is passed to the driver synchronously, and so
+   * before the caller's COMMIT or ROLLBACK.
+   */
   async #insert(tx: Tx, topic: AnyTopic, encoding: Encoding, mark?: Mark): Promise<void> {
     const { adapter } = this.#sql;
     if (adapter.lockChanges !== undefined) await adapter.lockChanges(tx);
@@ -81,7 +86,8 @@ export class Sender<Tx> {
   }
 
   /**
-   * For a send of several steps in a transaction or savepoint that may end between them without our knowledge.
+   * Inserts the rows under a mark (see marks.ts). A send needs one if it takes several steps, and the application may end its transaction
+   * or savepoint between those steps without our knowledge.
    * @param isTransaction undefined if the server must confirm that the mark is part of a transaction
    */
   async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding, isTransaction: true | undefined): Promise<void> {
@@ -98,8 +104,8 @@ export class Sender<Tx> {
         throw error;
       });
       await this.#insert(tx, topic, rows, mark);
-      // The error is also logged. If another branch of a `Promise.all` has caused the rollback, the application sees only that branch's
-      // error.
+      // An error of `mark.remove` is logged as well as thrown. If another branch of a `Promise.all` has caused the rollback, the
+      // application sees only that branch's error, and would miss this one.
       const report = (error: unknown): never => {
         if (error instanceof SqlError) this.#client.cluster.logger.error({}, error.message);
         throw error;
@@ -164,7 +170,8 @@ export class Sender<Tx> {
       );
       return completeRecord(topic, record, key, value);
     } catch (cause) {
-      // This code tells a consumer that the registry has timed out, so that it does not blame the record that it is processing.
+      // If the send runs in a consumer's callback, the error code REGISTRY_TIMEOUT keeps the consumer from blaming the record that it is
+      // processing.
       throw signal.aborted ? Object.assign(new Error(messageOf(cause), { cause }), { code: "REGISTRY_TIMEOUT" }) : cause;
     } finally {
       cancel();
