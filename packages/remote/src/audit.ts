@@ -9,7 +9,7 @@ import { logPrefix, PACKS } from "./keys.ts";
 import { unionOf } from "./ranges.ts";
 
 const PARTITIONS_AT_ONCE = 4;
-/** A download counts as at least this much, which limits the requests for small extents. */
+/** Each download uses up at least this much of `sampleBytes`, so that a log of small extents does not cause very many requests. */
 const MIN_SAMPLE_BYTES = 1024 * 1024;
 const CHANCE_STEPS = 2 ** 30;
 

@@ -2,7 +2,10 @@ import { type ByteRange, type ObjectStore, ObjectStoreError } from "@ottla/host"
 import { crc32c, type pb } from "@ottla/protocol";
 import { DamagedObjectError } from "./errors.ts";
 
-/** Returns the verified bytes of a blob, from a store or a cache. A missing reference is an empty blob. */
+/**
+ * Returns the bytes of a blob (a range of an object) after verifying their checksum. They come from a store or a cache. If `blob` is
+ * undefined, the result is empty.
+ */
 export type BlobReader = (blob: pb.BlobRef | undefined) => Promise<Uint8Array>;
 
 type Source = Pick<ObjectStore, "url" | "get">;

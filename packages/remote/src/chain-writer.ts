@@ -9,8 +9,8 @@ import { continuesLog, readExtent, type SourceLog } from "./source-log.ts";
 import type { ObjectWriter } from "./object-writer.ts";
 
 /**
- * Once a manifest lists this many extents of one level, the older ones move into a page. With a small object size, as in tests, the limit
- * is lower.
+ * Once a manifest lists this many extents of one level, the older extents move into a page (see extents.ts). With a small object size, as
+ * in tests, the limit is lower.
  */
 const MAX_FANOUT = 64;
 const MIN_FANOUT = 4;
@@ -77,15 +77,16 @@ export class ChainWriter {
   }
 
   /**
-   * Whether compaction has removed tombstones or markers that were never uploaded, so that the chain would keep deleted keys. The log
-   * forgets its gaps below the same offset. So this is also true if the chain has a transaction that has been open since before that
-   * offset, because that transaction can no longer be compared with the log.
+   * Whether the chain must be uploaded again from the start, because compaction has removed tombstones or markers that were never uploaded.
+   * The chain would otherwise keep deleted keys.
+   * It is also true if a transaction has been open in the chain since before the log's `tombstonesRemovedTo`. Below that offset the log no
+   * longer knows which offsets it has given up, so the transaction cannot be compared with the log.
    */
   get hasMissedTombstones(): boolean {
     return this.#context.log.tombstonesRemovedTo > Math.max(this.stableOffset, this.#tombstonesRemovedTo);
   }
 
-  /** Begins again at the start offset. */
+  /** Empties the chain, so that the upload begins again at the remote log's start offset. */
   clear(): void {
     this.#extents = [];
     this.#endOffset = this.#context.startOffset;
@@ -134,8 +135,8 @@ export class ChainWriter {
   }
 
   /**
-   * Writes the last extents again, so that the batches of some open transactions need no marker. As in a compaction, a committed batch is
-   * no longer transactional, and an empty batch replaces an aborted one.
+   * Ends the open transactions `settled` without markers, by writing again the extents that have their batches. As in a compaction, a
+   * committed batch becomes a batch that is not transactional, and an aborted batch is replaced by an empty batch.
    * @returns the offsets that were emptied because their outcome is unknown
    */
   async settleTransactions(
@@ -167,8 +168,8 @@ export class ChainWriter {
   }
 
   /**
-   * Forgets the open transactions of all producers that are not in `transactions`. Their markers were lost, so they would hold back the
-   * stable offset forever.
+   * Forgets the chain's open transactions, except those of the producers in `transactions`. The leader knows that the other transactions
+   * have ended, so their markers must have been lost. Left open, they would hold back the stable offset forever.
    */
   keepOpen(transactions: readonly pb.OpenTransaction[]): void {
     const producerIds = new Set(transactions.map(({ producerId }) => producerId));
@@ -199,7 +200,10 @@ export class ChainWriter {
     await this.#add(merged);
   }
 
-  /** Moves older extents into pages, so that the chain's size grows only with the logarithm of the log's. */
+  /**
+   * Returns the finished chain. Older extents are moved into pages first, so that the chain grows only with the logarithm of the log's
+   * size.
+   */
   async finish(): Promise<pb.ExtentChain> {
     const { objects, prefix } = this.#context;
     for (let level = 0; level <= (this.#extents[0]?.level ?? -1); level++) {

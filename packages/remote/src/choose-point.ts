@@ -55,7 +55,7 @@ function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint
   let firstLater: ListedPoint | undefined;
   /** Of the points so far that are not after `untilMs`, the one with the latest time. */
   let latest: { readonly point: ListedPoint; readonly ms: number } | undefined;
-  // Copying a store gives its objects new times. So the store's times are trusted only from the first point on whose two times agree.
+  // Copying a store gives its objects new times. So the store's times are ignored until we reach a point whose two times agree.
   let hasOriginalTimes = false;
   for (const point of points) {
     const { timeMs, modifiedMs = Infinity } = point;
@@ -69,7 +69,8 @@ function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint
         "AMBIGUOUS_TIME",
         `Cannot tell whether restore point ${point.barrier} is from before ${isoTime(untilMs)}: it has the time ${isoTime(timeMs)}, but was stored at ${isoTime(storedMs)}, because it was copied or a clock was wrong; see ottla backup list, and choose one with --point`,
       );
-    // If a point was stored before its own time, the controller's clock was ahead. Its own time then says nothing about the later points.
+    // If a point was stored before its own time, the controller's clock was ahead. So the store's time is used to decide whether the point,
+    // and with it all later points, came after `untilMs`.
     if (Math.min(storedMs, modifiedMs + AGREEMENT_MS) > untilMs) firstLater ??= point;
     if (Math.max(timeMs, storedMs) > untilMs) continue;
     if (firstLater !== undefined) throw ambiguous(untilMs, firstLater, point);

@@ -20,8 +20,8 @@ export interface Claim {
 }
 
 /**
- * An owner object tells copies of one cluster apart, such as nodes started from a disk snapshot. Each active controller writes a new owner
- * object, whose id an earlier copy cannot know.
+ * An owner object says which copy of a cluster uses the store. Copies, such as nodes started from a disk snapshot, have the same cluster
+ * id, so the claim cannot tell them apart. Each active controller writes a new owner object, whose id a copy made earlier cannot know.
  */
 export interface Owner {
   readonly number: number;
@@ -34,8 +34,8 @@ export interface Owner {
 }
 
 /**
- * A copy of the cluster writes a rival object when it finds an owner object that it does not know. The rival object has the id of that
- * copy's own last owner object.
+ * A copy of the cluster writes a rival object when it finds an owner object that it does not know. The rival object tells the owner to
+ * delete nothing until an operator has taken the store over. Its id is the id of the writer's own last owner object.
  */
 export type Rival = Pick<Owner, "number" | "id">;
 
@@ -47,7 +47,7 @@ export interface Ownership {
   readonly rivals: Listed<Rival>[];
 }
 
-/** A hash of remote.storage.url. The whole setting counts, because the options of a URL name the server. */
+/** A hash of remote.storage.url, called the store's "place". The URL's options are hashed too, because they may name the server. */
 export function placeOf(url: string): number {
   return crc32c(new TextEncoder().encode(url));
 }

@@ -1,8 +1,11 @@
 // Deletes expired restore points, and the objects that no remaining point needs (ADR 0026; B10 and B11 in docs/internals/invariants.md).
-// The oldest point that is kept is called the floor, and it is the only point that is read. That is enough for two reasons: a manifest
-// never gets back a reference that it has dropped, and every object that is committed after the floor has a generation of at least the
-// floor's barrier. So an object that one floor does not need is not needed by any later floor. A collection may therefore be interrupted
-// anywhere, or run at the same time as another collection.
+// The oldest point that is kept is called the floor. An object is deleted if its generation (the barrier number in its key) is below the
+// floor's number, and the floor does not refer to it. The later points need not be read, for two reasons:
+// - Every object that is committed after the floor has a generation of at least the floor's number.
+// - A partition's manifests do not refer again to an object that they have dropped. The exception is a lost manifest that is replaced by an
+//   earlier manifest, and then the controllers' `minFloor` keeps the points in between from becoming the floor.
+// So an object that is deleted for one floor is not needed by any later floor. A collection may therefore be interrupted anywhere, or run
+// at the same time as another collection.
 
 import { type Codecs, forEachConcurrently, type ObjectStore } from "@ottla/host";
 import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
@@ -91,7 +94,8 @@ export function removePointsBefore(store: ObjectStore, floor: number, signal: Ab
 }
 
 /**
- * Deletes the objects that are older than the floor, and that it does not need. The points before it must be gone.
+ * Deletes the objects of generations before the floor that the floor does not need. Delete the restore points before the floor first.
+ * @param barrier the number of the floor
  * @returns null, and deletes nothing, unless the floor and all its manifests and pages can be read
  * @throws ObjectStoreError, or the signal's reason
  */

@@ -15,9 +15,11 @@ export interface StoredBatch {
   readonly bytes: Uint8Array;
 }
 
-/** The batches of a restore point's partition that have committed records at or above the offset `from`, one extent at a time. Their CRCs
- * are not checked.
- * @throws ObjectStoreError, DamagedObjectError; Error if offsets are missing */
+/**
+ * Yields, one extent at a time, the batches of a restore point's partition that have committed records at or above the offset `from`. The
+ * CRCs of the individual batches are not checked.
+ * @throws ObjectStoreError, DamagedObjectError; BackupError if offsets are missing
+ */
 export async function* committedBatches(
   read: BlobReader,
   partition: pb.PointPartition,
@@ -29,7 +31,7 @@ export async function* committedBatches(
   const { log } = await readManifest(read, partition.upload);
   const committed = new Set(cut.transactions.filter((open) => isCommitted(cut, open)).map(({ producerId }) => producerId));
   const unfinished = log.open.filter(({ producerId }) => !committed.has(producerId)).map((open) => ({ ...open, endOffset: Infinity }));
-  // The search for aborted transactions passes the same pages for each extent.
+  // The search for aborted transactions reads the same pages again for each extent, so its reads are cached.
   const readCached = cached(read);
 
   let nextOffset = from;

@@ -1,4 +1,4 @@
-// What a manifest says about batches, and about the extents in a page.
+// Builds the extents that a manifest lists: an extent that describes record batches, or an extent that sums up a page of other extents.
 
 import { assert, batches, type pb, readEndMarker } from "@ottla/protocol";
 
@@ -60,7 +60,7 @@ export function describeExtent(bytes: Uint8Array, range: ExtentRange, lastEpoch:
   return { bytes, extent, aborted, openAtEnd: [...open.values()] };
 }
 
-/** The transactions that are open before an offset of an extent. */
+/** The transactions that are open just before `offset`, which lies within the extent. */
 export function openAt({ extent, bytes }: Pick<NewExtent, "extent" | "bytes">, offset: number): pb.TransactionStart[] {
   const next = [...batches(bytes)].find(({ header }) => header.lastOffset >= offset);
   const before = next === undefined ? bytes : bytes.subarray(0, next.bytes.byteOffset - bytes.byteOffset);

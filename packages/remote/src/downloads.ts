@@ -7,10 +7,10 @@ export interface DownloadedExtent {
   readonly bytes: Uint8Array;
 }
 
-/** Downloads extents ahead of the logs to which they will be written. All logs share one memory limit. */
+/** Downloads extents in advance, while the caller is still handling earlier extents. All callers share one memory limit. */
 export class Downloads {
   #freeBytes: number;
-  /** A request counts as at least this much, which limits their number. */
+  /** Each request counts as at least this many bytes of the memory limit, which bounds the number of requests in flight. */
   readonly #minCost: number;
   readonly #waiting = new Fifo<() => void>();
 
@@ -24,7 +24,7 @@ export class Downloads {
     const ahead: { readonly extent: pb.Extent; readonly bytes: Promise<Uint8Array> }[] = [];
     try {
       for await (const extent of extents) {
-        // A log waits for memory only while it holds none, so logs cannot block each other.
+        // A caller waits for memory only after it has released all its own extents, so callers cannot deadlock.
         while (ahead.length > 0 && this.#freeBytes <= 0) yield* this.#handOver(ahead);
         while (this.#freeBytes <= 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
         this.#freeBytes -= Math.max(this.#minCost, extent.sizeBytes);

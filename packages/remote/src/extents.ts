@@ -1,5 +1,6 @@
-// Searches in the extents of a manifest. They form a tree: an extent above level 0 is a page of others, and is read only if the search
-// needs it. Extents that end at or below the log's start offset may be deleted, so every search has a lower bound.
+// Searches in the extents of a manifest. The extents form a tree. An extent of level 0 refers to record batches. An extent of a higher
+// level refers to a "page", a stored list of other extents, which is read only if the search needs it. The objects of extents that end at
+// or below the log's start offset may have been deleted, so every search has a lower bound.
 
 import { batches, isRecoveredMarker, pb } from "@ottla/protocol";
 import { type BlobReader, unlessLost } from "./blobs.ts";
@@ -22,8 +23,10 @@ export async function readPage(read: BlobReader, page: pb.Extent): Promise<pb.Ex
   return pb.ExtentPage.decode(await read(page.blob)).extents;
 }
 
-/** The extents of level 0 that end above `from`, in order.
- * @param mayMatch skips an extent or a whole page */
+/**
+ * The extents of level 0 that end above `from`, in order.
+ * @param mayMatch returns false for an extent, or a whole page, that should be skipped
+ */
 export async function* extentsFrom(
   read: BlobReader,
   extents: readonly pb.Extent[],
@@ -38,7 +41,8 @@ export async function* extentsFrom(
 }
 
 /**
- * Whether some of these offsets were given up before their upload. It is also true if their objects are lost, because then we cannot tell.
+ * Whether the uploaded batches lack some of these offsets, because an operator gave the offsets up after damage. It is also true if the
+ * objects are lost, because then we cannot tell.
  */
 export async function hasGivenUp(read: BlobReader, extents: readonly pb.Extent[], { from, until }: pb.OffsetRange): Promise<boolean> {
   const isWhole = async (): Promise<boolean> => {
@@ -65,7 +69,7 @@ export async function sizeFrom(read: BlobReader, extents: readonly pb.Extent[], 
   return bytes;
 }
 
-/** The aborted transactions with records from `from` to `until` (exclusive), which must not be above the stable offset of the extents. */
+/** The aborted transactions with records from `from` to `until` (exclusive). `until` must not be above the stable offset of the extents. */
 export async function abortedWithin(
   read: BlobReader,
   extents: readonly pb.Extent[],
@@ -79,7 +83,7 @@ export async function abortedWithin(
   return found;
 }
 
-/** Every blob that a remote log needs from the offset `from` on, with its manifest and its replacement. */
+/** Every blob that a remote log needs from the offset `from` on, including the manifest itself and the blobs of its `replacement` chain. */
 export async function* blobsOfUpload(
   read: BlobReader,
   upload: pb.RemoteUpload | undefined,

@@ -1,5 +1,5 @@
-// Finds a topic among the restore points without reading them all. The points that have one topic are consecutive, so once a sample has
-// hit one of them, bisection finds the last. Only a name that no point has makes the search read every point.
+// Finds a topic among the restore points, usually without reading them all. The points that contain a given topic are consecutive, so once
+// a sample has hit one of them, bisection finds the last. The search may read every point if no point has the name, or very few do.
 
 import { type Codecs, forEachConcurrently, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import { mirrorSettings, uuidFromBytes } from "@ottla/protocol";

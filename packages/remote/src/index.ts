@@ -1,4 +1,14 @@
-// What backups and tiered topics keep in an object store, and how it is written and read.
+// What backups and tiered topics keep in an object store, and how it is written and read. docs/internals/formats/remote-storage.md
+// describes the format. The files of this package use these terms:
+// - A "remote log" is what has been uploaded of one partition.
+// - A "blob" is a range of bytes in an object, with a checksum.
+// - An "extent" describes a range of offsets, and refers to the blob with their record batches.
+// - A "page" is a blob with a list of older extents. An extent above level 0 refers to a page instead of batches.
+// - A "chain" is the list of a remote log's extents, in order of offset. A "manifest" is the blob that holds the chain.
+// - A "barrier" is the numbered entry in the controllers' log that begins an attempt to make a restore point. The point gets that number.
+// - A "cut" is the start and end offset of a partition in a restore point.
+// - The "generation" of an object is the newest barrier that its uploader knew. It is part of the object's key.
+// - A "collection" deletes expired restore points and their objects. The oldest point that it keeps is the "floor".
 
 export { audit, type AuditFinding } from "./audit.ts";
 export { type BlobReader, blobReader, isLost, unlessLost } from "./blobs.ts";

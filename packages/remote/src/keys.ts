@@ -5,9 +5,9 @@ import { type Uuid, uuidFromBytes } from "@ottla/protocol";
 
 export const CLAIMS = "claims/";
 export const POINTS = "points/";
-/** Objects of one partition. */
+/** The prefix of the objects that belong to a single partition. */
 export const LOGS = "logs/";
-/** Objects that partitions share. */
+/** The prefix of "packs": objects in which many partitions keep their small extents and their manifests. */
 export const PACKS = "packs/";
 
 /** Numbers are padded with zeros, because a store sorts keys as text. */

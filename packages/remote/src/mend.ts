@@ -6,7 +6,7 @@ import { describeExtent, describePage, type ExtentRange, type NewExtent } from "
 import { readPage } from "./extents.ts";
 import { covers, overlaps, type Ranges, unionOf } from "./ranges.ts";
 
-/** Another copy of a partition's newest records. */
+/** The leader's local log, from which lost extents are uploaded again. It may have only the partition's newest records. */
 export interface LocalCopy {
   readonly startOffset: number;
   /** The leader epoch at `startOffset`. */
@@ -21,7 +21,7 @@ export interface MendOptions {
   readonly read: BlobReader;
   /** The start offset of the remote log. */
   readonly startOffset: number;
-  /** Only the extents that overlap these offsets are read and checked. */
+  /** The offsets that may be damaged. Only the extents that overlap these offsets are read and checked. */
   readonly suspect: Ranges;
   /**
    * The offsets whose loss an operator has accepted. A lost extent that lies within them is dropped if `copy` does not have its records.
@@ -37,7 +37,7 @@ export interface MendOptions {
 export interface Mended {
   readonly chain: pb.ExtentChain;
   readonly isChanged: boolean;
-  /** The suspect offsets below this one were read. */
+  /** The suspect offsets below this offset were read. It is Infinity unless `maxExtents` stopped the reading. */
   readonly examinedTo: number;
   /** The offsets that cannot be read and were not replaced. The chain still refers to their objects, which may come back. */
   readonly lost: pb.OffsetRange[];
@@ -57,7 +57,7 @@ export function abortedText(abortedFrom: readonly number[]): string {
   return abortedFrom.length === 0 ? "" : `; the transactions that began at offsets ${abortedFrom.join(", ")} are presumed aborted`;
 }
 
-/** Stores an extent that is not empty with the list of its aborted transactions. */
+/** Stores the batches of an extent, and the list of its aborted transactions if there are any. The extent must have batches. */
 export async function writeExtent({ bytes, extent, aborted }: NewExtent, write: MendOptions["write"]): Promise<pb.Extent> {
   const blobs = aborted.length === 0 ? [bytes] : [bytes, pb.AbortedTransactions.encode({ transactions: aborted })];
   const [blob, abortedBlob] = await write(blobs);
@@ -72,7 +72,7 @@ class Mender {
   readonly #abortedFrom: number[] = [];
   #examinedCount = 0;
   #examinedTo = Infinity;
-  /** Where the last replacement ends. */
+  /** The end offset of the last extent that was replaced, and the transactions that are open there. */
   #replacedTo: Pick<pb.ExtentChain, "endOffset" | "open"> | null = null;
 
   constructor(chain: pb.ExtentChain, options: MendOptions) {
@@ -130,8 +130,9 @@ class Mender {
       return null;
     }
     const extents: pb.Extent[] = [];
-    // If the copy starts within the extent, the offsets before its start are deleted, and their markers cannot be read anywhere. The
-    // transactions that were open before the extent are then ignored, because their earlier records are deleted too.
+    // If the copy starts within the extent and no records are lacking, the offsets before the copy's start have been deleted from the
+    // partition, and the markers among them cannot be read anywhere. The transactions that were open before the extent are then ignored,
+    // because their earlier records have been deleted too.
     const openBefore = !lacksRecords && copyFrom > lost.baseOffset ? [] : await this.#openBefore(lost);
     let end = { endOffset: lost.baseOffset, open: openBefore };
     const add = async (next: NewExtent): Promise<void> => {
@@ -162,7 +163,8 @@ class Mender {
     const after = await this.#startAfter(lost);
     const goesOn = ({ producerId, firstOffset }: pb.TransactionStart): boolean => {
       const next = after.open.find((each) => each.producerId === producerId)?.firstOffset ?? Infinity;
-      // The copy cannot know of a transaction's records before its own start.
+      // The copy cannot know of a transaction's records before the copy's start offset, so the chain may have an earlier first offset for
+      // the same transaction.
       return next === firstOffset || (next < copy.startOffset && !atStart.some((each) => each.firstOffset === next));
     };
     const isFollowed = after.baseOffset === lost.endOffset && lost.endOffset < this.#chain.endOffset;
@@ -200,10 +202,10 @@ class Mender {
 type ExtentStart = Pick<pb.Extent, "baseOffset" | "open">;
 
 /**
- * Makes an extent without records for offsets that were given up (B18). The markers of transactions that began earlier were among these
- * offsets, so the extent gets new markers. Otherwise a producer's next marker would end two transactions. A transaction gets a commit
- * marker only if the manifest proves that it was not aborted.
- * @param after the first offset from the end of `lost` on at which the open transactions are known
+ * Makes an extent without records for offsets that were given up (B18). If a transaction that began earlier had its marker among these
+ * offsets, the extent gets a new marker for it. Otherwise the producer's next marker would end two transactions. The new marker is a commit
+ * marker only if the manifest proves that the transaction was not aborted.
+ * @param after the first offset at or after the end of `lost` whose open transactions are known, and those transactions
  */
 function gapIn(lost: pb.Extent, range: ExtentRange, after: ExtentStart, epoch: number): NewExtent {
   const { from, until } = range;

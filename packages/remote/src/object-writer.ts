@@ -2,13 +2,13 @@ import type { ObjectStore, Random } from "@ottla/host";
 import { crc32c, pb } from "@ottla/protocol";
 import { newDataKey, PACKS } from "./keys.ts";
 
-/** With the object size, this bounds the memory of uploads. */
+/** The most objects that are uploaded at once. This number times the object size is about the memory that those requests hold. */
 const PUTS_AT_ONCE = 4;
 
 export interface ObjectWriterOptions {
   readonly store: ObjectStore;
   readonly random: Random;
-  /** The newest barrier that this broker knows. */
+  /** The number of the newest barrier that this broker knows. It becomes part of each key, and tells a collection how old the object is. */
   readonly generation: number;
   readonly objectBytes: number;
   readonly signal: AbortSignal;

@@ -1,6 +1,9 @@
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 
-/** Whether a transaction that is open at a cut was committed before the barrier. Every other one counts as aborted. */
+/**
+ * Whether a transaction that is open at the end of a partition in a restore point (its cut) had already been committed by the controllers
+ * when the point began. Every other open transaction counts as aborted.
+ */
 export type IsCommitted = (cut: Pick<pb.PartitionCut, "topicId" | "partition">, open: pb.OpenTransaction) => boolean;
 
 /** The outcomes of the transactions that were decided at a restore point, but whose markers were not yet written to all partitions. */

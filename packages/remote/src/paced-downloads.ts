@@ -3,9 +3,9 @@ import { type BlobReader, blobReader } from "./blobs.ts";
 
 /** A blob of at most this size, such as a manifest, is requested immediately. No request for a larger blob asks for less. */
 const MIN_REQUEST_BYTES = 64 * 1024;
-/** A store limits the rate of each connection, so the window is spread over this many requests. */
+/** A store limits the rate of each connection, so the window (the bytes that may be in flight) is spread over this many requests. */
 const REQUESTS_PER_WINDOW = 16;
-/** While the window is full, at least this much time passes before one more request is sent, in case the requests in flight hang. */
+/** If the window is full and no response arrives for at least this long, one more request is sent, in case the requests in flight hang. */
 const MIN_BLOCKED_MS = 1000;
 
 interface Download {
@@ -23,8 +23,9 @@ interface Download {
 }
 
 /**
- * Downloads blobs in ranges, and asks for no more at once than the link to the store carries in a moment (ADR 0031). So on a slow link the
- * blobs arrive one after the other, and a blob that a reader waits for overtakes those that are read ahead. The callers bound the memory.
+ * Downloads blobs in ranges, and limits the bytes in flight to what the link to the store can deliver in a short time (ADR 0031). So on a
+ * slow link the blobs arrive one after the other, and a blob that a reader waits for overtakes the blobs that are read ahead. This class
+ * has no memory limit, so its callers need one.
  */
 export class PacedDownloads {
   readonly #store: ObjectStore;

@@ -69,7 +69,8 @@ export async function readPoint(store: ObjectStore, codecs: Codecs, name: PointN
 }
 
 async function decode(codecs: Codecs, body: Uint8Array): Promise<pb.RestorePoint> {
-  // The limit on list items grows with the compressed size. No two facts are equal, so each takes more than a byte even when compressed.
+  // The decoder's usual limit on list items is too low for a large point, so one more item is allowed for each compressed byte. That is
+  // enough, because no two facts are equal, and so each fact takes more than a byte even when compressed.
   return pb.RestorePoint.decodeLarge(await codecs.decompress("gzip", body, MAX_POINT_BYTES), limits.listItems + body.length);
 }
 

@@ -24,8 +24,9 @@ export interface MissingOffsets {
 }
 
 /**
- * A view of a damaged backup in which all that is left can be read: offsets whose objects are lost have no records. The new manifests and
- * pages are only in memory, and the backup is not changed. To find what is lost, it downloads every record once.
+ * A view of a damaged backup that can be read without errors, because the offsets whose objects are lost appear to have no records. The new
+ * manifests and pages of the view exist only in memory, and the backup is not changed. To find what is lost, the salvage downloads the
+ * records once.
  */
 export class Salvage {
   /** A read-only view of the backup's store that also has the new manifests and pages, which exist only in memory. */
@@ -35,7 +36,7 @@ export class Salvage {
   readonly #random: Random;
   readonly #signal: AbortSignal;
 
-  /** @param afterBarrier only later restore points replace a lost manifest */
+  /** @param afterBarrier a lost manifest is replaced only from restore points with a higher number */
   constructor(
     source: ObjectStore,
     { codecs, random }: { readonly codecs: Codecs; readonly random: Random },
@@ -89,8 +90,10 @@ export class Salvage {
     };
   }
 
-  /** @param neededFrom the extents that end before it are left as they are
-   * @throws ObjectStoreError if the store fails */
+  /**
+   * @param neededFrom the extents that end at or below this offset are neither read nor changed
+   * @throws ObjectStoreError if the store fails
+   */
   async partition(
     topicId: Uuid,
     partition: number,

@@ -15,8 +15,8 @@ export interface SourceLog {
 }
 
 /**
- * Whether a log has the same history as uploaded records that end at `endOffset`, as far as it can tell. They differ only after committed
- * records were lost, as in an unclean election.
+ * Whether the log has the uploaded records, judged by the leader epoch of the last uploaded offset. If the log has already deleted that
+ * offset, or the epoch is unknown, the answer is yes. The answer is no only after committed records were lost, as in an unclean election.
  */
 export function continuesLog(uploaded: Pick<pb.RemoteUpload, "endOffset" | "lastEpoch"> | undefined, log: SourceLog): boolean {
   if (uploaded === undefined) return true;
@@ -25,9 +25,12 @@ export function continuesLog(uploaded: Pick<pb.RemoteUpload, "endOffset" | "last
   return endOffset <= log.startOffset || lastEpoch < 0 || log.epochAt(endOffset - 1) === lastEpoch;
 }
 
-/** Reads about `maxBytes` from the start of a range. Offsets below the log's start are left without batches.
+/**
+ * Reads about `maxBytes` from the start of a range. If the range begins below the log's start, the extent covers those offsets too, but has
+ * no batches for them.
  * @returns null if no batch ends within the range
- * @throws the errors of the log */
+ * @throws the errors of the log
+ */
 export async function readExtent(log: SourceLog, range: ExtentRange, maxBytes: number, nowMs: number): Promise<NewExtent | null> {
   const parts: Uint8Array[] = [];
   let at = Math.min(range.until, Math.max(range.from, log.startOffset));

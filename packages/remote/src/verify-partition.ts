@@ -21,7 +21,7 @@ type Range = Pick<Fault, "baseOffset" | "endOffset">;
 
 export interface PartitionVerifierOptions {
   readonly read: BlobReader;
-  /** Bounds the extents in memory, among all partitions. */
+  /** Limits how many extents are in memory at once. All partitions share it. */
   readonly downloads: Limiter;
   readonly onRead: (records: number, bytes: number) => void;
 }
@@ -35,7 +35,8 @@ export function reasonOf(error: unknown): string {
 }
 
 /**
- * Verifies one partition in one restore point after the other, oldest first. Extents that the previous point also had are not read again.
+ * Verifies one partition in a series of restore points. Call `verify` for each point, oldest first. Extents that the previous point also
+ * had are not read again.
  */
 export class PartitionVerifier {
   readonly #options: PartitionVerifierOptions;

@@ -5,7 +5,10 @@ import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import { isReached, remoteStartOffset, type UploadGoal } from "./partition-upload.ts";
 
-/** The controllers are told this often what the cuts wait for. */
+/**
+ * How often the broker tells the controllers what its cuts are waiting for. It is also the time within which the high watermarks must reach
+ * the cuts, or the barrier is abandoned.
+ */
 const REPORT_EVERY_MS = 5000;
 
 export interface CutsOptions {
@@ -23,8 +26,9 @@ export function obstacle(partition: { readonly topicId: Uuid; readonly index: nu
 }
 
 /**
- * This broker's part of one restore point. A "cut" is the start and end offset that a log had at the barrier. This class keeps the cuts of
- * the logs that the broker led then, until their records are uploaded (ADR 0026).
+ * This broker's part of one restore point. A "barrier" is the entry in the controllers' log that begins an attempt to make a restore point.
+ * A "cut" is the start and end offset that a log had when this broker applied that entry. This class keeps the cuts of the logs that the
+ * broker led then, until their records are uploaded (ADR 0026).
  */
 export class Cuts {
   readonly barrier: number;
@@ -33,15 +37,15 @@ export class Cuts {
   /** Deletions that wait for an upload. */
   readonly #waiting = new Set<() => void>();
   /**
-   * The partitions in which a deletion has had to wait. They are uploaded first. Otherwise regular deletions could prevent every restore
-   * point.
+   * The partitions in which a deletion of records has had to wait for an upload. These partitions are uploaded first, because a deletion
+   * that waits too long abandons the barrier. Otherwise regular deletions could prevent every restore point.
    */
   readonly urgent = new Set<Leader>();
   #timer: Timer | null = null;
 
   /**
-   * Must be called in the same turn of the event loop in which the barrier is applied, so that no marker that was decided after the barrier
-   * is written before the cuts are taken (B3).
+   * Must be called in the same turn of the event loop in which the barrier is applied. Otherwise a cut could include the marker of a
+   * transaction that was decided after the barrier (B3).
    */
   constructor(options: CutsOptions, barrier: number) {
     const { image, nodeId, partitions } = options;
@@ -52,13 +56,14 @@ export class Cuts {
       for (const { leader: leaderId, partition, leaderEpoch } of topic.partitions) {
         if (leaderId !== nodeId) continue;
         const { leader, whyNotLeading = null } = partitions.get(topic.id, partition) ?? {};
-        // A new leader's log may lack the markers of transactions that have ended long ago.
+        // A new leader's log may lack the markers of transactions that ended long ago, and a cut would list those transactions as open. So
+        // there is no cut until the controllers have answered the leader's question about those transactions.
         if (leader?.epoch !== leaderEpoch || leader.inheritedTransactions.isAwaitingReply || !leader.replica.producers.matchesLog) {
           const reason = `its leader, broker ${nodeId}, is not ready${whyNotLeading === null ? "" : `: ${whyNotLeading}`}`;
           this.giveUp(obstacle({ topicId: topic.id, index: partition }, reason));
           return;
         }
-        // A restore would have to guess the outcome.
+        // There is no cut while a transaction is in doubt, because a restore would have to guess whether the transaction was committed.
         if (leader.inheritedTransactions.hasInDoubt) {
           this.giveUp(
             obstacle({ topicId: topic.id, index: partition }, "it has a transaction in doubt (see ottla transaction list --in-doubt)"),
@@ -66,7 +71,9 @@ export class Cuts {
           return;
         }
         const { log, producers } = leader.replica;
-        // If all records of a decided transaction are in a gap, the cut would not list the transaction, and a restore would abort it.
+        // An "unseen gap" is a range of damaged offsets whose batches the producer state has never seen. If all records of a decided
+        // transaction are in such a gap, the cut would not list the transaction, and a restore would abort it. So there is no cut until the
+        // transaction's markers are written.
         if (producers.unseenGapAfter(-1) !== undefined && [...image.markers.keys()].some((id) => producers.mayHaveUnseenRecords(id))) {
           this.giveUp(obstacle({ topicId: topic.id, index: partition }, "its damaged offsets may hold a transaction that is ending"));
           return;
@@ -87,7 +94,7 @@ export class Cuts {
     return this.#timer !== null;
   }
 
-  /** Whether all cuts are below their high watermarks. */
+  /** Whether the high watermark of every partition has reached the end of the partition's cut. */
   get areCommitted(): boolean {
     return this.#firstUncommitted() === undefined;
   }
@@ -154,8 +161,8 @@ export class Cuts {
 
   #scheduleReport(): void {
     this.#timer = this.#options.clock.after(REPORT_EVERY_MS, () => {
-      // If a cut is still not committed, the barrier is abandoned. Waiting longer would keep the other partitions from uploading beyond
-      // their cuts.
+      // If a high watermark has still not reached its cut, the barrier is abandoned. Waiting longer would keep the other partitions from
+      // uploading beyond their cuts.
       const uncommitted = this.#firstUncommitted();
       if (uncommitted !== undefined) return this.giveUp(obstacle(uncommitted.replica, "its newest records are not on enough replicas"));
       const value = obstacle(this.#firstNotUploaded()?.replica ?? null, "its records are still being uploaded");

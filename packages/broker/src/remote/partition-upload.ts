@@ -17,13 +17,16 @@ import { hasLaterHistory, lacksRemoteLog } from "../tiered/divergence.ts";
 import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 import { rewrittenTo } from "../partition/mirror.ts";
 
-/** One partition gets at most this many extents in a round, so that it does not hold up the others. */
+/**
+ * A round of uploads appends at most this many extents to a partition's chain, and as many to its replacement (see {@link catchUp}), so
+ * that one partition does not hold up the others.
+ */
 const EXTENTS_PER_ROUND = 16;
 /** A compacted log may keep this many "stranded" extents: small extents that cannot be merged, because the log was compacted there. */
 const MAX_STRANDED_EXTENTS = 2;
 /**
- * A log is uploaded again only if that removes this many stranded extents for each full object that is uploaded. The shared objects that
- * those extents keep in the store may be small, so removing a few would not pay.
+ * Uploading a compacted log again to remove its stranded extents must remove this many of them for each full object that is uploaded. The
+ * shared objects that those extents keep in the store may be small, so removing only a few extents would not be worth the upload.
  */
 const EXTENTS_PER_UPLOADED_OBJECT = 64;
 
@@ -33,9 +36,12 @@ export interface UploadGoal {
   /** The remote log as the controllers have committed it. */
   readonly remote: pb.RemoteLogRecord | undefined;
   readonly startOffset: number;
-  /** Exclusive, and not above the high watermark. */
+  /** Exclusive. A goal is passed to an upload only if this offset is not above the high watermark. */
   readonly endOffset: number;
-  /** If true, the upload must end exactly at `endOffset`, as for a cut. If false, records that do not fill an object are left for later. */
+  /**
+   * If true, the upload must end exactly at `endOffset`, as a restore point needs (see cuts.ts). If false, records that do not fill an
+   * object are left for later.
+   */
   readonly isExact: boolean;
   /** The transactions that are open at `endOffset`, if the leader knows them. */
   readonly open?: readonly pb.OpenTransaction[];
@@ -137,7 +143,8 @@ export async function uploadPartition(
   if (chain.hasMissedTombstones) startAgain(chain, goal);
   if (isMatched && goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
 
-  // A lost page must not stop the uploads of new records.
+  // If the page that contains the start offset is lost, the size includes that page's deleted extents. A size that is too large is better
+  // than an error, which would stop the uploads of new records.
   let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
@@ -159,12 +166,14 @@ export async function uploadPartition(
 }
 
 /**
- * Ends the transactions that an earlier leader has left open in a chain, unless they are open at the same offset of this leader's log.
+ * Ends the transactions that an earlier leader has left open at the end of a chain, unless they are also open at that offset of this
+ * leader's log.
  * @param isStored false if the chain may have extents that were added in this round, which cannot be read yet
- * @returns false if the chain must not be continued before the next round
+ * @returns false if nothing may be appended to the chain before the next round
  */
 async function matchTransactions(chain: ChainWriter, { replica, startOffset }: Leader, isStored: boolean): Promise<boolean> {
-  // A chain that this leader has already continued matches its log, because offsets can be given up only while a node is stopped.
+  // A chain that ends after the start of this leader's epoch was extended by this leader, and so matches the leader's log. The log cannot
+  // have lost a marker since then, because an operator can give up offsets of a local log only while the node is stopped.
   if (chain.open.length === 0 || chain.endOffset > startOffset || chain.hasMissedTombstones) return true;
   const { unmatched, outcomeOf } = await compareTransactions(replica, chain);
   if (unmatched.length === 0 || !isStored) return unmatched.length === 0;
@@ -208,7 +217,7 @@ function uploadedTo({ remote, startOffset }: UploadGoal): number {
   return Math.max(remote?.upload?.endOffset ?? 0, startOffset);
 }
 
-/** An estimate from the log's average record size. */
+/** Whether the records from the offset `from` to the goal's end would fill an object, estimated from the log's average record size. */
 function fillsObject({ leader, endOffset }: UploadGoal, from: number, objectBytes: number): boolean {
   const { log } = leader.replica;
   return from < endOffset && log.sizeBytes * (endOffset - from) >= objectBytes * (log.endOffset - log.startOffset);
@@ -220,8 +229,8 @@ function isBloated(goal: UploadGoal, remoteBytes: number, objectBytes: number): 
 }
 
 /**
- * Whether to upload a compacted log again in order to free shared objects. Each of its small extents keeps a whole shared object in the
- * store, including other partitions' records that are no longer needed. That is worth an upload if the log is small.
+ * Whether to upload a compacted log again in order to free shared objects. Each small extent of the log keeps a whole shared object in the
+ * store, including other partitions' records that are no longer needed. Freeing those objects is worth an upload if the log is small.
  */
 function holdsSharedObjects(goal: UploadGoal, { extents }: ChainWriter, objectBytes: number): boolean {
   const { log } = goal.leader.replica;

@@ -23,8 +23,8 @@ export interface RefillSource {
 }
 
 /**
- * Downloads what a log lacks of its remote log. The log keeps the batches on which the two agree, and drops other batches only once their
- * replacements have been downloaded. After an error or a crash, another call continues from there.
+ * Downloads the records that the remote log has and the local log lacks. The local log keeps the batches on which the two logs agree, and
+ * drops other batches only once their replacements have been downloaded. After an error or a crash, another call continues the work.
  * @throws errors of the log and of the store
  */
 export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, source: RefillSource): Promise<void> {
@@ -47,9 +47,11 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   const tail = Math.max(startOffset, Math.min(upload.stableOffset, upload.endOffset - 1));
   const neededFrom = tiered && !(log.endOffset <= tail && (await hasOnlyCopy(log, chain, startOffset, source))) ? tail : startOffset;
   const differing = log.endOffset > neededFrom ? await firstDiffering(read, chain, Math.max(startOffset, log.startOffset), log) : undefined;
-  // The local log is not kept in two cases. If the logs differ at compacted offsets, their batches may not line up, and the local log may
-  // have records whose tombstones the remote log no longer has. If an open transaction spans offsets that were given up, the remote log may
-  // have its marker at one of those offsets.
+  // Normally the local log is kept up to the first extent that differs. In two cases the whole local log is replaced instead:
+  // - The logs differ at compacted offsets. Their batches may not line up, and the local log may have records whose tombstones the remote
+  //   log no longer has.
+  // - An open transaction spans offsets that the local log has given up. The remote log may have the transaction's marker at one of those
+  //   offsets.
   const spansGap = producers.transactionsOpenBefore(Infinity).some(({ firstOffset }) => mayHaveGivenUp(log, firstOffset));
   const keepsLog =
     differing !== undefined &&
@@ -80,7 +82,7 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   }
 }
 
-/** Whether the store has lost records that a log has. */
+/** Whether the store has lost records that the local log still has, so that the local log is their only copy. */
 async function hasOnlyCopy(log: Log, chain: pb.ExtentChain, startOffset: number, { read, downloads }: RefillSource): Promise<boolean> {
   const from = Math.max(startOffset, log.startOffset);
   const readAll = async (): Promise<void> => {
@@ -96,8 +98,8 @@ async function firstDiffering(read: BlobReader, chain: pb.ExtentChain, from: num
 }
 
 /**
- * The offset up to which a log has the batches of an extent. Comparing leader epochs is enough, because the same offset in the same epoch
- * is the same record in every replica (P1).
+ * The offset up to which the local log has the same batches as a downloaded extent. Comparing leader epochs is enough, because the same
+ * offset in the same epoch is the same record in every replica (P1).
  */
 function agreementWith({ extent, bytes }: DownloadedExtent, log: Log): number {
   for (const { header } of batches(bytes)) {

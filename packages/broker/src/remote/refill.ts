@@ -38,8 +38,8 @@ interface Shared extends RefillsOptions {
 type Salvaged = Awaited<ReturnType<Salvage["partition"]>> & { readonly store: ObjectStore };
 
 /**
- * Keeps a replica that has lost uploaded records from leading until it has downloaded them from the object store, which is called a refill
- * (B15).
+ * Starts refills. If an elected replica lacks records that were uploaded, it must download them from the object store before it may lead.
+ * That download is called a refill (B15).
  */
 export class Refills implements PartitionRefills {
   readonly #shared: Shared;
@@ -65,7 +65,10 @@ class Refill implements PartitionRefill {
   readonly #leaderEpoch: number;
   readonly #shared: Shared;
   readonly #stop = new AbortController();
-  /** The offsets whose objects the store has lost, and the log's end offset at the time of that search. Null while the store fails. */
+  /**
+   * The result of the last search for lost objects: their offsets, and the local log's end offset at that time. Null before the first
+   * search, and while the store fails.
+   */
   #missing: { readonly ranges: Ranges; readonly logEnd: number } | null = null;
   /** How many attempts in a row the store has failed since an operator gave up all offsets that the log lacks. */
   #failuresAfterGivingUp = 0;
@@ -136,7 +139,8 @@ class Refill implements PartitionRefill {
     const { signal } = this.#stop;
     const replica = this.#replica;
     const { log } = replica;
-    // After a salvage, `store` is a view that also has the rewritten objects, so it cannot use the shared downloads.
+    // `store` may be the view of a {@link Salvage}, which adds objects that exist only in memory. The shared downloads read from the real
+    // store, so such a view needs its own.
     const paced = store === this.#shared.store ? this.#shared.paced : store && new PacedDownloads(store, this.#shared.host.clock);
     const read = paced?.reader(signal) ?? (() => Promise.reject(new Error(NO_STORE)));
     await refillLog(replica, remoteLog, { upload, read, downloads: this.#shared.downloads, signal });
@@ -150,7 +154,7 @@ class Refill implements PartitionRefill {
 
   /**
    * Refills the log without the lost objects, if an operator has given up all their offsets (B18).
-   * @throws `cause` if some of them are not given up
+   * @throws `cause` if some of the lost offsets are not given up
    */
   async #fillWithGaps(store: ObjectStore, remoteLog: pb.RemoteLogRecord, cause: unknown): Promise<void> {
     const { endOffset } = this.#replica.log;
@@ -219,8 +223,8 @@ class Refill implements PartitionRefill {
     const lacking = this.#lacking(remoteLog);
     const lost = [...(this.#missing?.ranges ?? [lacking])];
     if (JSON.stringify(lost) === this.#reported) return;
-    // If the store could be searched, the report also lists as `examined` the offsets that the log lacks but the store has. The controllers
-    // then no longer count those offsets as lost or given up.
+    // If the store could be searched, the report also lists the offsets that the log lacks but the store has. They are sent as `examined`,
+    // which tells the controllers to stop counting them as lost or given up.
     const examined = this.#missing === null ? [] : without([lacking], lost);
     await report(this.#replica, this.#leaderEpoch, this.#shared, { examined, lost, suspect: [] }, this.#stop.signal);
     this.#reported = JSON.stringify(lost);
@@ -228,8 +232,8 @@ class Refill implements PartitionRefill {
 }
 
 /**
- * Marks the offsets that were reported lost as suspect, so that the new leader reads them again. Its log may have them, or their objects
- * may be back.
+ * Marks the offsets that were reported as lost as suspect, which makes the new leader try again to repair them. The new leader's log may
+ * have the records, or the objects may be back in the store.
  */
 function examineLost(replica: Replica, leaderEpoch: number, shared: Shared): void {
   const suspect = replica.remoteLog?.damage?.lost ?? [];

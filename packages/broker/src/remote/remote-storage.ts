@@ -11,14 +11,14 @@ import { Cuts, obstacle } from "./cuts.ts";
 import { hasWork, isReached, remoteStartOffset, type UploadGoal } from "./partition-upload.ts";
 import { Uploader } from "./uploader.ts";
 
-/** How often the partitions are checked for records to upload. */
+/** The pause between two checks for records to upload, unless a quarter of remote.backup.interval.ms is shorter. */
 const CHECK_EVERY_MS = 1000;
-/** How often they are checked while cuts are pending, or while uploads lag. */
+/** The pause between two checks while a restore point waits for this broker's uploads, or while the uploads lag. */
 const CHECK_CUTS_EVERY_MS = 20;
-/** The next round follows at once if a partition has this many objects to upload. */
+/** The uploads count as lagging if, after a round, a partition still has enough records for this many objects. */
 const BACKLOG_OBJECTS = 2;
 const COMMAND_TIMEOUT_MS = 10_000;
-/** How long a deletion waits for the upload of its records. */
+/** The longest time that a deletion waits for the upload of records that a restore point needs. Then that restore point is abandoned. */
 const HOLD_MAX_MS = 10_000;
 
 export interface RemoteStorageOptions extends Omit<PartitionTaskOptions, "partitions"> {
@@ -31,8 +31,9 @@ export interface RemoteStorageOptions extends Omit<PartitionTaskOptions, "partit
 }
 
 /**
- * Copies the committed records of the partitions that this broker leads to the object store: whole objects as they fill, and the rest at
- * each barrier (docs/internals/adr/0026-the-object-store-is-one-more-follower.md).
+ * Copies the committed records of the partitions that this broker leads to the object store. Records are uploaded as soon as they fill an
+ * object, and the rest is uploaded at each barrier, for a restore point. {@link Cuts} explains barriers and cuts, and
+ * docs/internals/adr/0026-the-object-store-is-one-more-follower.md explains the design.
  */
 export class RemoteStorage implements BackupHolds {
   readonly #options: RemoteStorageOptions;
@@ -42,7 +43,7 @@ export class RemoteStorage implements BackupHolds {
   #cuts: Cuts | null = null;
   /** The last barrier after which this broker has told the controllers that its logs have changed. */
   #changedAfter = -1;
-  /** Whether the controllers have not replied to the last commit. */
+  /** Whether the last command to commit uploads is still unanswered, or has failed. */
   #isUnheard = false;
   /** Whether the last round of uploads has failed, so that an outage is logged once. */
   #isFailing = false;
@@ -121,7 +122,8 @@ export class RemoteStorage implements BackupHolds {
   /** Never rejects. @returns the pause before the next step */
   async #step(): Promise<number> {
     const { image, config, controllerLink } = this.#options;
-    // A broker that is cut off from the controllers would upload the same records again and again.
+    // After a failed commit, uploads wait until the controllers can be reached. Otherwise a broker that is cut off from them would upload
+    // the same records again and again.
     if (this.#isUnheard && !(await abortable(controllerLink().waitUntilCaughtUp(), this.#stop.signal).catch(() => false)))
       return this.#pauseMs;
     this.#isUnheard = false;
@@ -150,7 +152,8 @@ export class RemoteStorage implements BackupHolds {
 
   #goals(): UploadGoal[] {
     const { partitions, image } = this.#options;
-    // Only whole objects are uploaded until all cuts are committed, so that the small remainders of all partitions can share one object.
+    // Until the high watermarks have reached all cuts, only whole objects are uploaded. The small remainders of all partitions are then
+    // uploaded in the same round, and can share one object.
     const areCutsCommitted = this.#cuts?.areCommitted ?? true;
     return partitions.all().flatMap(({ leader, topicId, index, highWatermark }) => {
       if (leader === null) return [];
@@ -178,7 +181,10 @@ export class RemoteStorage implements BackupHolds {
     return obstacle(replica, problem);
   }
 
-  /** Whether the leadership has ended during an upload, or records were deleted that no cut needs. */
+  /**
+   * Whether the failure of this upload can be ignored: the broker has stopped leading the partition, or the records were deleted meanwhile
+   * and no cut needs them.
+   */
   #isOutdated({ leader, startOffset, isExact }: UploadGoal): boolean {
     const { replica } = leader;
     if (this.#options.partitions.get(replica.topicId, replica.index)?.leader !== leader) return true;

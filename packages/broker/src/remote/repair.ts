@@ -1,4 +1,5 @@
-// Replaces the objects of a remote log that are missing or damaged, from the leader's log (B16).
+// Replaces the objects of a remote log that are missing or damaged, from the leader's log (B16). The controller's remote-damage.ts explains
+// the terms "suspect", "examined", "lost" and "given up".
 
 import { type pb, shellQuote } from "@ottla/protocol";
 import {
@@ -21,12 +22,12 @@ import { compareTransactions } from "../partition/producers/compare-transactions
 import type { Replica } from "../partition/replica.ts";
 import type { UploadGoal } from "./partition-upload.ts";
 
-/** The most extents that one round checks. It is the same number that a round uploads of one partition. */
+/** The most suspect extents of one partition that a round of uploads reads. The limit does not apply while a lost manifest is replaced. */
 const EXTENTS_PER_ROUND = 16;
 
 /** What a leader knows of the manifest that the controllers have committed. */
 export interface KnownManifest {
-  /** Null if its object is lost, and the leader does not remember it. */
+  /** Null if the manifest's object is lost and the leader has no copy of the manifest in memory. */
   readonly manifest: Manifest | null;
   readonly isLost: boolean;
 }
@@ -41,14 +42,14 @@ export interface Repair {
 }
 
 export function suspectsOf({ leader, remote, startOffset }: UploadGoal): Ranges {
-  // A pending cut may start below the local log's start, because retention has deleted records since. A repair would take those records for
-  // lost, so it has to wait.
+  // While a restore point is pending, the goal may start below the local log's start, because retention has deleted records since the
+  // barrier. A repair would mistake those records for lost, so no offsets are returned for now.
   return remote?.tiered === false && startOffset < leader.replica.log.startOffset ? [] : (remote?.damage?.suspect ?? []);
 }
 
 /**
- * @param earlier finds a replacement for a lost manifest; null if the metadata.version does not let a manifest refer to dropped objects
- * again
+ * Reads the suspect extents of a remote log, and replaces those that are missing or damaged. It also replaces a lost manifest.
+ * @param earlier finds an earlier manifest to replace a lost manifest; null if the metadata.version is too low to allow that
  * @throws errors of the log and of the store
  */
 export async function repair(
@@ -62,8 +63,8 @@ export async function repair(
   const suspect = suspectsOf(goal);
   if (suspect.length === 0) return { manifest, isChanged: isLost, report: undefined, revivedPoint: 0 };
   const { chain, isChanged, examinedTo, lost } = await mend(goal, manifest.log, suspect, EXTENTS_PER_ROUND, context);
-  // A log that is not tiered has all its records. If some could not be replaced, compaction has changed their batches, so the whole log is
-  // uploaded again.
+  // If the partition is not tiered, the leader's log has all records. So an extent can be irreplaceable only because compaction has changed
+  // its batches, and then the whole log is uploaded again.
   if (lost.length > 0 && goal.remote?.tiered === false) return startingFrom(emptyChain, goal, 0);
   const examined = without(suspect, [{ from: examinedTo, until: Infinity }]);
   return {
@@ -89,12 +90,12 @@ async function replaceManifest(goal: UploadGoal, context: ChainContext, earlier:
   if (remote.tiered && suspect.length === 0 && knownLost.length > 0) return blocked;
   const recovered = await earlier.recover(topicId, index, remote.upload, startOffset);
   if (!remote.tiered) return startingFrom(recovered.known, goal, recovered.barrier);
-  // Replicas of a tiered partition may be deleting the records that were uploaded. So its remote log must never become shorter, not even
-  // for a while.
+  // Replicas of a tiered partition may be deleting the records that were uploaded, so its remote log must never become shorter, not even
+  // for a while. The offsets after the end of the earlier manifest are therefore all uploaded again in this round.
   const unknown = unionOf([{ from: recovered.known.endOffset, until: remote.upload.endOffset }]);
   const { chain, lost } = await mend(goal, recovered.chain, unknown, Infinity, context);
   if (lost.length > 0) return { ...blocked, report: { examined: unionOf(suspect, lost), lost, suspect: [] } };
-  // The extents of the earlier manifest stay suspect, and are examined in the next round.
+  // Suspect offsets within the earlier manifest are not reported as examined, so they stay suspect, and the next round reads them.
   const report = {
     examined: unionOf(unknown, without(suspect, [{ from: startOffset, until: recovered.known.endOffset }])),
     lost: [],
@@ -103,7 +104,7 @@ async function replaceManifest(goal: UploadGoal, context: ChainContext, earlier:
   return { manifest: { log: chain, replacement: undefined }, isChanged: true, report, revivedPoint: recovered.barrier };
 }
 
-/** The regular uploads continue from the end of `chain`. */
+/** A repair that cuts the remote log back to `chain`. The regular uploads then upload the rest again from the leader's log. */
 function startingFrom(chain: pb.ExtentChain, { remote }: UploadGoal, revivedPoint: number): Repair {
   const { suspect = [], lost = [] } = remote?.damage ?? {};
   const report = { examined: unionOf(suspect, lost), lost: [], suspect: [] };

@@ -14,11 +14,13 @@ import type { Leader } from "../partition/leader/leader.ts";
 import { type PartitionUpload, type UploadGoal, uploadPartition } from "./partition-upload.ts";
 import { type KnownManifest, lostManifestError, suspectsOf } from "./repair.ts";
 
-/** A round is committed with one command to the controllers. These limits keep it short, so that a failure wastes little work. */
+/** A round is committed with one command to the controllers. These limits keep a round short, so that a failure wastes little work. */
 const PARTITIONS_PER_ROUND = 5000;
 const OBJECTS_PER_ROUND = 32;
 const PARTITIONS_AT_ONCE = 4;
-/** Manifests are small, and a new leader of many partitions needs them all. */
+/**
+ * Many manifests are read at once, because they are small, and a broker that has just become the leader of many partitions needs them all.
+ */
 const MANIFESTS_AT_ONCE = 32;
 
 export interface UploaderOptions {
@@ -54,7 +56,7 @@ export class Uploader {
     this.#read = blobReader(options.store, options.signal);
   }
 
-  /** Whether the leader is uploading its compacted log for the second time. */
+  /** Whether the leader is in the middle of uploading its compacted log again, to replace the earlier upload. */
   isReplacing(leader: Leader): boolean {
     return this.#manifests.get(leader)?.manifest.replacement !== undefined;
   }
@@ -83,7 +85,7 @@ export class Uploader {
     const [manifestSlots, uploadSlots] = [new Limiter(MANIFESTS_AT_ONCE), new Limiter(PARTITIONS_AT_ONCE)];
     const uploads: (PartitionUpload & { readonly goal: UploadGoal })[] = [];
     const failures: UploadFailure[] = [];
-    // Once the store is down, the remaining partitions would each wait for their own timeout.
+    // After the first failure of the store, the remaining partitions are skipped. Otherwise each of them would wait for its own timeout.
     let outage: unknown = null;
     this.#round++;
     const upload = async (goal: UploadGoal): Promise<void> => {

@@ -13,7 +13,7 @@ export interface BackupStatus {
 
 export type BackupAction = keyof pb.AlterBackupCall;
 
-/** What the active controller does about the backup during one leadership. */
+/** The backup work of the active controller. An instance lasts from the controller's election until it loses the leadership. */
 export interface ActiveBackup {
   /** Null if no node is known to have remote.storage.url. */
   status(): BackupStatus | null;
@@ -23,7 +23,9 @@ export interface ActiveBackup {
   /** Starts the work that an operator has asked for.
    * @returns false if this controller has no store */
   request(action: BackupAction): boolean;
-  /** If a new store was rejected because it lacks records, the offsets that it lacks of this partition. */
+  /**
+   * The offsets of this partition that are missing from the store at a new remote.storage.url, if that store was rejected as incomplete.
+   */
   missingInNewStore(log: pb.RemoteLogRecord): readonly pb.OffsetRange[];
   onCommitted(index: number, changes: readonly Change[]): void;
   tick(nowMs: number): void;

@@ -7,7 +7,7 @@ import type { Context } from "../commands/context.ts";
 import { problem } from "./problems.ts";
 import { writeSuspect } from "./remote-damage.ts";
 
-/** An operator's decision about the backup. The work follows in the background. */
+/** Handles an operator's request to repair the backup, take over the store, or accept a loss. The work is done after the response. */
 export function alterBackup(
   context: Context,
   { repair, takeOver, takeOverWithLoss, acceptLoss: loss }: pb.AlterBackupCall,

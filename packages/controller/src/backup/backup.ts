@@ -15,7 +15,7 @@ export interface BackupOptions {
   readonly store: ObjectStore | null;
 }
 
-/** A controller's part in the backup, which it has only while it is the active one. */
+/** Starts the backup work when this controller becomes the active controller, and ends that work when it loses the leadership. */
 export class Backup {
   readonly #options: BackupOptions;
   readonly #replica: Replica;

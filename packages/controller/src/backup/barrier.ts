@@ -12,7 +12,7 @@ type PartitionId = Pick<pb.PartitionRecord, "topicId" | "partition">;
 
 const keyOf = ({ topicId, partition }: PartitionId): string => `${uuidFromBytes(topicId)}-${partition}`;
 
-/** A broker whose cuts are missing. */
+/** A broker that has not reported its cuts yet. */
 interface AwaitedBroker {
   readonly partitions: Map<string, pb.PartitionRecord>;
   heardMs: number;
@@ -20,8 +20,10 @@ interface AwaitedBroker {
 }
 
 /**
- * Gathers the leaders' cuts for one committed barrier. A cut is the start and end offset that a log had at the barrier. Every partition
- * needs one, from the leader epoch that the partition had at the barrier (B2).
+ * A barrier is the entry in the controllers' log that begins an attempt to make a restore point. Barriers are numbered, and a restore point
+ * has the number of its barrier. A cut is the start and end offset that a partition's log had when its leader applied that entry.
+ * This class gathers the cuts for one committed barrier. Every partition needs a cut from the leader epoch that the partition had at the
+ * barrier (B2). The barrier is "completed" if the attempt succeeds, and "abandoned" if it fails.
  */
 export class Barrier {
   readonly number: number;
@@ -31,7 +33,7 @@ export class Barrier {
   /** Rejects with {@link BackupDelayedError} if the barrier is abandoned. */
   readonly cuts: Promise<pb.PointPartition[]>;
   readonly #clock: Clock;
-  /** The present state. */
+  /** The controllers' present state. Unlike `facts`, it keeps changing after the barrier. */
   readonly #state: State;
   readonly #leaders = new Map<number, AwaitedBroker>();
   readonly #cuts = new Map<string, pb.PointPartition>();
@@ -52,7 +54,8 @@ export class Barrier {
     // rejection.
     this.cuts.catch(() => {});
     for (const partition of o.facts.partitions) this.#expect(partition);
-    // All partitions had leaders when the barrier was decided, but a later decision in the same log entry may have removed a leader.
+    // All partitions had leaders when the barrier was decided, but a later decision in the same log entry may have removed a leader. Nobody
+    // would report the cut of that partition, so the barrier is abandoned.
     const [leaderless] = this.#leaders.get(-1)?.partitions.values() ?? [];
     if (leaderless) this.#giveUp(this.#problem(leaderless, -1, "The partition has no leader"));
     if (this.#leaders.size === 0) this.#resolve([]);

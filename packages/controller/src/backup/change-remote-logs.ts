@@ -17,7 +17,7 @@ export function changeRemoteLogs(context: Context, command: pb.ChangeRemoteLogsC
       return errorFields(error);
     }
   });
-  // The objects exist even if their uploads were rejected.
+  // The uploaded objects take up space in the store even if their changes were rejected, so their size is always counted.
   if (command.uploadedBytes > 0 && command.storeId === context.entry.state.backup?.storeId)
     changeBackup(context.entry, ({ storedBytes }) => ({ storedBytes: storedBytes + command.uploadedBytes }));
   return { outcomes };
@@ -54,7 +54,8 @@ function changeRemoteLog({ entry, nodeId, backup }: Context, command: pb.ChangeR
     damage: hasChecks ? damageAfter(before?.damage ?? NO_DAMAGE, change.damage, startOffset) : undefined,
   };
   entry.write({ case: "remoteLog", value });
-  // The upload builds on the manifest of an earlier restore point. The points since then do not refer to some objects that are needed
-  // again, so none of them may become the floor of a collection (B10).
+  // The leader has replaced a lost manifest by the manifest of an earlier restore point, so the partition again needs objects that the
+  // points since then do not refer to. A collection keeps only those older objects that the floor (the oldest point that is kept) refers
+  // to. So only a future point may become the next floor (B10).
   if (change.upload !== undefined && change.revivedPoint > 0) changeBackup(entry, ({ barrier }) => ({ minFloor: barrier + 1 }));
 }

@@ -10,7 +10,7 @@ const MAX_RETRY_MS = 600_000;
 /** At most this many partitions are marked as suspect in one entry of the controllers' log. */
 const PARTITIONS_PER_ENTRY = 1000;
 
-/** How much of the records a check downloads: none, remote.backup.check.bytes, or all. */
+/** How many bytes of records a check downloads: none ("listing"), about remote.backup.check.bytes ("sample"), or all ("everything"). */
 type Depth = "listing" | "sample" | "everything";
 
 export interface CheckerOptions extends BackupComponents {
@@ -29,8 +29,8 @@ export class Checker {
   readonly times = { checkedMs: 0, verifiedMs: 0 };
   readonly #options: CheckerOptions;
   /**
-   * Why the last check failed. If the store refuses reads, a restore would fail too, so that is a problem. Any other failure may be brief,
-   * and is only a warning.
+   * Why the last check failed. If the store refuses reads, a restore would fail too, so the status lists the failure as a problem. Any
+   * other failure may be brief, so the status lists it only as a warning.
    */
   #failure: { readonly text: string; readonly isRefused: boolean } | null = null;
   /** When the next regular check is due, by the monotonic clock. `#recheckMs` uses the same clock. */
@@ -40,13 +40,16 @@ export class Checker {
   #setbacks = 0;
   /** Operators' requests for a check that downloads everything: how many were made, and how many are done. */
   readonly #requests = { made: 0, done: 0 };
-  /** The damage that the last check has found, and that no leader had reported as lost. */
+  /** The damage that the last check found, except for damage that the partition's leader had already reported as lost. */
   #unconfirmed: AuditFinding[] = [];
-  /** By partition, how many bytes a check would have downloaded if the manifest had not been lost. The next check downloads them. */
+  /**
+   * For each partition whose manifest was lost at the last check, the sample size of that check. Without the manifest no records could be
+   * downloaded, so the next check uses at least that sample size for the partition.
+   */
   #owedBytes = new Map<string, number>();
-  /** Leaders' repairs: how many were made, and how many of them before the last complete check began. */
+  /** How many repairs the leaders have committed, and how many of those repairs came before the start of the last check that finished. */
   readonly #repairs = { made: 0, checked: 0 };
-  /** The barrier of the newest restore point if that point cannot be read; otherwise 0. */
+  /** The number of the last restore point that a check could not read, or 0. It matters only while that point is still the newest. */
   #lostPoint = 0;
 
   constructor(options: CheckerOptions) {
@@ -206,7 +209,10 @@ function isNews({ log, isManifestLost, ranges }: AuditFinding): boolean {
   return isManifestLost ? (log.damage?.lost ?? []).length === 0 : without(ranges, log.damage?.lost ?? []).length > 0;
 }
 
-/** The offsets that the leader should read: those that are newly missing, and those that were lost and may be back. */
+/**
+ * The offsets to mark as suspect, so that the leader reads them from the store: offsets that are newly missing, and offsets that were
+ * reported as lost but whose objects may be back.
+ */
 function suspectsOf(log: pb.RemoteLogRecord, finding: AuditFinding | undefined, depth: Depth): pb.OffsetRange[] {
   const lost = log.damage?.lost ?? [];
   const missing = finding?.ranges ?? [];

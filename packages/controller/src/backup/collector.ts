@@ -7,8 +7,8 @@ import { changeBackup, commit } from "./commit.ts";
 import type { StoreClaim } from "./store-claim.ts";
 
 /**
- * A collection lists the whole store, so only this many run in one retention period. An object may therefore outlive the retention by up to
- * two intervals between collections.
+ * A collection (one run of {@link Collector}) lists the whole store, so only this many run in one retention period. An object may therefore
+ * outlive the retention by up to two intervals between collections.
  */
 const COLLECTIONS_PER_RETENTION = 7;
 const MAX_RETRY_MS = 600_000;
@@ -25,9 +25,10 @@ export interface CollectorOptions {
 }
 
 /**
- * The barrier before which no restore point expires. This guards against a clock that jumps ahead, which would make all points seem
- * expired. A store on the node's own machine shares the node's clock, so a jump cannot be told from a long pause. After either, the cluster
- * must complete barriers for as long as the pause seemed to last, but at most for the retention time (B17).
+ * Returns the barrier number that the cluster must reach before any restore point may expire. This guards against a clock that jumps ahead,
+ * which would make all points seem expired. A store on the node's own machine shares the node's clock, so a jump looks the same as a long
+ * pause of the backup. In both cases, expiry waits for as many barriers as would have fitted into the pause, but for no more than fit into
+ * the retention time (B17).
  */
 export function keepUntilBarrier(
   { barrier, completeToMs, keepUntilBarrier: before }: pb.BackupRecord,
@@ -41,8 +42,9 @@ export function keepUntilBarrier(
 }
 
 /**
- * Deletes expired restore points and their objects. The objects are deleted one collection later than their points, so that a restore that
- * has just chosen the oldest point can finish.
+ * Deletes expired restore points and their objects. One run is called a collection, and the oldest point that it keeps is called the floor
+ * (see collect.ts in @ottla/remote). The objects are deleted one collection later than their points, so that a restore that has just chosen
+ * the oldest point can finish.
  */
 export class Collector {
   readonly #options: CollectorOptions;
@@ -52,7 +54,7 @@ export class Collector {
     this.#options = options;
   }
 
-  /** @param backup must be committed, with a barrier that this controller has just completed */
+  /** @param backup the committed record, right after this controller has completed a barrier */
   isDue({ collectedMs, completeToMs }: pb.BackupRecord): boolean {
     const { host, claim } = this.#options;
     // The absolute difference counts, because the wall clock may have been set back.
@@ -80,7 +82,7 @@ export class Collector {
     if (collectedFloor < floor) await this.#collectObjects(backup, signal);
     const next = mayRise ? await findFloor({ store, codecs: host.codecs, storeId }, points, { ...expiry, storeNowMs }, signal) : undefined;
     const after = await this.#change(signal, (present) => {
-      // A repair or a take-over may have raised `minFloor` in the meantime.
+      // A repair or a take-over may have raised `minFloor` during this collection, so `next` is compared with the present record.
       const rises = next !== undefined && next.barrier > present.floor && next.barrier >= present.minFloor;
       return { collectedMs: nowMs, ...(rises && { floor: next.barrier, oldestPointMs: next.timeMs }) };
     });
@@ -102,8 +104,8 @@ export class Collector {
   async #collectObjects(backup: pb.BackupRecord, signal: AbortSignal): Promise<void> {
     const { host, logger, store } = this.#options;
     const { floor, storeId } = backup;
-    // The last collection may have been interrupted before it deleted its points. They are deleted first, so that no point is left without
-    // its objects.
+    // The last collection may have been interrupted before it deleted the expired points. Those points are deleted before the objects, so
+    // that the store never has a point whose objects are gone.
     const points = await removePointsBefore(store, floor, signal);
     const objects = await collect({ store, codecs: host.codecs, storeId }, floor, signal);
     await this.#change(signal, ({ storedBytes }) => ({

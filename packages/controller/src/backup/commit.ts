@@ -5,9 +5,9 @@ import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 
 /**
- * Makes a decision, and resolves with its result once it is committed.
+ * Lets `decide` write to the next entry of the controllers' log, and resolves with the result of `decide` once that entry is committed.
  * @param decide must not throw
- * @param signal aborts when the leadership ends, after which no decision is answered
+ * @param signal must abort when this controller loses the leadership, because the promise would otherwise never settle
  */
 export function commit<Result>(proposer: Proposer, signal: AbortSignal, decide: (entry: PendingEntry) => Result): Promise<Result> {
   return new Promise((resolve, reject) => {

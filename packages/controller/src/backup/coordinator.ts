@@ -17,14 +17,14 @@ import { type BackupComponents, StoreClaim, type TakeOver } from "./store-claim.
 import { UnsavedChanges } from "./unsaved-changes.ts";
 import { Upkeep } from "./upkeep.ts";
 
-// None of these times exceeds remote.backup.interval.ms.
+// Where remote.backup.interval.ms is shorter than one of the next three times, the interval is used instead.
 const FIRST_RETRY_MS = 1000;
 const MAX_RETRY_MS = 15_000;
-/** Routine delays are reported once a restore point is this late. */
+/** The status lists a routine delay ({@link BackupDelayedError}) as a problem only once the restore point is this late. */
 const REPORT_DELAY_AFTER_MS = 10_000;
 /**
- * A store that was rejected as incomplete is checked repeatedly. The pauses are so long that the checks take at most this fraction of the
- * time.
+ * A store that was rejected as incomplete is checked again and again. The pause after each check grows with the check's duration, so that
+ * checking takes at most this fraction of the time.
  */
 const REJECTED_STORE_SHARE = 1 / 20;
 /** For this long after an operator's request, the status says that work is in progress even if the backup is still blocked. */
@@ -34,14 +34,17 @@ export interface CoordinatorOptions extends BackupComponents {
   readonly counts: { points: number; failedAttempts: number };
 }
 
-/** Makes a restore point in every interval in which the cluster has changed (B12; ADR 0026). */
+/**
+ * Makes a restore point in every interval in which the cluster has changed (B12; ADR 0026). Each attempt commits a barrier, waits for the
+ * leaders' cuts, and then writes the point. {@link Barrier} explains both terms.
+ */
 export class Coordinator implements ActiveBackup {
   readonly #options: CoordinatorOptions;
   readonly #leadership = new AbortController();
   readonly #claim: StoreClaim;
   readonly #upkeep: Upkeep;
   readonly #unsaved: UnsavedChanges;
-  /** False until the claim is checked, and again after any trouble with the store. */
+  /** Whether {@link StoreClaim} has confirmed that this cluster owns the store. It becomes false again after any trouble with the store. */
   #hasClaim = false;
   /** The barrier that is decided but not committed yet. */
   #proposed: { readonly index: number; readonly number: number; readonly timeMs: number } | null = null;
@@ -79,7 +82,8 @@ export class Coordinator implements ActiveBackup {
     const problems = this.#problems();
     const { oldestMs } = this.#unsaved;
     const unsavedMs = oldestMs === null ? 0 : host.clock.wallMs() - oldestMs;
-    // A broker that holds up the backup may be unable to report its changes too.
+    // A broker that holds up the backup may also be unable to report that it has new records. So while there are problems, the lag is at
+    // least the time by which the restore point is late.
     const lagMs = Math.max(unsavedMs, problems.length === 0 ? 0 : Math.round(this.#lateMs()));
     const mayProgress =
       problems.length === 0 || (this.#conflict === null && host.clock.monotonicMs() < this.#requestedMs + REQUEST_PATIENCE_MS);
@@ -116,7 +120,8 @@ export class Coordinator implements ActiveBackup {
   }
 
   whyRejectUpload(nodeId: number, generation: number, change: pb.RemoteLogChange): string | null {
-    // The other cluster that uses the store would delete the uploaded objects as orphans.
+    // During a conflict all uploads are rejected. Another cluster that uses the store would delete their objects, because none of its
+    // restore points refers to them.
     if (this.#conflict !== null) return this.#conflict.message;
     if (this.#claim.isAtNewPlace) return "the new remote.storage.url of the active controller has not been checked yet";
     const barrier = this.#barrier;
@@ -164,12 +169,13 @@ export class Coordinator implements ActiveBackup {
       try {
         this.#succeeded(await this.#attempt());
         failures = 0;
-        // The next point begins early by the time that this one took, so that it is finished one interval after this barrier.
+        // The next attempt will probably take as long as this attempt did. It begins early by that time, so that it ends one interval after
+        // this attempt began.
         const tookMs = clock.monotonicMs() - startedMs;
         pauseMs = Math.max(intervalMs - tookMs, intervalMs / 2) - tookMs;
       } catch (error) {
         if (signal.aborted) return;
-        // If the controllers cannot write now, the next attempt reports that.
+        // An error from committing the failure is ignored. If the controllers still cannot commit, the next attempt fails and reports that.
         await this.#failed(error).catch(() => {});
         pauseMs = doublingMs(++failures, { firstMs: FIRST_RETRY_MS, maxMs: Math.min(MAX_RETRY_MS, intervalMs) });
         if (error instanceof IncompleteStoreError) pauseMs = Math.max(pauseMs, (clock.monotonicMs() - startedMs) / REJECTED_STORE_SHARE);
@@ -261,7 +267,7 @@ export class Coordinator implements ActiveBackup {
       this.#reacquire();
       throw new BackupDelayedError([problem(`The object in ${store.url} that marks this cluster as the store's owner has changed`)]);
     }
-    // Only this loop changes the point, and it has waited for the commit.
+    // `previous` is a committed point, because only the loop in `#run` writes points, and it waits for each commit.
     const { point: previous, storeId, ownership } = backupOf(replica.state);
     assert(previous < number, `the restore point ${number} would follow the point ${previous} (B17)`);
     const names = { clusterId, storeId: ownership === undefined ? "" : storeId, barrier: number, timeMs, previous };
@@ -300,8 +306,8 @@ export class Coordinator implements ActiveBackup {
       if (entry.state.backup !== null && hasStoreChecks(entry.state)) changeBackup(entry, () => ({ suspended: true }));
       writeEvent(entry, "backup", {}, error.message);
     });
-    // A conflict is logged only after the commit. A controller that is no longer the active one would mistake its successor's points for a
-    // conflict, but it cannot commit.
+    // A conflict is logged only after the commit. A controller that has been replaced without knowing it mistakes its successor's points
+    // for a conflict. That controller cannot commit, so it logs no false alarm.
     if (newConflict) logger.error({}, error.message);
     this.#loggedAsStuck ||= newConflict;
   }

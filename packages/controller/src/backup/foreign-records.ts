@@ -24,7 +24,10 @@ export class ForeignRecords {
   readonly #codecs: Codecs;
   /** The newest point is cached, because a cluster that has found another owner of the store retries every few seconds. */
   #newest: pb.RestorePoint | null = null;
-  /** The results of {@link continues} for that point. They stay valid, because this cluster uploads nothing during the conflict. */
+  /**
+   * The results of {@link continues} for the uploads in `#newest`. They stay valid, because this cluster uploads nothing during the
+   * conflict.
+   */
   readonly #isContinued = new WeakMap<pb.RemoteUpload, boolean>();
 
   constructor(store: ObjectStore, codecs: Codecs) {
@@ -33,7 +36,7 @@ export class ForeignRecords {
   }
 
   /**
-   * @returns a description of those records for the operator, or null if there are none
+   * @returns a description, for the operator, of the records that a take-over would lose; null if there are none
    * @throws ObjectStoreError
    */
   async describe(state: State, signal: AbortSignal): Promise<string | null> {
@@ -53,7 +56,7 @@ export class ForeignRecords {
     return `the records of ${first.name}${more} that only the other cluster ${ahead.length > 0 ? "has" : "may have"}`;
   }
 
-  /** The partitions in which this cluster has uploaded the same offsets, but perhaps other records. */
+  /** The partitions in which this cluster has uploaded at least as far as the other cluster, but perhaps different records. */
   async #diverged(partitions: readonly Compared[], signal: AbortSignal): Promise<Compared[]> {
     const read = blobReader(this.#store, signal);
     await forEachConcurrently(partitions, PARTITIONS_AT_ONCE, async ({ endOffset, own, theirs }) => {
@@ -89,8 +92,9 @@ function partitionsOf(point: pb.RestorePoint, { remoteLogs }: State): Compared[]
 }
 
 /**
- * Whether this cluster's upload has the same extent as the other cluster's at the other's last offset. Comparing leader epochs would prove
- * nothing, because two copies of a cluster can choose the same epoch. An extent that was merged or compacted since counts as different.
+ * Whether both clusters have uploaded the same bytes for the extent that holds the other cluster's last offset. Comparing leader epochs
+ * would prove nothing, because two copies of a cluster can choose the same epoch. An extent that has since been merged or compacted counts
+ * as different.
  */
 async function continues(read: BlobReader, own: pb.RemoteUpload, theirs: pb.RemoteUpload): Promise<boolean> {
   if (own.manifest?.key === theirs.manifest?.key) return true;

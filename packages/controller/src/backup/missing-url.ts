@@ -16,13 +16,14 @@ export interface MissingUrlOptions {
 
 /**
  * Takes the coordinator's place on an active controller without remote.storage.url, in a cluster that has had a backup. Either the backup
- * was turned off, or the setting is missing only here. Barriers tell which, because only brokers with the setting respond to them.
+ * was turned off, or only this node lacks the setting. To find out, this class commits barriers (see barrier.ts), to which only brokers
+ * with the setting respond.
  */
 export class MissingUrl implements ActiveBackup {
   readonly #options: MissingUrlOptions;
   readonly #leadership = new AbortController();
   #probing = false;
-  /** A broker that has the setting; null once a barrier got no response. */
+  /** A broker that has remote.storage.url. Null until a broker responds to a barrier, and again after a barrier to which none responds. */
   #brokerWithUrl: number | null = null;
   #responded = false;
 

@@ -12,7 +12,7 @@ export function nextTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => void clock.soon(resolve));
 }
 
-/** A hash of what a point with this content would restore. */
+/** A hash of what a restore point with these facts and partitions would restore. An unchanged hash means that no new point is needed. */
 export async function fingerprintOf(clock: Clock, facts: FactSnapshot, partitions: readonly pb.PointPartition[]): Promise<Uint8Array> {
   const digest = new Digest();
   let count = 0;
@@ -22,8 +22,8 @@ export async function fingerprintOf(clock: Clock, facts: FactSnapshot, partition
     if (++count % FACTS_PER_TURN === 0) await nextTurn(clock);
   }
   for (const { cut, upload, tiered } of partitions) {
-    // A new upload changes the fingerprint even if the offsets are the same. Objects that were replaced after a compaction can be collected
-    // only once there is a later point.
+    // A new upload changes the fingerprint even if the offsets are the same, as when a compacted log was uploaded again. That causes a new
+    // point, without which the replaced objects could never be deleted.
     digest.add(pb.PointPartition.encode({ cut: cut && { ...cut, leaderEpoch: 0 }, upload, tiered }));
     if (++count % FACTS_PER_TURN === 0) await nextTurn(clock);
   }
@@ -43,7 +43,7 @@ export async function factsForPoint(clock: Clock, facts: FactSnapshot): Promise<
   return (await sorted(clock, kept)).map(([, record]) => ({ record }));
 }
 
-/** A merge sort that takes turns with other work. Array.sort needs a fifth of a second for 100,000 facts. */
+/** A merge sort that regularly yields to the event loop. Array.sort would block the loop for a fifth of a second with 100,000 facts. */
 async function sorted(clock: Clock, facts: KeyedFact[]): Promise<KeyedFact[]> {
   if (facts.length <= FACTS_PER_TURN) return facts.sort(([a], [b]) => (a < b ? -1 : 1));
   const left = await sorted(clock, facts.slice(0, facts.length >> 1));

@@ -5,11 +5,12 @@ import { encodeFact } from "../state/facts.ts";
 type ValueOf<K extends Fact["case"]> = Extract<Fact, { case: K }>["value"];
 
 /**
- * What restore points do with a kind of fact:
- * - "omitted": they do not have it.
- * - "incidental": they have it, but a change is no reason for a new point.
- * - "essential": any change is a reason for a new point.
- * - A function: as "essential", except for the fields that it blanks, which change in an idle cluster or are not restored.
+ * How restore points treat each kind of fact (a record of the controllers' state):
+ * - "omitted": points do not contain the fact.
+ * - "incidental": points contain the fact, but a change of it is no reason for a new point.
+ * - "essential": points contain the fact, and any change of it is a reason for a new point.
+ * - A function: like "essential", but changes are ignored in the fields that the function blanks. Those fields change even in an idle
+ *   cluster, or are not restored.
  */
 type Treatment<Value> = "omitted" | "incidental" | "essential" | ((value: Value) => Value);
 
@@ -61,7 +62,8 @@ const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
   subject: "essential",
   subjectVersion: "essential",
   backup: "omitted",
-  // A point has the remote logs as they were at the cuts, which come after the barrier.
+  // The leaders upload up to their cuts after the barrier, so these facts are outdated at the barrier. A point keeps the newer uploads in
+  // its `partitions` instead.
   remoteLog: "omitted",
 };
 
@@ -69,7 +71,7 @@ export function belongsInPoint(fact: Fact): boolean {
   return treatments[fact.case] !== "omitted";
 }
 
-/** The encoded part of a fact whose change is a reason for a new restore point; null if it has none. */
+/** Encodes the fields of a fact in which a change is a reason for a new restore point. Returns null if the fact has no such fields. */
 export function essenceOf(fact: Fact): Uint8Array | null {
   const treatment = treatments[fact.case] as Treatment<Fact["value"]>;
   if (typeof treatment === "function") return encodeFact({ case: fact.case, value: treatment(fact.value) } as Fact);

@@ -19,7 +19,7 @@ export function leaderlessPartitions({ topics, brokers }: State): pb.BackupProbl
   return problems;
 }
 
-/** Describes problems for the log, by the first of them. */
+/** One line for the node's log, which describes the first problem and counts the others. */
 export function summaryOf(problems: readonly pb.BackupProblem[]): string {
   const [first] = problems;
   if (first === undefined) return "";
@@ -28,7 +28,7 @@ export function summaryOf(problems: readonly pb.BackupProblem[]): string {
   return `${where.length === 0 ? "" : `${where.join(" on ")}: `}${first.reason}${more}`;
 }
 
-/** No restore point can be made at the moment, for reasons that are routine while they are short, such as an election. */
+/** No restore point can be made at the moment, for a reason that is routine if it passes soon, such as a leader election. */
 export class BackupDelayedError extends Error {
   override readonly name = "BackupDelayedError";
   readonly problems: readonly pb.BackupProblem[];

@@ -1,4 +1,8 @@
-// What the controllers record about the offsets whose objects are missing or damaged.
+// What the controllers record about the offsets whose objects are missing or damaged. Each partition has three sets of offsets:
+// - "suspect": the leader has yet to read these offsets from the store, and to upload again what it cannot read.
+// - "lost": the leader can neither read these offsets nor replace them.
+// - "given up": an operator allows the leader to drop these offsets.
+// A leader reports offsets as "examined" once it has dealt with them. They are then intact, unless the same report lists them as lost.
 
 import { METADATA_VERSION_WITH_STORE_CHECKS } from "@ottla/metadata";
 import { type pb, shellQuote, uuidFromBytes } from "@ottla/protocol";
@@ -9,19 +13,19 @@ import type { State } from "../state/state.ts";
 import { problem } from "./problems.ts";
 
 /**
- * If there are more ranges, neighboring ranges are joined, and then include intact offsets. That is safe, because a leader drops only what
- * it cannot read.
+ * The most ranges in each of the three sets. Beyond that, neighboring ranges are joined, and then include intact offsets. That is safe,
+ * because a leader drops only what it cannot read.
  */
 const MAX_RANGES = 32;
 
 export const NO_DAMAGE: pb.RemoteDamage = { suspect: [], lost: [], givenUp: [] };
 
-/** Whether the records of ownership and damage may be written. */
+/** Whether the metadata.version is high enough for the controllers to record who owns the store, and which offsets are damaged. */
 export function hasStoreChecks(state: State): boolean {
   return metadataVersionOf(state) >= METADATA_VERSION_WITH_STORE_CHECKS;
 }
 
-/** The damage that remains after a leader's report, without the offsets below the log's start. */
+/** The damage that remains after a leader's report. Offsets below the log's start no longer count as lost or given up. */
 export function damageAfter(
   before: pb.RemoteDamage,
   report: pb.DamageReport | undefined,
@@ -30,8 +34,9 @@ export function damageAfter(
   const { examined = [], lost: found = [], suspect = [] } = report ?? {};
   const lost = unionOf(without(before.lost, examined), found);
   const deleted = [{ from: 0, until: startOffset }];
-  // Two kinds of lost ranges become suspect again. If retention has shortened a range, the leader may have the rest of it. And if an
-  // operator has given a range up while the leader examined it, the leader can now drop it.
+  // Two kinds of lost ranges become suspect again, so that the leader makes another attempt. If retention has deleted the beginning of a
+  // range, the leader's log may have all of the rest. If an operator gave a range up while the leader was reading it, the leader may now
+  // drop it.
   const again = [
     ...lost.filter(({ from, until }) => from < startOffset && startOffset < until),
     ...found.filter((range) => covers(before.givenUp, range)),
@@ -84,7 +89,7 @@ export function giveUpCommand(topic: string): string {
   return `ottla backup repair --accept-loss --topic ${shellQuote(topic)}`;
 }
 
-/** The offsets that wait for an operator. */
+/** One problem for each lost range that an operator has yet to bring back or give up. */
 export function lostProblems(state: State): pb.BackupProblem[] {
   const advice = (topic: string): string =>
     `the leader lacks the records too. Make the objects available again and run ottla backup repair, or give the records up with ${giveUpCommand(topic)}`;
@@ -101,6 +106,6 @@ export function damageProblems(state: State): pb.BackupProblem[] {
 }
 
 function waiting({ lost, givenUp }: pb.RemoteDamage): Ranges {
-  // The leader drops whole extents, so it can do nothing about a range of which only a part was given up.
+  // The leader drops only whole extents, so a range of which only a part was given up still waits for the operator.
   return lost.filter((range) => !covers(givenUp, range));
 }

@@ -27,15 +27,16 @@ export interface Adoption {
   readonly found: Survey;
   readonly place: number;
   readonly watchMs: number;
-  /** Whether an operator has decided for this store. */
+  /** Whether an operator has run `ottla backup take-over`. */
   readonly takesOver: boolean;
-  /** Whether a copy of this cluster has written there. */
+  /** Whether a copy of this cluster has written to the store. */
   readonly isForeign: boolean;
 }
 
 /**
- * Makes a store the cluster's own. That happens with the cluster's first store, after a change of remote.storage.url, and in a take-over.
- * The claim gets a new id, so that brokers that still have the previous URL cannot commit uploads.
+ * Makes a store the cluster's own by writing a claim, an empty object whose name has the cluster id and a random store id. That happens
+ * with the cluster's first store, after a change of remote.storage.url, and in a take-over. The store id is new each time, so that brokers
+ * that still have the previous URL cannot commit uploads.
  */
 export class StoreAdoption {
   readonly #options: StoreClaimOptions;
@@ -53,8 +54,8 @@ export class StoreAdoption {
   }
 
   /**
-   * Rejects a store whose newest restore point belongs to another cluster. This is for a store without claims: they are empty objects,
-   * which some tools leave out when they copy a store.
+   * Rejects a store whose newest restore point belongs to another cluster. Call it if the store has no claims. Such a store may still hold
+   * a backup, because claims are empty objects, which some tools leave out when they copy a store.
    * @throws StoreConflictError, ObjectStoreError
    */
   async rejectBackupOfOther(): Promise<void> {
@@ -79,13 +80,14 @@ export class StoreAdoption {
     const points = await listPoints(store, signal);
     if (!adoption.takesOver && listed.claims.length === 0) {
       const traces = listed.owners.length + points.length;
-      // An unmounted directory may still have one object, because a write that was under way during the unmount ends up in the mount point.
+      // A directory with a single owner object or point may still be unmounted, because a write that was under way during the unmount ends
+      // up in the mount point.
       if (traces <= 1) this.#rejectUnmountedDirectory(adoption.place);
       if (traces === 0 && !hasManifests) await this.#rejectUnknownObjects();
     }
     const continues = found.store === "same" || (hasManifests && (findings.length === 0 || hasStoreChecks(state)));
-    // The backup does not start again while a partition has no leader. That partition may have lost its replicas and need the previous
-    // store, without having reported it yet.
+    // A store that cannot continue the earlier backup is not adopted while a partition has no leader. That partition may have lost its
+    // replicas and need the previous store, without having reported the loss yet.
     const leaderless = continues || manifests === 0 ? [] : leaderlessPartitions(state);
     if (leaderless.length > 0) throw new BackupDelayedError(leaderless);
 
@@ -111,7 +113,7 @@ export class StoreAdoption {
       writeEvent(entry, "backup", {}, text);
       return { barrier, text };
     });
-    // A store that is emptied later must get another id.
+    // The id is forgotten, so that the next adoption gets a new id, even if it adopts the same store after that store was emptied.
     this.#newStoreId = null;
     logger.info({ event: "backup" }, outcome.text);
     // A failure to remove the old claims is ignored. They do no harm, and the next adoption tries again.
@@ -121,7 +123,7 @@ export class StoreAdoption {
   }
 
   /**
-   * Rejects a store that lacks records of which the store has the only copy: the older records of tiered partitions, and the records of a
+   * Rejects a new store that lacks records which no broker can upload again: the older records of tiered partitions, and the records of a
    * partition that has lost its replicas (B16).
    */
   #requireOnlyCopies(findings: readonly AuditFinding[]): void {
@@ -151,8 +153,8 @@ export class StoreAdoption {
   }
 
   /**
-   * Rejects a store that has objects but no claim. They may be the tiered records of a restored cluster that has not been started yet, and
-   * we would delete them as orphans.
+   * Rejects a store that has objects but no claim. The objects may be the tiered records of a restored cluster that has not been started
+   * yet. This cluster would delete them, because none of its restore points refers to them.
    */
   async #rejectUnknownObjects(): Promise<void> {
     const { store, signal } = this.#options;
@@ -167,8 +169,8 @@ export class StoreAdoption {
     const { host, store, replica, signal } = this.#options;
     const storeId = (this.#newStoreId ??= uuidFromBytes(host.random.uuid()));
     await writeClaim(store, { clusterId: replica.clusterId ?? "", storeId }, signal);
-    // If two clusters claim the store at the same time, at least one sees the other's claim in this listing. The other cluster sees the
-    // conflict before it writes its first point.
+    // If two clusters claim the store at the same time, at least one of them sees the other's claim in this listing. A cluster that misses
+    // the other's claim here sees it when it lists the claims again, before it writes its first point.
     const listed = await listOwnership(store, signal);
     this.rejectClaimOfOther(listed);
     const claim = listed.claims.find((each) => each.storeId === storeId);

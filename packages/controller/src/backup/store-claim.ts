@@ -14,9 +14,9 @@ import { type Survey, survey } from "./store-survey.ts";
 const MAX_WATCH_MS = 600_000;
 const WATCHES_PER_RETENTION = 4;
 /**
- * A controller waits this many watch periods before it deletes anything. Another copy of the cluster, such as a clone of its disks, may use
- * the same store. Within this time, that copy sees that the store has a new owner, and announces itself by writing a rival object, which
- * stops the owner from deleting (ADR 0026).
+ * A new active controller waits this many watch periods ({@link StoreClaim.watchMs}) before it deletes anything. Another copy of the
+ * cluster, such as a clone of its disks, may use the same store. Within this time, that copy sees that the store has a new owner, and
+ * announces itself by writing a rival object, which stops the owner from deleting (ADR 0026).
  */
 const WATCHES_BEFORE_DELETING = 3;
 /** The ids of this many owner objects are remembered, because an object whose write seemed to fail may still appear. */
@@ -41,28 +41,35 @@ export interface StoreClaimOptions extends BackupComponents {
 }
 
 /**
- * Makes sure that no other cluster, and no copy of this one, writes or deletes in the object store (B14). An instance lasts as long as this
- * controller is the active one.
+ * Makes sure that no other cluster, and no copy of this cluster, writes or deletes in the object store (B14). An instance lasts as long as
+ * this controller is the active one. It uses three kinds of empty objects (see claims.ts in @ottla/remote):
+ * - A claim says which cluster uses the store.
+ * - An owner object says which copy of that cluster uses the store. Each active controller writes a new owner object.
+ * - A rival object is written by a copy that has found another owner. It tells the owner to delete nothing.
  */
 export class StoreClaim {
-  /** How often the store must be looked at, also in an idle cluster. */
+  /** The watch period: how often the controller looks for the owner and rival objects of other copies, even if the cluster is idle. */
   readonly watchMs: number;
   readonly #options: StoreClaimOptions;
   readonly #place: number;
   readonly #adoption: StoreAdoption;
   readonly #foreignRecords: ForeignRecords;
   /**
-   * Operations run one at a time. Each compares a listing of the store with the controllers' state, so no other may change either
-   * meanwhile.
+   * Operations run one at a time. Each operation compares a listing of the store with the controllers' state, and would draw a wrong
+   * conclusion if another operation changed the store or the state meanwhile.
    */
   readonly #oneAtATime = new Limiter(1);
-  /** This cluster has written no point at a later barrier, not even by a request that seemed to fail. */
+  /**
+   * The highest barrier for which this cluster may have written a restore point, counting writes that seemed to fail. A point with a higher
+   * number comes from another cluster or copy.
+   */
   #ownPointsTo: number;
-  /** The monotonic time from which deleting is allowed; null until this leadership has an owner object. */
+  /** The monotonic time from which deleting is allowed; null until this controller has written its owner object. */
   #deletesFromMs: number | null = null;
   #hasRival = false;
   /**
-   * The cluster's newest restore point, if a listing did not have it. The store may have been rolled back to a snapshot, and may lack more.
+   * The last restore point that was this cluster's newest but was missing from a listing. The store may have been rolled back to a snapshot
+   * and lack other objects too, so `acquire` asks for a check of the store, and then sets `isReported`.
    */
   #missingPoint = { barrier: 0, isReported: true };
   /** The store's clock minus the monotonic clock; null if the store's clock agreed with the wall clock. */
@@ -104,9 +111,12 @@ export class StoreClaim {
     this.#ownPointsTo = barrier;
   }
 
-  /** @param withPoints whether to look for foreign restore points too, which takes a second request
+  /**
+   * Checks that this cluster still owns the store.
+   * @param withPoints whether to look for restore points of another copy too, which takes a second request
    * @returns false if the store must be acquired again
-   * @throws StoreConflictError, ObjectStoreError */
+   * @throws StoreConflictError, ObjectStoreError
+   */
   check(withPoints: boolean): Promise<boolean> {
     return this.#oneAtATime.run(async () => {
       const { listed, found } = await this.#look();
@@ -172,7 +182,7 @@ export class StoreClaim {
     if (found.store !== "same" || found.hasForeignOwner) throw this.#noLongerOwned();
     const takenOverAt = replica.state.backup?.ownership?.takenOverAt ?? 0;
     const owner = { number: found.lastNumber + 1, id: uuidFromBytes(host.random.uuid()), place: this.#place, takenOverAt };
-    // The id is committed first, so that no controller of this cluster takes the object for foreign.
+    // The id is committed before the owner object is written, so that no controller of this cluster mistakes the object for another copy's.
     const { ownership } = await commit(replica.proposer, signal, (entry) =>
       changeBackup(entry, ({ storeId, ownership: known }) => {
         const claimMs = before.claims.find((claim) => claim.storeId === storeId)?.modifiedMs ?? 0;
@@ -193,8 +203,8 @@ export class StoreClaim {
     const { modifiedMs } = written;
     const differs = modifiedMs !== undefined && Math.abs(modifiedMs - clock.wallMs()) > MAX_CLOCK_DIFFERENCE_MS;
     this.#storeClockOffsetMs = differs ? modifiedMs - clock.monotonicMs() : null;
-    // The old owner objects are removed in the background, and a failure is ignored. So the backup also works with credentials that may not
-    // delete. The collection reports the missing permission.
+    // The old owner objects are removed in the background. A failure is ignored, so that the backup also works with credentials that may
+    // not delete. The collector reports that missing permission when it tries to delete expired restore points.
     const replaced = before.owners.map(({ key }) => key);
     if (replaced.length > 0) void store.remove(replaced, signal).catch(() => {});
     return modifiedMs;
@@ -207,8 +217,8 @@ export class StoreClaim {
   async #giveWay({ owners, rivals }: Ownership, foreign: string | null): Promise<StoreConflictError> {
     const { store, replica, signal } = this.#options;
     const { backup } = replica.state;
-    // After a take-over, a copy that still runs writes a new rival object, because the operator may have run the command on the wrong
-    // cluster.
+    // A take-over overrules the existing rival objects. If this copy still runs afterwards, it writes a new rival object with a number that
+    // is high enough to count, because the operator may have run the take-over on the wrong cluster.
     const ownNumber = Math.max(backup?.ownership?.number ?? 0, ...owners.map(({ takenOverAt }) => takenOverAt));
     const rival = { number: ownNumber, id: backup?.ownership?.ids.at(-1) ?? "0".repeat(32) };
     if (backup !== null && !rivals.some(({ number, id }) => number === rival.number && id === rival.id)) {
@@ -228,7 +238,8 @@ export class StoreClaim {
   }
 
   /**
-   * This is only a warning, because we cannot tell a staging copy from a production cluster that was moved with an outdated data directory.
+   * Warns that the copied store has records that this cluster lacks. It is not an error, because we cannot tell a staging copy, where that
+   * is normal, from a production cluster that was moved with an outdated data directory.
    */
   async #warnOfLaterCopy(leftOut: string): Promise<void> {
     const { logger, store, replica, signal } = this.#options;
@@ -237,7 +248,10 @@ export class StoreClaim {
     await commit(replica.proposer, signal, (entry) => writeEvent(entry, "backup", {}, text));
   }
 
-  /** Lists the claims, owners and rivals. This cluster can have several claims, if a previous active controller was also writing one. */
+  /**
+   * Lists the claims, owner objects and rival objects. The store can have several claims of this cluster, if a previous active controller
+   * was writing a claim when it lost the leadership.
+   */
   async #look(): Promise<{ readonly listed: Ownership; readonly found: Survey }> {
     const { logger, store, replica, signal } = this.#options;
     const listed = await listOwnership(store, signal);

@@ -1,4 +1,5 @@
-// Interprets the claims, owner objects and rival objects of a store from one cluster's point of view (ADR 0026).
+// Interprets the claims, owner objects and rival objects of a store from one cluster's point of view (ADR 0026). `StoreClaim` explains the
+// three kinds of objects.
 
 import type { pb } from "@ottla/protocol";
 import type { Ownership } from "@ottla/remote";
@@ -6,7 +7,8 @@ import type { Ownership } from "@ottla/remote";
 export interface Survey {
   /**
    * - "same": the store that the cluster has been using.
-   * - "copy": a copy of that store's objects at another URL. It is certainly not the store itself, nor one that a foreign owner uses.
+   * - "copy": a copy of that store's objects at another URL. This value is used only if the URL is certainly not another name for the
+   *   original store, and no other copy of the cluster has written an owner object with that URL.
    * - "other": any other store.
    */
   readonly store: "same" | "copy" | "other";
@@ -27,7 +29,8 @@ export function survey({ claims, owners, rivals }: Ownership, backup: pb.BackupR
   // A take-over overrules only the owners of the store in which it happened.
   const overruledBelow = isSame ? (known?.takenOverAt ?? 0) : 0;
   const foreign = owners.filter(({ number, id }) => number === newest && number >= overruledBelow && known?.ids.includes(id) !== true);
-  // If the store has a claim that this cluster does not know, it is not a mere copy: a later state of this cluster has adopted it.
+  // A store with an additional claim, which this cluster does not know, is not a mere copy. A cluster with newer metadata than ours has
+  // adopted that store.
   const isCopy =
     claim !== undefined && claims.length === 1 && !hasSameTime && known?.place !== place && foreign.every((owner) => owner.place !== place);
   return {

@@ -6,7 +6,7 @@ import { needsNewPoint } from "./point-facts.ts";
 export class UnsavedChanges {
   readonly #clock: Clock;
   #oldestMs: number | null;
-  /** The oldest change after the newest barrier. */
+  /** The time of the oldest change after the newest barrier. That change is still unsaved when the barrier's restore point is complete. */
   #afterBarrierMs: number | null = null;
   #barrier = 0;
   #completedBarrier = 0;

@@ -16,15 +16,16 @@ export interface UpkeepOptions extends StoreClaimOptions {
 }
 
 /**
- * The background work on an acquired store, for which no restore point waits: watching for copies of the cluster, checking the objects, and
- * deleting expired ones.
+ * The background work on a store that this cluster owns: watching for copies of the cluster, checking the objects, and deleting expired
+ * objects. Restore points are made without waiting for this work.
  */
 export class Upkeep {
   readonly #options: UpkeepOptions;
   readonly #checker: Checker;
   readonly #collector: Collector;
   /**
-   * The watch is a separate job, so that a long check or collection cannot delay it. A copy of the cluster relies on being noticed soon.
+   * The watch is a separate job, so that a long check or collection cannot delay it. A copy of the cluster that has become the store's
+   * owner waits only a few watch periods for our rival object before it starts deleting (see {@link StoreClaim}).
    */
   readonly #watch = new BackgroundJob();
   /** The check and the collection never run together, because the check would report the objects that the collection deletes as missing. */
@@ -32,7 +33,10 @@ export class Upkeep {
   readonly #collection = new BackgroundJob();
   #watchDueMs = 0;
   #watchFailure: string | null = null;
-  /** The barrier at the time of the last repair. Points up to it may still be damaged. Null once a later barrier is completed. */
+  /**
+   * The number of the newest barrier at the time of the last repair. Restore points up to that number may still be damaged. Null once a
+   * later barrier is completed.
+   */
   #repairedAt: number | null = null;
   /**
    * The number of the newest barrier (an attempt to make a restore point) when the last check that an operator requested ended. That check
@@ -138,7 +142,7 @@ export class Upkeep {
   }
 }
 
-/** Whether a leader has replaced objects, or a lost manifest by an earlier one. */
+/** Whether the change shows that a leader has uploaded damaged objects again, or has replaced a lost manifest by an earlier manifest. */
 function isRepair({ before, after }: Change): boolean {
   if (before?.case === "backup" && after?.case === "backup")
     return before.value.storeId === after.value.storeId && before.value.minFloor !== after.value.minFloor;
