@@ -145,7 +145,6 @@ export class MarkerWriter {
       // next one, which a replica that has forgotten the producer's previous marker cannot tell from its log.
       const pending = image.markers.get(marker.producerId);
       if (pending?.producerEpoch !== marker.producerEpoch || pending.number !== marker.number) return new Error("it is no longer pending");
-      // -1: any leader epoch is accepted.
       return await partition.requireLeader().endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());
     } catch (error) {
       if (error instanceof ProtocolError) return error;

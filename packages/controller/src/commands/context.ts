@@ -28,7 +28,7 @@ export interface Context extends Environment {
   readonly nodeId: number;
   readonly quorum: QuorumView;
   readonly voterCount: number;
-  /** Whether the command may still wait for brokers that are about to be live; false once it has waited long enough. */
+  /** Whether the command may still wait, as for brokers, markers or an assignment; false once it has waited long enough. */
   readonly mayWait: boolean;
   /** Whether the empty group id is valid, as it is for clients of Kafka's protocol. */
   readonly allowEmptyGroup: boolean;
