@@ -36,7 +36,7 @@ export function mirrorCommand(context: CommandContext): Command {
     .option("--wait <duration>", "stop waiting after this time", "10min")
     .option(
       "--accept-loss",
-      "fail over without the source: what is not copied is lost, and a transaction may be cut between partitions",
+      "fail over without the source: records that are not copied yet are lost, so a transaction may have its records in some partitions but not in others",
       false,
     )
     .action(async (flags: FinishFlags) => (await import("../mirror/copy.ts")).finishMirror(flags, context));
