@@ -1,4 +1,5 @@
 // The same bytes are damaged on all three replicas. An operator who only pastes the printed commands must reach a healthy cluster.
+import { execFileSync } from "node:child_process";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
@@ -67,7 +68,7 @@ test.for(["gives up the offsets", "restores the file"])(
 
     const status = await statusWith(/Stop node/);
     expect(status).toContain("1 partition has damaged records");
-    expect(status).toContain("orders-0: offsets 2 to 2 are damaged on nodes");
+    expect(status).toContain("orders-0: offset 2 is damaged on nodes");
     const tooEarly = await ottla(wordsOf(`ottla partition repair orders 0 --replicas 1,2,3 --bootstrap ${cluster.bootstrap.join()}`));
     expect(tooEarly).toMatchObject({ code: 1, stderr: expect.stringContaining("no replica is repaired yet") });
     const nodeId = Number(/Stop node (\d)/.exec(status)![1]);
@@ -75,8 +76,13 @@ test.for(["gives up the offsets", "restores the file"])(
     await statusWith(new RegExp(`Next step: start node ${nodeId}`));
     const listed = await paste(commandsIn(status)[0]!);
     const choices = commandsIn(listed.stderr);
-    if (choice === "restores the file") await writeFile(/\S+\.log$/m.exec(listed.stdout)![0], intact!);
-    else expect((await paste(choices.find((line) => line.includes("consume"))!)).stdout).toContain("aborted");
+    expect(listed.stderr).toContain("may hold only the marker of a transaction");
+    if (choice === "restores the file") {
+      const copy = join(directory.path, "copy.log");
+      await writeFile(copy, intact!);
+      const script = listed.stderr.match(/(?<=^ +)(mv|cp) .*/gm)!.join(" && ");
+      execFileSync("sh", ["-c", script.replace("YOUR_COPY", '"$1"'), "sh", copy]);
+    } else expect((await paste(choices.find((line) => line.includes("consume"))!)).stdout).toContain("aborted");
     const decided = await paste(choice === "restores the file" ? choices[0]! : choices.find((line) => line.includes("--abort"))!);
     expect(decided.stderr).toContain("Next step: start this node");
     await cluster.startNode(nodeId);

@@ -128,7 +128,7 @@ test.each(["stopped", "killed"] as const)(
       expect(damaged.length).toBe(1);
       expect(found[damaged[0] ?? -1]).toContain(segment);
       expect(found[damaged[0] ?? -1]).toContain("ottla cluster status");
-      expect((await command(["topic", "describe", "orders"], node)).stdout).toContain(`offsets ${damaged[0]} to ${damaged[0]} are damaged`);
+      expect((await command(["topic", "describe", "orders"], node)).stdout).toContain(`offset ${damaged[0]} is damaged`);
       expect((await command(["cluster", "status"], node)).stdout).toMatch(/damaged/i);
       const consumed = await command(["consume", "orders", "--format", "%o\\n"], node);
       expect(consumed).toMatchObject({ code: 1, stderr: expect.stringContaining(segment) });
@@ -142,10 +142,11 @@ test.each(["stopped", "killed"] as const)(
     const [range] = ranges;
     expect((range?.until ?? 0) - (range?.from ?? 0)).toBe(1);
     expect(listed.stderr).toContain("--accept-loss");
+    expect(listed.stderr).not.toContain("transaction");
     expect(await ottla(["recover", "--data-dir", dataDir, "--accept-loss"])).toMatchObject({
       code: 0,
       stdout: expect.stringContaining("given up"),
-      stderr: expect.stringContaining("A transaction"),
+      stderr: expect.not.stringContaining("transaction"),
     });
 
     await withNode(async (_, node) => {

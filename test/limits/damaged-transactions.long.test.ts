@@ -82,7 +82,14 @@ test.for([true, false])("an outcome that the node has saved is kept when the off
   await using directory = await temporaryDirectory();
   await withNode(directory.path, (node) => write(node, outcome, BATCHES_FOR_SNAPSHOT));
   await damageMarker(directory.path);
-  expect(await ottla(["recover", "--data-dir", directory.path, "--accept-loss"])).toMatchObject({ code: 0 });
+  const fate = outcome
+    ? "stays committed, and consumers will get its records"
+    : "stays aborted, and read_committed consumers will skip its records";
+  for (const flags of [[], ["--accept-loss"]])
+    expect(await ottla(["recover", "--data-dir", directory.path, ...flags])).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(fate),
+    });
   expect(await withNode(directory.path, committed)).toEqual(expected(outcome));
 });
 

@@ -87,6 +87,7 @@ export { assignTasks, type MemberTasks, type TaskAssignee } from "./task-assigno
 export { UUID_BYTES, uuidFromBytes, uuidFromText, uuidToBytes, uuidToText, type Uuid } from "./ids.ts";
 export { isMirrorSetting, mirrorSettings, mirrorSource, topicIdOfMirrorSource } from "./mirror.ts";
 export { NO_OFFSET } from "./no-offset.ts";
+export { formatRange } from "./offset-range.ts";
 export { version } from "./version.ts";
 export { view } from "./bytes.ts";
 export { assert, invariantBroken } from "./assert.ts";

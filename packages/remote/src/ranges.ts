@@ -42,7 +42,4 @@ export function coarsened(set: Ranges, count: number): pb.OffsetRange[] {
   return unionOf(set, gaps.slice(0, Math.max(0, set.length - count)));
 }
 
-/** Such as "offsets 5 to 9". */
-export function formatRange({ from, until }: pb.OffsetRange): string {
-  return until - from === 1 ? `offset ${from}` : `offsets ${from} to ${until - 1}`;
-}
+export { formatRange } from "@ottla/protocol";

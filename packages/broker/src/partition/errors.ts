@@ -1,4 +1,4 @@
-import { type pb, ProtocolError } from "@ottla/protocol";
+import { formatRange, type pb, ProtocolError } from "@ottla/protocol";
 import type { UnseenGap } from "./producers/unseen-gaps.ts";
 import type { Replica } from "./replica.ts";
 
@@ -86,7 +86,7 @@ export function logFailedError(partition: string, failure: Error): ProtocolError
 export function lostBatchError(partition: string, from: number, until: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `The batch was appended to ${partition}, but offsets ${from} to ${until - 1} are damaged at its leader, and no other replica has them: it is lost`,
+    `The batch was appended to ${partition}, but the records at ${formatRange({ from, until })} are damaged at its leader, and no other replica has them: it is lost`,
   );
 }
 
@@ -128,8 +128,8 @@ export function inDoubtError(
           `runs "ottla transaction resolve ${topicName} ${index} ${firstOffset}" with --commit or --abort`,
         ]
       : [
-          `the damaged offsets ${gap.from} to ${gap.until - 1} may hold its end marker`,
-          "restores them or gives them up. Run ottla cluster status for the next step",
+          `the damaged ${formatRange(gap)} may hold its end marker`,
+          "restores the damaged offsets or gives them up. Run ottla cluster status for the next step",
         ];
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
@@ -140,9 +140,10 @@ export function inDoubtError(
 
 /** For a read_committed consumer that has reached a transaction whose end marker may be damaged. */
 export function unseenMarkerError(partition: string, { from, until, openFrom }: UnseenGap): ProtocolError {
+  const blocked = formatRange({ from: openFrom, until });
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Cannot tell which records at offsets ${openFrom} to ${until - 1} of ${partition} are committed: offsets ${from} to ${until - 1} are damaged, and may hold the end of a transaction. Offsets before and after them can be read. Run ottla cluster status for the next step`,
+    `Cannot tell which records at ${blocked} of ${partition} are committed: the damaged ${formatRange({ from, until })} may hold the marker that commits or aborts a transaction. So read_committed consumers get no records from ${blocked}, even intact ones, until the damage is repaired or given up. Run ottla cluster status for the next step`,
     { details: { damagedOffsets: { fromOffset: openFrom, untilOffset: until } } },
   );
 }

@@ -207,7 +207,7 @@ test("while damaged offsets follow a transaction in doubt, the leader rejects bo
   await skip(rig, 1, 3, false);
   await elect(rig, 2);
   const leader = rig.partition.requireLeader();
-  expect(() => leader.resolveTransaction(0, true, 1_000, 0)).toThrow("restores them or gives them up");
+  expect(() => leader.resolveTransaction(0, true, 1_000, 0)).toThrow("restores the damaged offsets or gives them up");
   expect(() => leader.endTransaction({ ...transactional, number: 2, committed: false }, 1_000, 0)).toThrow("is in doubt");
   expect(rig.partition.log.endOffset).toBe(3);
 });

@@ -70,7 +70,7 @@ function repairCommand(context: CommandContext): Command {
     .description("replace the damaged replicas of a partition with copies of a repaired one; ottla cluster status prints this command")
     .argument("<topic>")
     .argument("<partition>")
-    .requiredOption("--replicas <ids>", "the brokers that have its replicas, the preferred leader first, such as 3,1,2")
+    .requiredOption("--replicas <ids>", "all brokers that have its replicas, damaged or not, the preferred leader first, such as 3,1,2")
     .option("--rate <bytes>", "bytes a second that the leader sends to each new copy, such as 20MiB; default: no limit")
     .option("--accept-loss", "also replace a replica that may have records which were given up on the repaired one", false)
     .action(

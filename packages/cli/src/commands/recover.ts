@@ -1,8 +1,10 @@
 import { join, resolve } from "node:path";
 import { nodeHost } from "@ottla/host";
 import { type DamagedOffsets, type Log, LogDamagedError } from "@ottla/log";
+import type { BatchHeader } from "@ottla/protocol";
 import { loadNodeConfig } from "@ottla/settings";
 import { Command } from "commander";
+import { rangeInList } from "../damage/damaged-partitions.ts";
 import { UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { collectRepeated } from "../option-values.ts";
@@ -64,9 +66,10 @@ async function recover(options: Options, context: CommandContext): Promise<void>
     let found: DamagedLog[] = [];
     let transactions: TransactionAtGap[] = [];
     let mayBeRepaired = false;
+    let hasTransactions = false;
     await withLogs(host, config, join(dataDir, "log"), async (all) => {
       const logs = chosen.among(all, dataDir);
-      found = await damageIn(logs, dataDir, context);
+      ({ found, hasTransactions } = await damageIn(logs, dataDir, context));
       mayBeRepaired = logs.some((log) => log.isDamaged);
       const atGaps = await TransactionsAtGaps.find(logs, host.disk);
       if (options.acceptLoss && !(await atGaps.acceptLoss(outcomes, host.clock.wallMs())))
@@ -82,16 +85,16 @@ async function recover(options: Options, context: CommandContext): Promise<void>
       columns: [{ title: "PARTITION" }, { title: "OFFSETS" }, { title: "STATE" }, { title: "FILE" }],
       row: ({ log, from, until, file, hasFile }) => [
         chosen.labelOf(log),
-        `${from} to ${until - 1}`,
+        rangeInList({ from, until }),
         options.acceptLoss ? "given up" : "damaged",
         hasFile ? file : null,
       ],
     });
     const files = found.filter(({ hasFile }) => hasFile).map(({ file }) => file);
-    const findings = { flags, logs: chosen, files, mayBeRepaired, transactions };
+    const keptFilePrefix = join(dataDir, `damaged-${Math.floor(host.clock.wallMs() / 1000)}`);
+    const findings = { flags, logs: chosen, files, keptFilePrefix, hasTransactions, mayBeRepaired, transactions };
     const advice = describeTransactions(findings);
-    if (found.length > 0 && options.acceptLoss)
-      advice.push("A transaction that had records at these offsets stays incomplete.", startAdvice);
+    if (found.length > 0 && options.acceptLoss) advice.push(startAdvice);
     else if (found.length > 0) advice.push(...describeChoices(findings));
     else if (transactions.some(({ state }) => state === "in doubt")) advice.push(...acceptLossCommands(findings));
     else if (!isWholeDirectory) advice.push(startAdvice);
@@ -106,30 +109,40 @@ function missingOutcomesError(findings: Pick<Findings, "flags" | "logs" | "trans
   return new Error(`Nothing was given up, because the outcome of a transaction is missing.\n${advice.join("\n")}`);
 }
 
-async function damageIn(logs: readonly Log[], dataDir: string, { terminal, signal }: CommandContext): Promise<DamagedLog[]> {
+async function damageIn(
+  logs: readonly Log[],
+  dataDir: string,
+  { terminal, signal }: CommandContext,
+): Promise<{ found: DamagedLog[]; hasTransactions: boolean }> {
   const found: DamagedLog[] = [];
+  let hasTransactions = false;
   using progress = new ProgressLine(
     terminal,
     `Reading ${dataDir}`,
     logs.reduce((sum, { endOffset, startOffset }) => sum + endOffset - startOffset, 0),
   );
   for (const log of logs) {
-    const ranges = await scan(log, signal, (records, bytes) => progress.add(records, bytes));
+    let isTransactional = false;
+    const ranges = await scan(log, signal, (header) => {
+      isTransactional ||= header.isTransactional;
+      progress.add(header.lastOffset + 1 - header.baseOffset, header.sizeBytes);
+    });
+    hasTransactions ||= isTransactional && ranges.length > 0;
     found.push(...ranges.map((range) => ({ log: log.name, ...range, hasFile: log.damageAt(range.from)?.bytes !== 0 })));
   }
   progress.end();
-  return found;
+  return { found, hasTransactions };
 }
 
 /** Reads a whole log, including old segments that recovery does not verify again, because any file can become damaged on disk.
  * @param onRead called for each batch
  * @returns the damaged ranges, except those whose loss was accepted earlier (--accept-loss) */
-async function scan(log: Log, signal: AbortSignal, onRead: (records: number, bytes: number) => void): Promise<readonly DamagedOffsets[]> {
+async function scan(log: Log, signal: AbortSignal, onRead: (header: BatchHeader) => void): Promise<readonly DamagedOffsets[]> {
   for (let from = log.startOffset; from < log.endOffset;) {
     try {
       for await (const header of log.headers(from)) {
         signal.throwIfAborted();
-        onRead(header.lastOffset + 1 - header.baseOffset, header.sizeBytes);
+        onRead(header);
         from = header.lastOffset + 1;
       }
       break;

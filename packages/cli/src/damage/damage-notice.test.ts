@@ -40,6 +40,19 @@ test("the notice names the machine, and quotes the node's data directory", () =>
   expect(notice).toContain("  ottla recover --data-dir '/my data' --log 00000000000000000000000000000001-0=orders\n");
 });
 
+test.each([
+  ["offset 5 is damaged", [{ from: 5, until: 6 }]],
+  [
+    "offsets 5, 7 to 8 are damaged",
+    [
+      { from: 5, until: 6 },
+      { from: 7, until: 9 },
+    ],
+  ],
+])("a range of one offset is named by that offset alone: %s", (text, damaged) => {
+  expect(damageNotice(viewWith(1, { damaged }), [])).toContain(`orders-0: ${text} on node 1\n`);
+});
+
 test("with thousands of damaged partitions, the notice lists 10 and its command handles 100", () => {
   const notice = damageNotice(viewWith(5_000, { damaged: [{ from: 5, until: 7 }] }), []);
   expect(notice.match(/are damaged/g)).toHaveLength(10);

@@ -1,5 +1,5 @@
 import type { ClusterNode, LogDirDescription } from "@ottla/client";
-import { assert, ottlaCommand, uuidFromText } from "@ottla/protocol";
+import { assert, formatRange, ottlaCommand, uuidFromText } from "@ottla/protocol";
 import { counted } from "../output/size.ts";
 import { type DamagedPartition, describeDamage, findDamagedPartitions, type TopicPartitions } from "./damaged-partitions.ts";
 import { nextStep, type Step, stepOrder } from "./next-step.ts";
@@ -8,6 +8,7 @@ import { readTransactionCommand } from "./read-transaction.ts";
 const LISTED_PARTITIONS_MAX = 10;
 /** Each `ottla recover` needs a restart of its node, so one command handles many partitions. */
 const LOGS_PER_COMMAND_MAX = 100;
+const replicasExplanation = "--replicas lists all nodes that have the partition, damaged or not. The same nodes have it afterwards.";
 
 interface View {
   readonly cluster: { readonly nodes: readonly Pick<ClusterNode, "nodeId" | "host" | "draining">[] };
@@ -52,6 +53,7 @@ function instructions({ partition, step }: Planned, due: readonly Planned[], vie
       return [
         `Next step: start ${step.nodeIds.map((nodeId) => nodeOnMachine(view, nodeId)).join(" and ")}.`,
         `A replica of ${name} there does not respond, and it may still have the damaged records.`,
+        "A node that was just started needs a few seconds to respond, or longer if it has to recover large logs. If you have just started it, wait.",
         "If you stopped the node for ottla recover, finish the steps that ottla recover prints, and then start the node.",
         'If the node is gone for good, see "Replace a dead node" in the manual.',
       ];
@@ -72,6 +74,8 @@ function instructions({ partition, step }: Planned, due: readonly Planned[], vie
         `Next step: node ${step.sourceId} has a repaired replica of ${name}, so let the damaged replicas copy it.`,
         "If you have restored a file without checking it with ottla recover, check it first: the repaired replica may have other damage.",
         "Run each command below. It deletes one damaged replica at a time, with its damaged files, and waits until the new copy is complete.",
+        "A new copy is a repaired replica too, so the command may name its node as the source of the next copy.",
+        replicasExplanation,
         ...due.slice(0, LISTED_PARTITIONS_MAX).map((each) => `  ${repairCommand(each.partition, flags)}`),
       ];
     case "decide":
@@ -85,6 +89,7 @@ function instructions({ partition, step }: Planned, due: readonly Planned[], vie
         `Next step: node ${step.sourceId} has a repaired replica of ${name}, but node ${step.nodeId} may have intact records that were given up on node ${step.sourceId}. Choose A or B.`,
         "",
         `A. Let the damaged replicas copy node ${step.sourceId}. This deletes any such records for good. It loses nothing if you have given up no offsets there.`,
+        replicasExplanation,
         `  ${repairCommand(partition, ["--accept-loss", ...flags])}`,
         "",
         `B. Keep such records, and give up the damaged offsets on node ${step.nodeId} too. Give each transaction the same outcome as on node ${step.sourceId}.`,
@@ -127,7 +132,7 @@ function filesElsewhere(partition: DamagedPartition, nodeId: number, view: View)
     );
     if (gap === undefined) return [];
     return [
-      `Warning: the damaged file for offsets ${gap.from} to ${gap.until - 1} of ${nameOf(partition)} is on node ${otherId}, not on node ${nodeId}: ${gap.file}`,
+      `Warning: the damaged file for ${formatRange(gap)} of ${nameOf(partition)} is on node ${otherId}, not on node ${nodeId}: ${gap.file}`,
       `You can restore the files of only one node. If you continue on node ${nodeId}, you must give up these offsets, and a later step deletes that file.`,
       `To restore that file instead, stop ${nodeOnMachine(view, otherId)}, and run this command there:`,
       `  ${recoverCommand(otherId, [partition], view)}`,

@@ -37,6 +37,11 @@ export function partitionsWithLogs(topics: readonly TopicPartitions[], directori
   );
 }
 
+/** Such as "5 to 9" or "5", for a list or a column whose title says that these are offsets. */
+export function rangeInList({ from, until }: { readonly from: number; readonly until: number }): string {
+  return until - from === 1 ? `${from}` : `${from} to ${until - 1}`;
+}
+
 /** A log can have thousands of damaged ranges, so only this many are named. */
 const NAMED_RANGES_MAX = 3;
 
@@ -45,11 +50,13 @@ export function describeDamage(logs: readonly ReplicaLog[]): string {
   const nodesByOffsets = new Map<string, number[]>();
   for (const { nodeId, damaged } of logs) {
     if (damaged.length === 0) continue;
-    const named = damaged.slice(0, NAMED_RANGES_MAX).map(({ from, until }) => `${from} to ${until - 1}`);
-    const offsets = `${named.join(", ")}${damaged.length > named.length ? " and more" : ""}`;
+    const named = damaged.slice(0, NAMED_RANGES_MAX).map(rangeInList);
+    const list = `${named.join(", ")}${damaged.length > named.length ? " and more" : ""}`;
+    const isOneOffset = damaged.length === 1 && damaged.every(({ from, until }) => until - from === 1);
+    const offsets = isOneOffset ? `offset ${list} is` : `offsets ${list} are`;
     nodesByOffsets.set(offsets, [...(nodesByOffsets.get(offsets) ?? []), nodeId]);
   }
   return [...nodesByOffsets]
-    .map(([offsets, nodeIds]) => `offsets ${offsets} are damaged on ${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`)
+    .map(([offsets, nodeIds]) => `${offsets} damaged on ${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`)
     .join("; ");
 }

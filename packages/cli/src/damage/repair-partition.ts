@@ -63,8 +63,9 @@ export async function repairPartition(
     if (replaced.has(step.nodeId)) throw refuse(`node ${step.nodeId} still has damaged records after it was removed and added again`);
     replaced.add(step.nodeId);
     line.clear();
+    const source = replaced.has(step.sourceId) ? "whose replica this command has already repaired" : "which has a repaired replica";
     terminal.error(
-      `Replacing the replica of ${name} on node ${step.nodeId} with a copy from node ${step.sourceId}. If this command is interrupted, run it again\n`,
+      `Replacing the replica of ${name} on node ${step.nodeId} with a copy from node ${step.sourceId}, ${source}. If this command is interrupted, run it again\n`,
     );
     signal.throwIfAborted();
     await replaceReplica(admin, repair, state, step);

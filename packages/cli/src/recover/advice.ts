@@ -1,5 +1,6 @@
 // What `ottla recover` prints after its list of damaged offsets: the transactions that they affect, and the next step.
-import { ottlaCommand } from "@ottla/protocol";
+import { basename, dirname } from "node:path";
+import { formatRange, ottlaCommand, shellQuote } from "@ottla/protocol";
 import { readTransactionCommand } from "../damage/read-transaction.ts";
 import type { ChosenLogs } from "./chosen-logs.ts";
 import type { TransactionAtGap } from "./transactions-at-gaps.ts";
@@ -10,6 +11,10 @@ export interface Findings {
   readonly logs: ChosenLogs;
   /** The damaged files. A replica that has only copied a gap from its leader has none. */
   readonly files: readonly string[];
+  /** The start of the paths to which the operator moves damaged files. It is outside the logs' directories, and differs for each run. */
+  readonly keptFilePrefix: string;
+  /** Whether the readable part of a damaged log has any transaction. */
+  readonly hasTransactions: boolean;
   /** Whether some damage has not been compared with other replicas yet. */
   readonly mayBeRepaired: boolean;
   readonly transactions: readonly TransactionAtGap[];
@@ -17,25 +22,33 @@ export interface Findings {
 
 export const startAdvice = "Next step: start this node, and run your ottla cluster status command again.";
 
-const stateTexts = {
-  committed: "was committed",
-  aborted: "was aborted",
-  "in doubt": "has an outcome that this node does not know",
-  open: "has no known outcome yet. The partition's leader will ask the controllers for it, so you need not decide now",
-} as const;
-
 export function describeTransactions({ transactions, logs }: Pick<Findings, "transactions" | "logs">): string[] {
   if (transactions.length === 0) return [];
   return [
-    "The end markers of these transactions may be among the offsets that are damaged or given up:",
-    ...transactions.map((each) => `- The transaction ${placeOf(each, logs)} (producer ${each.producerId}) ${stateTexts[each.state]}.`),
+    "Each transaction ends with a marker, which takes one offset and says only whether it was committed or aborted.",
+    "The markers of these transactions may be among the offsets that are damaged or given up:",
+    ...transactions.map((each) => `- The transaction ${placeOf(each, logs)} (producer ${each.producerId}) ${fateOf(each)}.`),
     "",
   ];
 }
 
+function fateOf(transaction: TransactionAtGap): string {
+  const records = `its records at ${offsetsOf(transaction)}`;
+  switch (transaction.state) {
+    case "committed":
+      return `was committed. It stays committed, and consumers will get ${records}`;
+    case "aborted":
+      return `was aborted. It stays aborted, and read_committed consumers will skip ${records}`;
+    case "in doubt":
+      return `has an outcome that this node does not know. read_committed consumers will get ${records} only if it was committed`;
+    case "open":
+      return `has no known outcome yet. The partition's leader will ask the controllers for it, so you need not decide now. read_committed consumers will get ${records} only if it is committed`;
+  }
+}
+
 /** The choices of an operator who has listed the damage. */
 export function describeChoices(findings: Findings): string[] {
-  const { flags, files, mayBeRepaired } = findings;
+  const { files, mayBeRepaired, transactions } = findings;
   const opening = mayBeRepaired
     ? [
         "Next step: if the partition has other replicas, they may still repair this damage. Start this node, and run ottla cluster status.",
@@ -48,21 +61,43 @@ export function describeChoices(findings: Findings): string[] {
           "A. Restoring a copy is not possible here, because this node does not have the damaged file.",
           "   If you have an intact copy, start this node, and run ottla cluster status to find the node that has the file.",
         ]
+      : describeRestoring(findings);
+  const blocked =
+    transactions.length === 0
+      ? []
       : [
-          "A. If you have an intact copy of the listed FILE, move the damaged file out of the data directory, and put the copy in its place.",
-          "   Then run sync, and check the result with:",
-          `     ${ottlaCommand("recover", [], flags)}`,
-          "   If the check lists new offsets, the copy is too old. Keep the damaged file, because it still has the records at those offsets.",
+          "While offsets are damaged, a read_committed consumer may fail at the start of a listed transaction, even if its records are intact.",
+          "",
         ];
-  return [...opening, "", ...restoring, "", ...describeGivingUp(findings)];
+  return [...blocked, ...opening, "", ...restoring, "", ...describeGivingUp(findings)];
+}
+
+function describeRestoring({ flags, files, keptFilePrefix }: Findings): string[] {
+  return [
+    "A. If you have an intact copy of a listed FILE, move the damaged file aside, and put the copy in its place.",
+    "   Replace YOUR_COPY with the path of the copy, and run both commands for that file:",
+    ...[...new Set(files)].flatMap((file) => [
+      // With -n, an operator who repeats the commands for another copy does not overwrite the damaged file.
+      `     mv -n ${shellQuote(file)} ${shellQuote(`${keptFilePrefix}-${basename(dirname(file))}-${basename(file)}`)}`,
+      `     cp YOUR_COPY ${shellQuote(file)}`,
+    ]),
+    "   Then run sync, and check the result with:",
+    `     ${ottlaCommand("recover", [], flags)}`,
+    "   If the check lists new offsets, the copy is too old. Keep the file that you moved, because it still has the records at those offsets.",
+    "   Leave any file that ends in .log.damaged where it is. The node made that copy when it found damage, and never reads it.",
+    "   When the cluster is healthy, you can delete that file and the one that you moved.",
+  ];
 }
 
 function describeGivingUp(findings: Findings): string[] {
-  const opening = [
-    "B. Otherwise give up the offsets. Their records are then lost for good, and consumers skip them.",
-    "   A transaction that had records at these offsets stays incomplete.",
+  const aboutTransactions = [
+    "A damaged offset may hold only the marker of a transaction. Giving up such an offset loses none of your records.",
+    "If a committed transaction had records at the damaged offsets, consumers get only its other records.",
   ];
-  return [...opening, ...acceptLossCommands(findings).map((line) => `   ${line}`)];
+  return [
+    "B. Otherwise give up the damaged offsets. Any records at those offsets are then lost for good, and consumers skip them.",
+    ...[...(findings.hasTransactions ? aboutTransactions : []), ...acceptLossCommands(findings)].map((line) => `   ${line}`),
+  ];
 }
 
 /** The command that gives up the offsets, and how to find the outcomes that it needs. */
@@ -91,6 +126,10 @@ export function acceptLossCommands({ flags, logs, transactions }: Pick<Findings,
   ];
 }
 
-function placeOf({ log, firstOffset, lastOffset }: TransactionAtGap, logs: ChosenLogs): string {
-  return `at offsets ${firstOffset} to ${lastOffset} of ${logs.labelOf(log)}`;
+function placeOf(transaction: TransactionAtGap, logs: ChosenLogs): string {
+  return `at ${offsetsOf(transaction)} of ${logs.labelOf(transaction.log)}`;
+}
+
+function offsetsOf({ firstOffset, lastOffset }: TransactionAtGap): string {
+  return formatRange({ from: firstOffset, until: lastOffset + 1 });
 }

@@ -84,7 +84,10 @@ export function reactionToFetchError(
     }
     const retryMs = traits.storageRetryMs;
     if (nowMs - fetchState.storageErrorsSinceMs < retryMs) return "retry";
-    const advice = cause.details?.damagedOffsets ? "seek past this offset to continue" : "see the log of the broker";
+    const damaged = cause.details?.damagedOffsets;
+    const advice = damaged
+      ? `you can seek to offset ${damaged.untilOffset}, but that skips every unread record before it`
+      : "see the log of the broker";
     return failed(`${why} (this error has lasted ${retryMs / 1000} s; ${advice})`);
   }
   fetchState.storageErrorsSinceMs = null;

@@ -80,7 +80,7 @@ describe("a log that cannot be read", () => {
     expect(error).toBeInstanceOf(ConsumeError);
     expect(error).toMatchObject({ error: "KAFKA_STORAGE_ERROR", topic: "t", partition: 0 });
     expect(error.message).toBe(
-      `Cannot fetch t-0 from offset ${from}: Cannot read offsets ${from} to ${until - 1}: 0.log is damaged (this error has lasted 10 s; seek past this offset to continue)`,
+      `Cannot fetch t-0 from offset ${from}: Cannot read offsets ${from} to ${until - 1}: 0.log is damaged (this error has lasted 10 s; you can seek to offset ${until}, but that skips every unread record before it)`,
     );
     expect(values).toEqual(numbers(from));
     await cluster.run(consumer.seek({ topic: "t", partition: 0 }, until));

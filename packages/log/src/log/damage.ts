@@ -1,4 +1,5 @@
 import type { Logger } from "@ottla/host";
+import { formatRange } from "@ottla/protocol";
 import type { DamagedBytes } from "../segment/inspect.ts";
 import { type Segment, segmentName } from "../segment/segment.ts";
 
@@ -67,6 +68,6 @@ export function clipDamage(ranges: readonly DamageRange[], segments: readonly Se
 export function logDamage(logger: Logger, log: { readonly name: string; readonly path: string }, range: DamageRange): void {
   logger.error(
     { log: log.name, file: `${log.path}/${segmentName(range.segmentBase)}`, ...range },
-    `Offsets ${range.from} to ${range.until - 1} of log ${log.name} are damaged on this node. If another replica has these records, they are repaired automatically. Run ottla cluster status to see whether you must act`,
+    `Log ${log.name} is damaged at ${formatRange(range)} on this node. If another replica has these records, they are repaired automatically. Run ottla cluster status to see whether you must act`,
   );
 }

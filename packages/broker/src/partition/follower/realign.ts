@@ -1,5 +1,6 @@
 import type { Gap } from "@ottla/log";
 import type { pb } from "@ottla/protocol";
+import { formatRange } from "@ottla/protocol";
 import type { Replica } from "../replica.ts";
 
 /** The leader and the leader epoch under which a follower truncates or resets its log. */
@@ -74,6 +75,8 @@ export async function skipLostOffsets(replica: Replica, gap: Gap, { leader }: Fo
   replica.producers.onGap(gap);
   environment.logger.warn(
     { partition: name, leader, from: gap.from, until: gap.until },
-    `Skipped offsets ${gap.from} to ${gap.until - 1} of ${name}, which ${gap.accepted ? "an operator has given up" : "no replica has any more. Reading them fails. Run ottla cluster status for the next step"}`,
+    gap.accepted
+      ? `Skipped ${formatRange(gap)} of ${name}, which an operator has given up`
+      : `This replica continues after ${formatRange(gap)} of ${name}, where no replica has intact records. Reading there fails until you restore the records or give them up. Run ottla cluster status for the next step`,
   );
 }

@@ -1,5 +1,6 @@
 import { DiskError, type Disk, type Logger, replaceFile, withFile } from "@ottla/host";
 import type { Log, LogDirectory } from "@ottla/log";
+import { formatRange } from "@ottla/protocol";
 import { decodeProducerSnapshot, encodeProducerSnapshot, verifyProducerSnapshot } from "./producer-snapshot.ts";
 import type { Producers } from "./producers.ts";
 import { hasChanged } from "./unseen-gaps.ts";
@@ -61,13 +62,17 @@ export class ProducerSnapshotFiles {
     return { producers, batchesRead };
   }
 
-  /** Lets a state skip a gap. One that is given up does not show whether it got its markers, which earlier releases did not write. */
+  /**
+   * Lets a state skip a gap. A transaction that is open at a given-up gap gets the outcome of its producer's next marker. That is correct
+   * if `GapMarkers` has seen the gap, because it writes a marker wherever the outcome would be wrong. Earlier releases wrote none, and a gap
+   * does not record which release gave it up, so the node can only warn.
+   */
   passGap(log: Log, producers: Producers, gap: GapOffsets): void {
     producers.passGap(gap);
     for (const { producerId, firstOffset } of gap.accepted ? producers.transactionsOpenBefore(gap.from) : [])
-      this.#logger.error(
+      this.#logger.warn(
         { log: log.name, producerId, firstOffset },
-        `The transaction ${log.name}:${firstOffset} is still open where a range of given-up offsets begins, so its producer's next commit or abort marker in the log decides its outcome. If the offsets were given up with this release of Ottla, that outcome is correct and no action is needed. If they were given up with an earlier release, stop this node and check the outcome with ottla recover`,
+        `No action is needed if you gave up ${formatRange(gap)} of log ${log.name} with this release of Ottla. If you used an earlier release, stop this node and check the outcome of the transaction at offset ${firstOffset} with ottla recover`,
       );
   }
 

@@ -1,5 +1,5 @@
 import { LogDamagedError } from "@ottla/log";
-import { type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { formatRange, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import type { Attachment } from "./attachment.ts";
 
 /**
@@ -24,7 +24,7 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
       leader.failLostBatches(nextOffset, error.until);
       environment.logger.error(
         { partition: name, from: nextOffset, until: error.until, file: error.file },
-        `Offsets ${nextOffset} to ${error.until - 1} of ${name} are lost: they are damaged in ${error.file}, and no other replica has them. Reading them fails until you restore them or give them up. Run ottla cluster status for the next step`,
+        `Reading ${formatRange({ from: nextOffset, until: error.until })} of ${name} fails until you restore the records or give them up. They are damaged in ${error.file}, and no other replica has them. Run ottla cluster status for the next step`,
       );
     }
   }
@@ -37,7 +37,7 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
 function mayExistOnOtherReplica(partition: string, { from, until, file }: LogDamagedError, leader: number): ProtocolError {
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Offsets ${from} to ${until - 1} of ${partition} are damaged at its leader, broker ${leader} (${file}), and another of its replicas may have them. ` +
+    `The records at ${formatRange({ from, until })} of ${partition} are damaged at its leader, broker ${leader} (${file}), and another of its replicas may have them. ` +
       `Followers cannot continue past these offsets until that replica is in sync again, or is removed from the partition`,
   );
 }
