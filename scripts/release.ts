@@ -109,10 +109,7 @@ async function run(options: Options): Promise<void> {
     else if (steps.publish) build(steps);
   } else build(steps);
   if (steps.publish) await publish(publicPackages(), { ...options, tag, scratch });
-  if (release === null || isDryRun) return;
-  // The workflow would try to publish what npm has accepted but does not list yet, and it may lack the permission.
-  const when = steps.publish ? `When "npm view ${release.commandPackage}@${version}" shows it, which may take minutes,` : "Now";
-  console.log(`Done. ${when} run on your branch: git push --follow-tags`);
+  if (release !== null && !isDryRun) console.log("Done. Now run on your branch: git push --follow-tags");
 }
 
 /** Finds what can be wrong before anything is changed. */

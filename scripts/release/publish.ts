@@ -4,7 +4,7 @@ import { pack, packWith } from "../support/npm.ts";
 import { type Manifest, type PublicPackage, tarballOf } from "../support/public-packages.ts";
 import { fixOf, isSameTarball, type Registry } from "./registry.ts";
 
-/** npm may take minutes to list a version that it has accepted. */
+/** npm lists an accepted version only after it has scanned it for malware, which usually takes five minutes. */
 const LISTING = { timeoutMs: 900_000, pauseMs: 5000 };
 const NEW_VERSION = "npm never accepts an unpublished version again, and all packages share one version, so release a higher version.";
 
@@ -16,7 +16,7 @@ export interface PublishOptions {
   readonly isDryRun: boolean;
   /** A temporary directory. */
   readonly scratch: string;
-  /** How long to wait for the registry to list a version that it rejects as already published, and how long to pause between requests. */
+  /** How long to wait for the registry to list a version, and how long to pause between requests. */
   readonly listing?: typeof LISTING;
 }
 
@@ -28,7 +28,7 @@ export async function requireNeverUnpublished(registry: Registry, manifests: rea
     throw new Error(`Unpublished from ${registry.url}: ${ids.join(", ")}. This run has published nothing. ${NEW_VERSION}`);
 }
 
-/** Publishes the built packages that the registry lacks, in their order. */
+/** Publishes the built packages that the registry lacks, in their order, and waits until it lists them. */
 export async function publish(packages: readonly PublicPackage[], options: PublishOptions): Promise<void> {
   const { registry, commandPackage, tag, isDryRun, scratch, listing = LISTING } = options;
   const isRenamed = ({ manifest }: PublicPackage): boolean => manifest.name === "ottla" && commandPackage !== "ottla";
@@ -37,6 +37,7 @@ export async function publish(packages: readonly PublicPackage[], options: Publi
   pack(directories, scratch);
   for (const { directory, manifest } of packages.filter(isRenamed)) packWith(directory, { ...manifest, name: commandPackage }, scratch);
 
+  const accepted: string[] = [];
   for (const [done, manifest] of manifests.entries()) {
     const id = `${manifest.name}@${manifest.version}`;
     const tarball = join(scratch, tarballOf(manifest));
@@ -48,7 +49,10 @@ export async function publish(packages: readonly PublicPackage[], options: Publi
     } else if (isDryRun) console.log(`Would publish ${id}`);
     else {
       const result = registry.publish(tarball, tag);
-      if (result === "published") continue;
+      if (result === "published") {
+        accepted.push(id);
+        continue;
+      }
       const failure = `Could not publish ${id}, after ${done} of ${manifests.length} packages.`;
       if (result !== "version-used")
         throw new Error(`${failure} ${fixOf(result)} Then run the same command again: it skips what is already published.`);
@@ -63,6 +67,17 @@ export async function publish(packages: readonly PublicPackage[], options: Publi
       console.log(`Skipped ${id}: already published`);
     }
   }
+  await waitUntilListed(registry, accepted, listing);
+}
+
+/** npm lists the versions in any order, and may hold one back. Until it lists that one, the packages that need it cannot be installed. */
+async function waitUntilListed(registry: Registry, ids: readonly string[], listing: typeof LISTING): Promise<void> {
+  if (ids.length > 0) console.log("Waiting until the registry lists the new versions, which may take minutes.");
+  for (const id of ids)
+    if (!(await becomesListed(registry, id, listing)))
+      throw new Error(
+        `The registry has accepted ${id}, but does not list it yet, so the release cannot be installed. Run the same command again when "npm view ${id}" shows it. If npm has blocked the version, fix the cause and release a higher version.`,
+      );
 }
 
 async function becomesListed(registry: Registry, id: string, { timeoutMs, pauseMs }: typeof LISTING): Promise<boolean> {

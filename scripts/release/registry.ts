@@ -50,7 +50,7 @@ export class Registry {
     throw new Error(`Could not ask ${this.url} for ${id}: ${answer?.error.summary ?? "npm view failed"}`);
   }
 
-  /** The version that `npm install` gets, or null before the first release. It asks for the package that a release publishes first. */
+  /** The newest release, or null before the first. A release publishes `@ottla/runtime` first, so an interrupted one counts too. */
   latestVersion(): string | null {
     return this.find("@ottla/runtime@latest")?.version ?? null;
   }

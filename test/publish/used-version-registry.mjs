@@ -1,16 +1,20 @@
-// A registry that rejects one package as npm rejects a used version, and accepts all others. `GET /accepted` lists those.
-// It describes the rejected package with `before`. After the rejection, each request gets the next document of `afterRejection`.
+// A registry that rejects one package as already published, and accepts all others. `GET /accepted` lists the accepted packages.
+// Until the rejection, a GET for that package returns the document `before`. After it, each GET returns the next of `afterRejection`.
+// With `holdsAccepted`, it never lists an accepted package, as npm does while it scans a package for malware.
 import { createServer } from "node:http";
 
 const [usedName, documents] = process.argv.slice(2);
-const { before, afterRejection = [] } = JSON.parse(documents);
+const { before, afterRejection = [], holdsAccepted = false } = JSON.parse(documents);
 const accepted = [];
 let document = before;
 let hasRejected = false;
 
 function respond(method, name) {
   if (name === "accepted") return [200, accepted];
-  if (name !== usedName && method !== "PUT") return [404, { error: "Not found" }];
+  if (name !== usedName && method !== "PUT") {
+    if (holdsAccepted || !accepted.includes(name)) return [404, { error: "Not found" }];
+    return [200, { name, "dist-tags": { latest: "1.0.0" }, versions: { "1.0.0": { name, version: "1.0.0", dist: {} } } }];
+  }
   if (name !== usedName) {
     accepted.push(name);
     return [200, {}];

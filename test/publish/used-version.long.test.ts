@@ -14,7 +14,7 @@ const PUBLISHED_AT = "2020-01-01T00:00:00.000Z";
 
 /** Starts a registry that has used the version of `base`.
  * @param documents its successive responses to requests for `base`; see used-version-registry.mjs */
-async function registryWith(documents: { before: object; afterRejection?: object[] }) {
+async function registryWith(documents: { before: object; afterRejection?: object[]; holdsAccepted?: boolean }) {
   const scratch = await mkdtemp(join(tmpdir(), "ottla-used-version-"));
   onTestFinished(() => rm(scratch, { recursive: true, force: true }));
   // The release blocks its thread while npm runs, so the registry needs a process of its own.
@@ -78,5 +78,11 @@ test("if a rejected version is listed after a delay, the release continues with 
   const before = { name: base.name, versions: {} };
   const { release, accepted } = await registryWith({ before, afterRejection: [before, listing(base.version)] });
   await release(600_000);
+  expect(await accepted()).toEqual([dependent.name]);
+});
+
+test("if the registry accepts a version but never lists it, the release fails and names that version", async () => {
+  const { release, accepted } = await registryWith({ before: listing(base.version), holdsAccepted: true });
+  await expect(release(0)).rejects.toThrow("has accepted @ottla/dependent@1.0.0, but does not list it yet");
   expect(await accepted()).toEqual([dependent.name]);
 });
