@@ -8,8 +8,11 @@ import { violations, type PackageFiles } from "./boundaries/rules.ts";
 
 interface PackageJson {
   readonly name: string;
+  readonly private?: boolean;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
+  readonly peerDependenciesMeta?: Readonly<Record<string, { readonly optional?: boolean }>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
 }
 
@@ -17,6 +20,10 @@ const root = path.join(path.dirname(fileURLToPath(import.meta.url)), "..");
 
 function readJson<T>(...segments: string[]): T {
   return JSON.parse(readFileSync(path.join(root, ...segments), "utf8")) as T;
+}
+
+function requiredPeers({ peerDependencies = {}, peerDependenciesMeta = {} }: PackageJson): string[] {
+  return Object.keys(peerDependencies).filter((name) => peerDependenciesMeta[name]?.optional !== true);
 }
 
 function read(directory: string): PackageFiles {
@@ -30,6 +37,8 @@ function read(directory: string): PackageFiles {
     directory,
     dependencies: Object.keys(manifest.dependencies ?? {}),
     optionalDependencies: Object.keys(manifest.optionalDependencies ?? {}),
+    peerDependencies: requiredPeers(manifest),
+    peersToProvide: manifests.filter(({ name }) => manifest.dependencies?.[name] !== undefined).flatMap(requiredPeers),
     devDependencies: Object.keys(manifest.devDependencies ?? {}),
     references: (tsconfig.references ?? []).map((reference) => reference.path),
     sources: new Map(
@@ -42,6 +51,7 @@ function read(directory: string): PackageFiles {
 }
 
 const { workspaces } = readJson<{ workspaces: string[] }>("package.json");
+const manifests = workspaces.map((directory) => readJson<PackageJson>(directory, "package.json"));
 const found = workspaces.map(read).flatMap((pack) => [...violations(pack), ...layerViolations(pack)]);
 found.push(...missingInRoot());
 for (const violation of found) console.error(violation);
@@ -51,8 +61,7 @@ if (found.length > 0) process.exitCode = 1;
 function missingInRoot(): string[] {
   const installed = readJson<PackageJson>("package.json");
   const carried = { ...installed.dependencies, ...installed.optionalDependencies };
-  return workspaces
-    .map((directory) => readJson<PackageJson & { private?: boolean }>(directory, "package.json"))
+  return manifests
     .filter((manifest) => manifest.private !== true)
     .flatMap((manifest) => Object.entries({ ...manifest.dependencies, ...manifest.optionalDependencies }))
     .filter(([name, version]) => !name.startsWith("@ottla/") && carried[name] !== version)

@@ -163,7 +163,7 @@ function build(steps: Options["steps"]): void {
 function checkDependencies(packages: readonly PublicPackage[]): void {
   for (const { manifest } of packages)
     for (const { manifest: other } of packages) {
-      const wanted = manifest.dependencies?.[other.name] ?? other.version;
+      const wanted = manifest.dependencies?.[other.name] ?? manifest.peerDependencies?.[other.name] ?? other.version;
       if (wanted !== other.version)
         throw new Error(
           `${manifest.name} depends on ${other.name}@${wanted}, but this release has ${other.version}. Update its package.json.`,

@@ -9,6 +9,8 @@ function pack(name: string, sources: Record<string, string>, manifest: Partial<P
     directory,
     dependencies: [],
     optionalDependencies: [],
+    peerDependencies: [],
+    peersToProvide: [],
     devDependencies: [],
     references: [],
     ...manifest,
@@ -74,6 +76,20 @@ test("a package that only the bundle of the command contains must be a developme
   expect(violations({ ...command, dependencies: ["@ottla/client", "@ottla/mirror"] })).toEqual([
     "packages/cli/package.json: depends on @ottla/mirror, which packages/cli/src/index.ts does not import",
   ]);
+});
+
+test("a package may import its peer dependency, but must not name it as a plain dependency too", () => {
+  const sql = pack("@ottla/sql", { "a.ts": 'import "@ottla/client";' }, { peerDependencies: ["@ottla/client"], references: ["../client"] });
+  expect(violations(sql)).toEqual([]);
+  expect(violations({ ...sql, dependencies: ["@ottla/client"] })).toEqual([
+    "packages/sql/package.json: has its peer @ottla/client as a dependency too, so npm may install a second copy",
+  ]);
+});
+
+test("a package must declare the peers of its dependencies, even if it does not import them", () => {
+  const registry = pack("@ottla/registry", {}, { peersToProvide: ["@ottla/client"] });
+  expect(violations(registry)).toEqual(["packages/registry/package.json: lacks @ottla/client, which is a peer of one of its dependencies"]);
+  expect(violations({ ...registry, dependencies: ["@ottla/client"], references: ["../client"] })).toEqual([]);
 });
 
 test("the compiler's references follow the dependencies", () => {

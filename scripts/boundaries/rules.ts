@@ -112,6 +112,10 @@ export interface PackageFiles {
   readonly directory: string;
   readonly dependencies: readonly string[];
   readonly optionalDependencies: readonly string[];
+  /** Its peer dependencies, without the optional ones. */
+  readonly peerDependencies: readonly string[];
+  /** The peer dependencies of its dependencies. It must declare them even if it does not import them, because Yarn installs no peers. */
+  readonly peersToProvide: readonly string[];
   /** The dependencies of its tests, and those that the build copies into it. */
   readonly devDependencies: readonly string[];
   /** Directories of tsconfig.json's references. */
@@ -127,7 +131,7 @@ export function violations(pack: PackageFiles): string[] {
   if (allowed === undefined)
     return [`${pack.directory}: no rule says what ${pack.name} may import; add one to scripts/boundaries/rules.ts`];
   const used = new Set<string>();
-  const declared = new Set([...pack.dependencies, ...pack.optionalDependencies]);
+  const declared = new Set([...pack.dependencies, ...pack.optionalDependencies, ...pack.peerDependencies]);
   for (const [file, source] of pack.sources) {
     const names = importedNames(source);
     // A suite that several tests share imports vitest too.
@@ -146,8 +150,13 @@ export function violations(pack: PackageFiles): string[] {
   }
   for (const name of used)
     if (!declared.has(name)) found.push(`${pack.directory}/package.json: lacks the dependency ${name}, which its sources import`);
+  for (const name of pack.peersToProvide)
+    if (!declared.has(name)) found.push(`${pack.directory}/package.json: lacks ${name}, which is a peer of one of its dependencies`);
+  for (const name of pack.peerDependencies)
+    if (pack.dependencies.includes(name))
+      found.push(`${pack.directory}/package.json: has its peer ${name} as a dependency too, so npm may install a second copy`);
   for (const name of declared) {
-    if (!used.has(name) && !(pack.name === "ottla" && besideTheBundle.includes(name)))
+    if (!used.has(name) && !pack.peersToProvide.includes(name) && !(pack.name === "ottla" && besideTheBundle.includes(name)))
       found.push(
         `${pack.directory}/package.json: depends on ${name}, which ${pack.name === "ottla" ? `${COMMAND_LIBRARY} does not import` : "none of its sources imports"}`,
       );
@@ -175,7 +184,7 @@ function forbidden(file: string, name: string, pack: PackageFiles, allowed: read
 
 /** The compiler builds what package.json names, no more and no less. */
 function wrongReferences(pack: PackageFiles): string[] {
-  const compiled = pack.name === "ottla" ? [...pack.dependencies, ...pack.devDependencies] : pack.dependencies;
+  const compiled = [...pack.dependencies, ...pack.peerDependencies, ...(pack.name === "ottla" ? pack.devDependencies : [])];
   const needed = compiled.filter((name) => permitted.has(name)).map((name) => `../${name.replace("@ottla/", "")}`);
   const missing = needed.filter((reference) => !pack.references.includes(reference));
   const surplus = pack.references.filter((reference) => !needed.includes(reference));

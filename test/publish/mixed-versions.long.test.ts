@@ -1,4 +1,4 @@
-// What a user gets who installs one package alone, or upgrades only some of Ottla's packages.
+// What a user gets who upgrades only some of Ottla's packages.
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { startRegistry } from "./registry.ts";
 import { publishAs } from "./two-versions.ts";
 import { installTools, root, run } from "./tools.ts";
 
-/** Within the range of the project, npm would upgrade the client by itself. */
+/** They differ in the major version, because npm upgrades the client by itself if the project's range allows the new version. */
 const [OLD, NEW] = ["90.0.0", "91.0.0"];
 const USERS_OF_INTERNALS = ["sql", "schemas", "streams"];
 const cleanups: (() => PromiseLike<void>)[] = [];
@@ -32,77 +32,72 @@ afterAll(async () => {
   for (const cleanup of cleanups) await cleanup();
 });
 
-/** Prints how many clients are loaded, and then the warnings and errors, with their first sentences. */
-const PROGRAM = `
-const say = (problem) => console.log(problem.message.split(/[.,] /)[0]);
-process.on("warning", (warning) => warning.code === "OTTLA_MIXED_VERSIONS" && say(warning));
-const { Ottla } = require("@ottla/client");
-const loadedBySql = require("node:module").createRequire(require.resolve("@ottla/sql"))("@ottla/client");
-console.log("clients:", new Set([Ottla, loadedBySql.Ottla]).size);
-const attempt = (action) => Promise.resolve().then(action).catch(say);
+/** Prints the first sentence of the error that each package throws when it loads, or that it has loaded the project's client. */
+const LOAD_EACH = `
+const { createRequire } = require("node:module");
+for (const name of ${JSON.stringify(USERS_OF_INTERNALS.map((name) => `@ottla/${name}`))}) {
+  if (createRequire(require.resolve(name))("@ottla/client") !== require("@ottla/client")) console.log("a second client");
+  try {
+    require(name);
+    console.log("loaded");
+  } catch (error) {
+    console.log(error.message.split(". ")[0]);
+  }
+}`;
+
+/** Gives sql a client that the project has installed under another name, and prints all warnings and the first sentence of each error. */
+const PASS_OTHER_CLIENT = `
+process.on("warning", (warning) => console.log(warning.message));
+const { createOutbox, fromPGlite } = require("@ottla/sql");
+const { Ottla } = require("other-client");
+const attempt = (action) => Promise.resolve().then(action).catch((error) => console.log(error.message.split(". ")[0]));
 // The client needs an address, but no call below gets as far as a request.
 const server = require("node:net").createServer((socket) => socket.destroy());
 server.listen(0, "127.0.0.1", async () => {
-  await attempt(() => require("@ottla/schemas"));
-  await attempt(() => require("@ottla/streams"));
-  await attempt(async () => {
-    const { createOutbox, fromPGlite } = require("@ottla/sql");
-    const ottla = new Ottla({ bootstrap: "127.0.0.1:" + server.address().port, logger: false });
-    const database = fromPGlite({ query() {}, transaction() {} });
-    await attempt(() => createOutbox(ottla, database));
-    if (Ottla !== loadedBySql.Ottla) {
-      await attempt(() => database.resetForNewCluster(ottla));
-      await attempt(() => ottla.consumer({ group: "billing", topics: ["orders"] }).runExactlyOnce({ database, eachRecord() {} }));
-    }
-    await ottla.close();
-  });
+  const ottla = new Ottla({ bootstrap: "127.0.0.1:" + server.address().port, logger: false });
+  const database = fromPGlite({ query() {}, transaction() {} });
+  await attempt(() => createOutbox(ottla, database));
+  await attempt(() => database.resetForNewCluster(ottla));
+  await attempt(() => ottla.consumer({ group: "billing", topics: ["orders"] }).runExactlyOnce({ database, eachRecord() {} }));
+  await ottla.close();
   server.close();
-});
-`;
+});`;
 
 const mismatch = (name: string): string => `@ottla/${name} ${NEW} cannot work with @ottla/client ${OLD}`;
-/** pnpm and Yarn 4 give a package the project's client, because it is a peer dependency. */
-const WITH_ONE_CLIENT = ["clients: 1", mismatch("schemas"), mismatch("streams"), mismatch("sql")];
-/** The other package managers install a second client, because it is also a plain dependency. */
-const WITH_TWO_CLIENTS = [
-  "clients: 2",
-  `This process has loaded @ottla/client in the versions ${OLD} and ${NEW}`,
-  ...Array.from({ length: 3 }, () => mismatch("sql")),
-];
+const inVersion = (version: string, names: readonly string[]): string[] => names.map((name) => `@ottla/${name}@${version}`);
 
 describe.concurrent.for(packageManagers)("with $name", ({ name, add }) => {
-  const isPlugAndPlay = name.startsWith("Yarn 4");
-
   async function newProject() {
     const home = await mkdtemp(join(scratch, "user-"));
     const project = { cwd: join(home, "shop"), env: await newUser(home, registryUrl, ["ignore-scripts=true"]) };
     await mkdir(project.cwd);
     await writeFile(join(project.cwd, "package.json"), JSON.stringify({ name: "shop", private: true }));
     return {
-      install: (version: string, names: readonly string[]) => run([...add, ...names.map((each) => `@ottla/${each}@${version}`)], project),
+      install: (packages: readonly string[]) => run([...add, ...packages], project),
       async linesOf(program: string): Promise<string[]> {
         await writeFile(join(project.cwd, "main.cjs"), program);
-        const options = isPlugAndPlay ? ["--require", "./.pnp.cjs"] : [];
+        const options = name.startsWith("Yarn 4") ? ["--require", "./.pnp.cjs"] : [];
         return (await run([process.execPath, ...options, "main.cjs"], project)).trim().split("\n");
       },
     };
   }
 
-  test("sql, schemas and streams load in a project that does not name the client, also when a newer client exists", async () => {
+  test("an upgrade without the client installs no second client and ends in an error, and an upgrade with the client works", async () => {
     const project = await newProject();
-    const program = `console.log(typeof require("@ottla/sql").tablesSql, typeof require("@ottla/schemas").avro, typeof require("@ottla/streams").run);`;
-    for (const version of [OLD, NEW]) {
-      await project.install(version, USERS_OF_INTERNALS);
-      expect(await project.linesOf(program), version).toEqual(["function function function"]);
+    await project.install(inVersion(OLD, ["client", ...USERS_OF_INTERNALS]));
+    const upgrade = project.install(inVersion(NEW, USERS_OF_INTERNALS));
+    if (name === "npm") await expect(upgrade).rejects.toThrow("ERESOLVE");
+    else {
+      await upgrade;
+      expect(await project.linesOf(LOAD_EACH)).toEqual(USERS_OF_INTERNALS.map(mismatch));
     }
+    await project.install(inVersion(NEW, ["client", ...USERS_OF_INTERNALS]));
+    expect(await project.linesOf(LOAD_EACH)).toEqual(["loaded", "loaded", "loaded"]);
   });
 
-  test("after an upgrade that leaves out the client, the program names both versions, and upgrading the client fixes it", async () => {
+  test("two versions of the client load in one process without a warning, and sql rejects the one that does not match it", async () => {
     const project = await newProject();
-    await project.install(OLD, ["client", ...USERS_OF_INTERNALS]);
-    await project.install(NEW, USERS_OF_INTERNALS);
-    expect(await project.linesOf(PROGRAM)).toEqual(isPlugAndPlay || name === "pnpm" ? WITH_ONE_CLIENT : WITH_TWO_CLIENTS);
-    await project.install(NEW, ["client"]);
-    expect(await project.linesOf(PROGRAM)).toEqual(["clients: 1"]);
+    await project.install([...inVersion(NEW, ["client", "sql"]), `other-client@npm:@ottla/client@${OLD}`]);
+    expect(await project.linesOf(PASS_OTHER_CLIENT)).toEqual([mismatch("sql"), mismatch("sql"), mismatch("sql")]);
   });
 });

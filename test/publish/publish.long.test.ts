@@ -12,6 +12,9 @@ import { newUser, packageManagers } from "./package-managers.ts";
 import { PROTECTED_PACKAGE, type Registry, startRegistry } from "./registry.ts";
 import { type Command, installTools, root, run, tools } from "./tools.ts";
 
+const START_NODE = `Node.start({
+  config: { "data.dir": "data", "grpc.listeners": "127.0.0.1:0", "http.listeners": "127.0.0.1:0", "http.api.enable": "local" },
+})`;
 const packages = publicPackages();
 const names = packages.map(({ manifest }) => manifest.name);
 const cleanups: (() => PromiseLike<void>)[] = [];
@@ -146,7 +149,7 @@ describe.concurrent("from the registry", () => {
     expect(await run([...ottla, "cert", "list"], project)).toContain("billing");
     expect(await run([...ottla, "test", "--topic", "orders", "--", ...ottla, "topic", "list"], project)).toContain("orders");
     const program = `import { Node, Ottla } from "ottla";
-      const node = await Node.start({ config: { "data.dir": "data", "grpc.listeners": "127.0.0.1:0", "http.listeners": "" } });
+      const node = await ${START_NODE};
       const ottla = new Ottla({ bootstrap: node.bootstrap });
       await ottla.connect();
       await ottla.close();
@@ -154,6 +157,25 @@ describe.concurrent("from the registry", () => {
       console.log("connected");`;
     await writeFile(join(project.cwd, "embedded.js"), program);
     expect(await run([process.execPath, "embedded.js"], project)).toBe("connected\n");
+  });
+
+  // Yarn 4 lets a package load a peer only if the package that depends on it provides that peer.
+  test.for([
+    { name: "ottla", start: START_NODE },
+    { name: "@ottla/node", start: START_NODE },
+    { name: "@ottla/test", start: "startCluster()" },
+  ])("$name, installed alone with Yarn 4, starts a schema registry that accepts a schema", async ({ name, start }) => {
+    const project = await emptyProject("module");
+    expect(await run([...tools.yarnBerry, "add", name], project)).not.toContain("peer");
+    const program = `import * as installed from "${name}";
+      const started = await installed.${start};
+      const headers = { "content-type": "application/json" };
+      const body = JSON.stringify({ schema: '"string"' });
+      const response = await fetch(started.schemaRegistry + "/subjects/names/versions", { method: "POST", headers, body });
+      console.log((await response.json()).id);
+      await started.close();`;
+    await writeFile(join(project.cwd, "main.js"), program);
+    expect(await run([...tools.yarnBerry, "node", "main.js"], project)).toBe("1\n");
   });
 
   test("the client alone brings no LevelDB", async () => {

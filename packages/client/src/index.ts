@@ -1,8 +1,4 @@
 // The public API of Ottla's client. `Ottla` is the entry point: it creates producers, consumers, schedules and the admin client.
-import { warnOfOtherVersions } from "./same-version.ts";
-
-warnOfOtherVersions();
-
 export { ProtocolError, type AccessOperation, type ErrorDetails, type ErrorName, type QuotaKind, type ResourceType } from "@ottla/protocol";
 export { Admin } from "./admin/admin.ts";
 export type {

@@ -2,7 +2,8 @@ import { type ClientContext, requireSameVersion } from "@ottla/client/internal";
 import { version } from "@ottla/protocol";
 
 /**
- * This package works on the internals of the program's own client. That may be another copy than the one that this package has loaded.
+ * The client that a program passes in is not always the one that this package has loaded. The program may have taken it from `ottla` or
+ * `@ottla/test`, which install a client of their own version.
  * @throws Error if the program's client has another version than this package
  */
 export function requireMatchingClient(client: ClientContext): void {
