@@ -65,6 +65,7 @@ export function alterCommand(context: CommandContext): Command {
           if (factor !== null) await admin.alterReplicationFactor(name, factor, { ...request, ...rate });
           await describeTopics(ottla, [name], cluster.json, context);
           for (const line of notice) context.terminal.error(`${line}\n`);
+          if (options.validateOnly) context.terminal.error("The change is valid. Nothing was changed, because of --validate-only\n");
         });
       },
     );

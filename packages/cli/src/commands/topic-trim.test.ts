@@ -128,7 +128,7 @@ describe("topic alter", { tags: "slow" }, () => {
     await fill(node, "mixed", 1);
     const { errors } = await ottla(node, "topic alter mixed --set retention.ms=3600000");
     expect(errors).toContain("this retention deletes no records of topic mixed and frees no disk space.\n");
-    expect(errors).toContain("ottla topic trim mixed --before end");
+    expect(errors).toContain("what a trim would free: ottla topic trim mixed --before end --dry-run");
   });
 
   test.each([

@@ -33,7 +33,8 @@ export function forecastLines(deletion: Deletion): string[] {
   const reasons = storage.unknown.join("; ");
   if (forecast.disks.length === 0) return [`${deletes}. How much disk space that frees is unknown: ${reasons}.`];
   const freedBytes = sum(forecast.disks.map((disk) => disk.freedBytes));
-  const where = reasons === "" ? "" : " on the brokers below";
+  const isSum = freedBytes > 0 && forecast.disks.length > 1;
+  const where = isSum ? " in total on the brokers below" : reasons === "" ? "" : " on the brokers below";
   return [
     `${deletes} and frees ${freedBytes === 0 ? "no disk space" : formatBytes(freedBytes)}${where}.`,
     ...forecast.disks.map((disk) => `  ${diskLine(disk)}`),
@@ -53,7 +54,7 @@ export function furtherTrimLines({ storage, forecast, partition, connectionFlags
   // A trim of one partition is left out if it frees everything, because the last command does the same.
   const partial = furtherTrims.filter(({ before, moreBytes }) => before !== "end" || moreBytes < keptBytes).slice(0, FURTHER_TRIMS_MAX);
   return [
-    `${WHOLE_SEGMENTS}. Each of these commands frees more:`,
+    `${WHOLE_SEGMENTS}. Each of these commands frees more${forecast.disks.length > 1 ? " (in total on all brokers; add --dry-run to see each broker)" : ""}:`,
     ...partial.map(
       (trim) =>
         `  ${trimCommandLine(topic, trim.partition, trim.before, connectionFlags)}  # deletes ${counted(trim.moreRecords, "more record")}, leaves ${formatCount(trim.leftRecords)} in the partition, frees ${formatBytes(trim.moreBytes)} more`,

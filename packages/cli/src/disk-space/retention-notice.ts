@@ -1,7 +1,7 @@
 import type { Ottla } from "@ottla/client";
 import { ottlaCommand, ProtocolError } from "@ottla/protocol";
 import { forecastLines, furtherTrimLines, tieredAdvice, trimCommandLine } from "./forecast-text.ts";
-import { forecastDeletion, offsetAfterRetention } from "./forecast.ts";
+import { forecastDeletion, offsetAfterRetention, staysFull } from "./forecast.ts";
 import { fetchTopicSettings, fetchTopicStorage, hasCleanupPolicy, isMirror, isTiered, type TopicSettings } from "./topic-storage.ts";
 
 const retentionNames = ["retention.ms", "retention.bytes"];
@@ -75,7 +75,11 @@ async function retentionForecast(ottla: Ottla, target: Target, settings: TopicSe
   const further = furtherTrimLines(deletion);
   const rule =
     "Retention keeps a segment until its newest record is older than retention.ms, or the later segments alone reach retention.bytes.";
-  return [...forecastLines(deletion), ...(further.length > 0 ? [rule, ...further] : [])];
+  if (further.length === 0) return forecastLines(deletion);
+  // Commands that delete records are offered only to somebody who needs the space now.
+  const dryRun = trimCommandLine(target.topic, null, "end", ["--dry-run", ...target.connectionFlags]);
+  const advice = forecast.disks.some(staysFull) ? further : [`If you need the space now, this shows what a trim would free: ${dryRun}`];
+  return [...forecastLines(deletion), rule, ...advice];
 }
 
 function unknownLine({ topic, connectionFlags }: Target, reason: string): string {
