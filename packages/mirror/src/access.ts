@@ -1,4 +1,5 @@
-// Copies ACLs and quotas, and compares users. Nothing is ever removed from the target, because its own entries look like copied ones.
+// Copies ACLs and quotas, and compares users. Nothing is ever removed from the target, because an entry that an operator has added there
+// cannot be told from a copied entry.
 import type { Acl, Quota } from "@ottla/client";
 import { aclToWire, errorOfResponse } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
@@ -10,9 +11,9 @@ const ITEMS_PER_REQUEST = 500;
 type Mode = "copy" | "compare";
 
 export interface AccessReport {
-  /** What is left for an operator. */
+  /** Sentences about what an operator may have to do by hand. */
   readonly notes: string[];
-  /** These block the finish. */
+  /** Why ACLs or quotas could not be copied or compared. `ottla mirror finish` does not complete while there is a failure. */
   readonly failures: string[];
 }
 

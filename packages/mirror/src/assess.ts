@@ -1,4 +1,5 @@
-// The state of each topic, read from both clusters. The status, `verify`, the finish and a failover all act on this one assessment.
+// The state of each topic, read from both clusters. `ottla mirror status`, `verify` and `finish` all act on this one assessment, and so
+// does a failover while the source still responds.
 import type { PartitionRequest } from "@ottla/client/internal";
 import { mirrorSettings, ProtocolError } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
@@ -55,7 +56,7 @@ export async function topicStatuses(route: Route, pairs: readonly Pair[]): Promi
   return statuses.map((each) => ({ ...each, ...findings.get(each.topic) }));
 }
 
-/** Like `topicStatuses`, but compares only offsets. It is for a caller that runs a mirror, which compares the records itself. */
+/** Like `topicStatuses`, but compares only offsets. Use it beside a running `Mirror`, which compares the records itself. */
 export async function statusesByOffsets(route: Route, pairs: readonly Pair[]): Promise<TopicStatus[]> {
   return assessOffsets(route, pairs, await boundsOf(route, pairs));
 }
@@ -92,7 +93,7 @@ export function needsOperator({ state, problem }: TopicStatus): boolean {
   return state === "stopped" || ((state === "finished" || state === "new") && problem !== null);
 }
 
-/** Whether the topic was copied back and the source may now have newer records than the target. */
+/** Whether `ottla mirror back` has copied the topic back, and the source may have received other records since. */
 export function hasMovedBack({ state, lag }: TopicStatus): boolean {
   return state === "copied back" && lag !== 0;
 }
@@ -174,7 +175,7 @@ async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds:
     } catch (error) {
       if (error instanceof DivergedError) findings.set(name, (finishedAt === null ? stopped : parted)(each, error.message));
       else if (!(error instanceof ProtocolError)) throw error;
-      // Retention may delete what is being read.
+      // OFFSET_OUT_OF_RANGE is not reported, because retention may delete records while we compare them.
       else if (error.error !== "OFFSET_OUT_OF_RANGE" && !findings.has(name)) findings.set(name, { problem: error.message });
     }
   });
@@ -182,7 +183,8 @@ async function assessTails(route: Route, pairs: readonly MirroredPair[], bounds:
 }
 
 /**
- * Makes the check that a mirror would make on the uncopied records: compaction must not have removed a tombstone that the copy needs.
+ * Throws if compaction in the source may have removed a tombstone before it was copied (see `tombstoneRisk`). A running mirror makes the
+ * same check when it reaches those records.
  * @throws DivergedError
  */
 async function requireTombstones({ source, target }: Route, pair: MirroredPair, each: PartitionRequest, bounds: Bounds): Promise<void> {
@@ -193,8 +195,8 @@ async function requireTombstones({ source, target }: Route, pair: MirroredPair, 
   // The copy is empty, or must drop its records before it can continue. So it has no key that a missed tombstone would leave behind.
   if (copied === 0 || copied < start) return;
   const backlog = { ...each, from: copied, until: offsetIn(bounds.stable, each) };
-  // If the copy has advanced meanwhile, a mirror is running. That mirror makes this check itself, with a newer synced time than the saved
-  // one.
+  // If the copy has advanced meanwhile, a mirror is running, and we leave the check to that mirror. It knows a newer synced time than the
+  // one that is saved in the topic's settings.
   if ((await hasCompactedRecords(source, backlog, BACKLOG_SCAN_BYTES)) && (await target.offset(each, "end")) === copied) throw risk;
 }
 
@@ -202,7 +204,10 @@ function stopped({ partition }: PartitionRequest, why: string): Finding {
   return { state: "stopped", lag: null, problem: `partition ${partition}: ${why}; ${COPY_AGAIN}` };
 }
 
-/** The finding for a finished topic that differs from its source. It may have records of its own, so we do not advise copying it again. */
+/**
+ * The finding for a finished topic that differs from its source. Producers may have written to the target since the finish, so we do not
+ * advise deleting the topic and copying it again.
+ */
 function parted({ partition }: PartitionRequest, why: string): Partial<Finding> {
   return { problem: `partition ${partition}: ${why}, so ${SAVE_SOURCE}` };
 }
@@ -211,8 +216,8 @@ function assessFinished({ source, target }: MirroredPair, ends: Offsets, back: C
   const state = back === undefined ? "finished" : "copied back";
   const finished = finishOffsets(target);
   if (finished === null) {
-    // The end offsets are missing after a failover that could not tell them, which is a problem. They are also missing if the topic has too
-    // many partitions to record them, but then the finish has already warned.
+    // The offsets at which the copy ended are missing in two cases. A failover could not determine them, which we report as a problem. Or
+    // the topic has too many partitions to record them, and the finish has already warned about that.
     const isGivenUp = state === "finished" && canRecord({ offsets: partitionsOf(source).map((each) => offsetIn(ends, each)) });
     return {
       state,

@@ -9,17 +9,17 @@ export class MirrorError extends Error {
     | "CANNOT_CONNECT"
     /** The address for metrics cannot be used. */
     | "CANNOT_LISTEN"
-    /** The target's metadata.version has no mirrors. */
+    /** The target's metadata.version is too old to support mirrors. */
     | "TARGET_TOO_OLD"
     | "TOPIC_STOPPED"
     /** A failover would end the mirroring of a topic that is still being copied without a problem. */
     | "TOPIC_NOT_STOPPED"
     | "SETTING_REJECTED"
-    /** The two sides no longer have the same history. */
+    /** The logs of the source and the target no longer have the same history. */
     | "DIVERGED"
     /** The source has deleted records before they were copied. */
     | "RECORDS_DELETED"
-    /** The topics are writable, and the source has records that they lack, or may have. */
+    /** The finish has made the topics writable, but the source has, or may have, records that were not copied. */
     | "LATE_RECORDS"
     /** Something is not copied yet, and another attempt may succeed. */
     | "INCOMPLETE"

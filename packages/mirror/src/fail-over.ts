@@ -9,8 +9,8 @@ import { type End, makeWritable } from "./topics/make-writable.ts";
 import { findPairs, isMirror, syncedMs } from "./topics/pairs.ts";
 
 /**
- * Fails over while the source still responds. It throws if an included topic has not stopped, because that topic can still be finished
- * without a loss.
+ * Fails over while the source still responds. It throws if an included topic is still being copied, or its state is unknown, because an
+ * ordinary finish may still move that topic without a loss.
  */
 export async function failOverStopped(route: Route): Promise<string[]> {
   const pairs = await findPairs(route);
@@ -21,7 +21,8 @@ export async function failOverStopped(route: Route): Promise<string[]> {
       "TOPIC_NOT_STOPPED",
       `The source answers, and topic "${working.topic}" has not stopped. Name the stopped topics with --topics, or leave out --from to fail over without the source`,
     );
-  // A running mirror records in the topic's settings why it has stopped. If none has run since the topic stopped, we record it here.
+  // A running mirror records in a topic's settings why the topic has stopped, and `failOver` reads that setting. If no mirror has run since
+  // the topic stopped, we record the reason here.
   for (const [at, { topic, problem }] of statuses.entries())
     if (pairs[at]?.state === "copying") await route.target.setTopic(topic, { [mirrorSettings.error]: problem });
   return failOver(route.target, route.includes, route.source.clusterId);
@@ -44,7 +45,7 @@ export async function failOver(target: Side, includes: Route["includes"], source
   const listed = await target.offsets(mirrors.flatMap(partitionsOf), "end");
   const ends = mirrors.map((topic): End => {
     const offsets = partitionsOf(topic).map((each) => listed.get(keyOf(each)));
-    // A mirror that has diverged shares no known history with its source.
+    // If a topic has stopped with an error, we do not know up to which offsets it agrees with its source, so no end offsets are recorded.
     const isKnown = offsets.every((offset) => typeof offset === "number") && !topic.settings.get(mirrorSettings.error);
     return { topic: topic.name, offsets: isKnown ? offsets : null, syncedMs: syncedMs(topic) };
   });

@@ -1,4 +1,5 @@
-// Makes mirrors writable.
+// `ottla mirror finish`, "the finish": waits until everything is copied and nobody writes to the source, and then turns the mirrors into
+// ordinary, writable topics.
 import { delay } from "@ottla/runtime";
 import {
   blockersOf,
@@ -36,7 +37,8 @@ export interface Finished {
 }
 
 /**
- * Copies the remaining records and makes the topics writable, so no other mirror needs to run. It can be repeated after any failure.
+ * Copies the remaining records itself, so `ottla mirror start` need not be running, and makes the topics writable. It can be repeated after
+ * any failure.
  * @throws MirrorError if a topic has stopped, if `waitMs` has passed, or if the source was written to at the last moment
  */
 export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: FinishOptions): Promise<Finished> {
@@ -53,7 +55,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
     const { groups } = await runRound(mirror);
     return { ...(await complete(route, [])), groups };
   }
-  /** For each topic, its end offsets and since when they are the same. */
+  /** For each topic, the end offsets of its copy, and the time at which they last changed. */
   const quiet = new Map<string, { readonly ends: string; readonly sinceMs: number }>();
   const whyNotQuiet = ({ pair: { name }, endOffsets }: TopicCopy, nowMs: number): string[] => {
     if (endOffsets === null) return [`Topic "${name}": its copy is being checked`];

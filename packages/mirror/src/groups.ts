@@ -16,7 +16,13 @@ type PairOf = (offset: pb.FetchedOffset) => Pair | undefined;
 
 export interface GroupStatus {
   readonly group: string;
-  /** `active`: it has members in the source. `waiting`: its last offsets are not copied yet. `ready`: it can start in the target. */
+  /**
+   * - `active`: the group has members in the source.
+   * - `waiting`: its last offsets are not copied yet, or cannot be read. This blocks the finish.
+   * - `ready`: its consumers can start in the target.
+   * - `moved`: it has members in the target, or has committed offsets there itself.
+   * - `not copied`: the mirror cannot copy this group, and `detail` says what to do instead.
+   */
   readonly state: "active" | "waiting" | "ready" | "moved" | "not copied";
   readonly detail: string;
 }
@@ -33,8 +39,8 @@ export interface GroupPair extends GroupStatus {
 }
 
 /**
- * The states of the groups for `status` and `finish`. It also checks for open transactions and for records that the target has lost, which
- * a running mirror does not need in every round.
+ * The states of the groups for `status` and `finish`. Beyond `compareGroups`, it checks for open transactions and for records that the
+ * target has lost. A running mirror does not need those checks in every round.
  */
 export async function assessGroups(route: Route, pairs: readonly Pair[]): Promise<GroupStatus[]> {
   const { source, target } = route;
@@ -65,11 +71,14 @@ export async function assessEmptyId({ source, includesGroup }: Route): Promise<G
     if (!(error instanceof ProtocolError)) throw error;
     if (error.error === "INVALID_GROUP_ID") return [{ group: "", state: "waiting", detail }];
   }
-  // Over Kafka's protocol it is listed and read like any other group.
+  // The group does not exist, or we use Kafka's protocol, which lists and reads it like any other group.
   return [];
 }
 
-/** The groups of the source that read included topics, by name. */
+/**
+ * Compares the groups that read included topics, and returns them sorted by name. A group that the source no longer has is included if the
+ * target still has its copied offsets.
+ */
 export async function compareGroups(
   route: Route,
   pairs: readonly Pair[],
@@ -156,8 +165,8 @@ async function compareGroup(
 }
 
 /**
- * The advice for a moved group that has read further in the source than in the target. It names an offset of the source only up to the end
- * of the copy, because later offsets do not refer to the same records in the target.
+ * The advice for a moved group that has read further in the source than in the target. It advises a reset to the source's offset only if
+ * the copy reaches that offset, because later offsets do not refer to the same records in the target.
  */
 async function whyBehind({ target }: Route, group: string, ahead: readonly pb.FetchedOffset[], pairOf: PairOf): Promise<string> {
   for (const each of ahead) {

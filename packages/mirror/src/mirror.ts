@@ -10,7 +10,7 @@ import { NO_TOPICS, type Route } from "./route.ts";
 import { keyOf } from "./side.ts";
 import { finishOffsets, isMirrored } from "./topics/pairs.ts";
 
-/** A round that takes long, as with thousands of topics, is followed by a longer pause. */
+/** After slow rounds, as with thousands of topics, the pause is this many times as long as a round, up to MAX_PAUSE_MS. */
 const PAUSE_PER_BUSY_MS = 4;
 const MAX_PAUSE_MS = 30_000;
 
@@ -27,7 +27,7 @@ export interface TopicProgress {
   readonly topic: string;
   /** The number of uncopied offsets. It also counts the offsets of markers and of records that compaction has removed. */
   readonly lag: number;
-  /** Null unless it is being copied. */
+  /** The time since the copy last had all records of the source. Null unless the topic is being copied. */
   readonly lagMs: number | null;
   readonly problem: string | null;
 }
@@ -42,7 +42,7 @@ export class Mirror {
   /** What was last reported, by subject. */
   readonly #notices = new Map<string, ReadonlySet<string>>();
   readonly #failing = new Set<string>();
-  /** The finished topics whose source is still written to. */
+  /** The finished topics whose source has received records since the finish. */
   #late = new Map<string, TopicProgress>();
   /** The topics that had a problem in the last round. */
   #troubled = new Set<string>();
@@ -59,7 +59,10 @@ export class Mirror {
     return this.#copier.copiedBytes;
   }
 
-  /** The subjects whose last round has failed, out of "topics", "groups", "schemas" and "access". */
+  /**
+   * The subjects of {@link attempt} whose last round has failed. `run` uses "topics", "groups", "schemas" and "access" (ACLs and quotas),
+   * and the finish also uses "topics and groups".
+   */
   get failing(): ReadonlySet<string> {
     return this.#failing;
   }
@@ -80,7 +83,10 @@ export class Mirror {
     });
   }
 
-  /** Reports errors and tries again. Resolves when the signal aborts. */
+  /**
+   * Copies topics, group offsets, schemas and ACLs, each in repeated rounds. A round that fails is reported and tried again. Resolves when
+   * the source's signal aborts.
+   */
   async run(): Promise<void> {
     // Once all topics are finished, schemas and ACLs are managed in the target, and are no longer copied.
     const whileCopying = (round: () => Promise<void>) => async (): Promise<void> => {
@@ -147,7 +153,10 @@ export class Mirror {
     if (failures.length > 0) throw new MirrorError("INCOMPLETE", failures.join("; "));
   }
 
-  /** @returns null after reporting an error */
+  /**
+   * Runs one round of work. `subject` names what the round copies, in notices and in {@link failing}.
+   * @returns the round's result, or null if the round has failed and its error was reported
+   */
   async attempt<T>(subject: string, round: () => Promise<T>): Promise<T | null> {
     try {
       const result = await round();

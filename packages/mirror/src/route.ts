@@ -9,7 +9,7 @@ export interface Route {
   readonly includesGroup: (group: string) => boolean;
 }
 
-/** Brokers and managed services keep their own state in such topics. */
+/** Matches the names of the topics in which brokers and managed services keep their own state. */
 const INTERNAL = /^(?:__|_confluent|_redpanda)/;
 
 /** @param patterns regular expressions for whole names

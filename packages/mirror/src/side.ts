@@ -3,13 +3,13 @@ import { type Cluster, errorOfResponse, listOffsets, type PartitionRequest, type
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { abortable, AdaptiveWindow, type Clock, splitBySize } from "@ottla/runtime";
 
-/** A DescribeConfigs response includes the documentation of each setting, which makes about 15 kB for each topic. */
+/** Limits the size of a DescribeConfigs response. It includes the documentation of each setting, which makes about 15 kB for each topic. */
 const TOPICS_PER_REQUEST = 100;
 const PARTITIONS_PER_REQUEST = 5_000;
 const FETCH_WINDOW_BYTES = 8 << 20;
-/** Partitions without a leader hold up the others for this long. */
+/** How long a lookup of offsets waits for a partition without a leader. The offsets of the other partitions are delayed as long. */
 const OFFSETS_TIMEOUT_MS = 5_000;
-/** The arguments of ListOffsets. `stable` is the end without open transactions. */
+/** The arguments of ListOffsets for the log start offset, the high watermark and the last stable offset. */
 const BOUNDS = {
   start: { timestamp: -2, isolation: 0 },
   end: { timestamp: -1, isolation: 0 },
@@ -23,7 +23,7 @@ export const TIMESTAMP_LIMITS = {
 } as const;
 
 export interface Topic extends TopicInfo {
-  /** The values in force. */
+  /** The topic's settings, including the values that come from the cluster's defaults. */
   readonly settings: ReadonlyMap<string, string>;
   /** The names of the settings that are set on the topic itself. */
   readonly explicit: readonly string[];
@@ -32,7 +32,10 @@ export interface Topic extends TopicInfo {
 /** By {@link keyOf}. */
 export type Offsets = ReadonlyMap<string, number | ProtocolError>;
 
-/** One of the two clusters. It lives as long as its client, and all its requests end with its signal. */
+/**
+ * A "side" is one of the two clusters: the source or the target. It is usable until its client is closed, and its signal aborts its
+ * requests.
+ */
 export class Side {
   readonly ottla: Ottla;
   readonly admin: Admin;
@@ -48,7 +51,10 @@ export class Side {
   readonly fetchWindow = new AdaptiveWindow({ maxBytes: FETCH_WINDOW_BYTES });
   /** Known after {@link topics}. */
   clusterId = "";
-  /** The names of the topics that the last call of {@link topics} has seen, whether they were included or not. */
+  /**
+   * The names of the topics that the last call of {@link topics} has seen, whether they were included or not. The brokers' own internal
+   * topics are left out.
+   */
   topicNames: readonly string[] = [];
   readonly #unwatch = new Map<string, () => void>();
 
@@ -189,7 +195,7 @@ export function offsetIn(offsets: Offsets, request: PartitionRequest): number {
   throw offset ?? new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `${request.topic.name}-${request.partition} does not exist yet`);
 }
 
-/** How long a tombstone is sure to stay; Infinity unless the topic is compacted. */
+/** How long compaction keeps a tombstone at least; Infinity if the topic is not compacted. */
 export function tombstoneRetentionMs(topic: Topic): number {
   return isCompacted(topic) ? Number(topic.settings.get("delete.retention.ms") ?? 86_400_000) : Infinity;
 }

@@ -13,7 +13,10 @@ import { differingSettings, leftOutDefaults, leftOutText } from "./topics/settin
 import { isOverdue } from "./topics/synced.ts";
 
 const CONCURRENT_FETCHES = 4;
-/** Longer than a mirror's backoff, and than its pause between two searches for new partitions. */
+/**
+ * How long the status waits for a copy to grow before it reports that no mirror is running. This is longer than the copier's backoff
+ * (`RETRY` in copy/copier.ts), and than the usual pause between two rounds for topics (`Mirror.run`).
+ */
 const IDLE_MS = 4_000;
 const POLL_MS = 250;
 const START = "run `ottla mirror start`, or see its output if it runs";
@@ -24,7 +27,7 @@ export interface Status {
   readonly groups: readonly GroupStatus[];
   /** What `finish` would wait for, besides a quiet source. */
   readonly blockers: readonly string[];
-  /** What is not copied. */
+  /** Sentences about topics, settings, ACLs and other things that are not copied. They do not block the finish. */
   readonly notes: readonly string[];
 }
 
@@ -77,7 +80,10 @@ function withoutMirror(each: TopicStatus, overdue: MirroredPair | undefined): To
   };
 }
 
-/** Whether an overdue topic has got a new synced time meanwhile. A mirror that has just started or caught up saves it in its next round. */
+/**
+ * Whether a mirror has meanwhile saved a new synced time for an overdue topic (see `isOverdue`), which proves that the mirror runs. A
+ * mirror that has just started or caught up saves that time only in its next round.
+ */
 async function isAnyRefreshed({ target, includes }: Route, overdue: readonly MirroredPair[]): Promise<boolean> {
   if (overdue.length === 0) return false;
   const topics = await target.topics(includes);
@@ -87,7 +93,10 @@ async function isAnyRefreshed({ target, includes }: Route, overdue: readonly Mir
   });
 }
 
-/** Whether any copy grows within `IDLE_MS`. Any topic proves that a mirror runs, because a single topic may wait long for its turn. */
+/**
+ * Whether any copy grows within `IDLE_MS`. Growth in one topic counts for all topics, because a running mirror may leave a single topic
+ * waiting for a long time.
+ */
 async function advances({ target: { clock, limits } }: Route, before: Offsets, copiedEnds: () => Promise<Offsets>): Promise<boolean> {
   for (const untilMs = clock.monotonicMs() + IDLE_MS; ; await delay(clock, POLL_MS, limits.signal)) {
     for (const [key, end] of await copiedEnds()) if (typeof end === "number" && end !== before.get(key)) return true;
@@ -95,7 +104,10 @@ async function advances({ target: { clock, limits } }: Route, before: Offsets, c
   }
 }
 
-/** Reads the next batch of each lagging topic, to find what a mirror would fail at. */
+/**
+ * Reads the next uncopied batch of each lagging topic, and reports the error that a mirror would get for it, such as a batch that is too
+ * large for the target.
+ */
 async function withFetchErrors({ source, target }: Route, statuses: readonly TopicStatus[]): Promise<TopicStatus[]> {
   const errors = new Map<string, string>();
   await forEachConcurrently(statuses.filter(couldAdvance), CONCURRENT_FETCHES, async ({ topic: name }) => {

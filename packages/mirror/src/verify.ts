@@ -17,9 +17,9 @@ const ATTEMPTS = 3;
 export interface Verdict {
   readonly topic: string;
   equalRecords: number;
-  /** The offsets that only the source had when the comparison began. */
+  /** The number of offsets that only the source had when the comparison began. */
   readonly lag: number;
-  /** The first difference of each partition, or why it could not be compared. */
+  /** The topic's own problem, if it has one, and for each partition the first difference or why it could not be compared. */
   readonly problems: string[];
 }
 

@@ -26,7 +26,10 @@ type Found = Topic | ProtocolError | undefined;
 type Listeners = Pick<BackOptions, "onNotice" | "onRecords">;
 type Result = { topics: TopicBack[]; groups: GroupStatus[] };
 
-/** Copies what is committed by now. Each run continues where the last one has ended or was killed. */
+/**
+ * Copies the records that are committed by now, and then the offsets of groups. A call continues where the previous call has ended, even if
+ * that process was killed.
+ */
 export async function copyBack(route: Route, listeners: Listeners): Promise<Result> {
   try {
     return await copyAll(route, listeners);
@@ -45,7 +48,7 @@ async function copyAll(route: Route, listeners: Listeners): Promise<Result> {
   const sources = await source.topics((name) => route.includes(name) && name !== MAP_TOPIC);
   if (sources.size === 0) throw new MirrorError("NO_TOPICS", NO_TOPICS);
   const problems = new Map<string, string>();
-  /** One topic's failure does not stop the others. */
+  /** Runs a step for each topic that has had no problem so far. If the step fails for one topic, the other topics continue. */
   const forEachTopic = async (step: (topic: Topic) => Promise<void>): Promise<void> => {
     for (const [name, topic] of sources)
       try {

@@ -1,12 +1,12 @@
-// Finds out which records `ottla mirror back` has written to the source of a mirror. Without this, they would look like the records of a
-// producer that somebody forgot to move.
+// Finds out which records `ottla mirror back` has written to the source of a mirror. Otherwise the status would take them for the records
+// of a producer that somebody forgot to move to the target.
 import { ProtocolError } from "@ottla/protocol";
 import { getOrCreate } from "@ottla/runtime";
 import type { Route } from "../route.ts";
 import { isMirrored, type Pair } from "../topics/pairs.ts";
 import { MAP_TOPIC, readEntries, splitKey, topicKey } from "./offset-map.ts";
 
-/** By partition, the offset after the last transaction of `back`. */
+/** For each partition in the mirror's source, the offset after the last transaction that `ottla mirror back` has written there. */
 export type CopiedBack = ReadonlyMap<number, number>;
 
 /**
@@ -27,7 +27,7 @@ export async function findCopiedBack({ source, target }: Route, pairs: readonly 
       const name = names.get(topic);
       if (name === undefined) continue;
       const ends = getOrCreate(found, name, () => new Map());
-      // The last record is followed by its marker.
+      // The transaction's commit marker takes one more offset after the last record.
       if (runs.length > 0) ends.set(partition, targetOffset + 1);
     }
   } catch (error) {

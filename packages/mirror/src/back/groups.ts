@@ -1,4 +1,5 @@
-// Translates the offsets of groups for the way back.
+// Commits the offsets of groups in the target for `ottla mirror back`. Records get new offsets when they are copied back, so each group
+// offset is translated with the offset map (offset-map.ts).
 import type { GroupListing } from "@ottla/client";
 import { ownerOfStreamTopic, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { groupBy, messageOf } from "@ottla/runtime";
@@ -95,8 +96,8 @@ async function assessShareGroup(source: Side, listing: GroupListing, byKey: Read
 }
 
 /**
- * The state of a stream application contains offsets of the source, which would no longer match its group's offsets once those are
- * translated.
+ * Whether the group belongs to an application of @ottla/streams. We do not translate the offsets of such a group: the application's state
+ * contains offsets of the source, which would no longer match the group's offsets.
  */
 function isStreamApplication(group: string, topics: readonly string[]): boolean {
   return topics.some(
@@ -105,8 +106,8 @@ function isStreamApplication(group: string, topics: readonly string[]): boolean 
 }
 
 /**
- * Commits the translated offsets, but never lowers an offset in the target: Kafka cannot tell whether the group has committed it there
- * itself.
+ * Commits the translated offsets, but never lowers an offset in the target. The group's own consumers may have committed the higher offset,
+ * and Kafka does not record who has committed an offset.
  */
 async function commit({ target }: Route, group: string, translations: readonly Translation[]): Promise<GroupStatus> {
   const { admin, limits } = target;

@@ -1,5 +1,6 @@
-// Kafka cannot append at an offset, so the way back records where each record went. The entries are in a topic of the target, and are
-// written in the transactions of their records (docs/internals/formats/mirror.md).
+// The offset map. A Kafka producer cannot choose the offsets of its records, so `ottla mirror back` records which offset each record got in
+// the target. The map's entries are stored in a topic of the target. Each entry is written in the same transaction as the records that it
+// describes (docs/internals/formats/mirror.md).
 import type { Producer, Transaction } from "@ottla/client";
 import { asBuffer } from "@ottla/runtime";
 import { recordsOfTopic } from "../records/decode.ts";
@@ -16,7 +17,7 @@ export type Run = [sourceOffset: number, targetOffset: number, count: number];
 /** Where the copy of a partition continues. */
 export interface Checkpoint {
   readonly sourceOffset: number;
-  /** The leader epoch before `sourceOffset`, or -1. */
+  /** The source's leader epoch just before `sourceOffset`, or -1 if it is unknown. */
   readonly sourceEpoch: number;
   readonly targetOffset: number;
   /** The wall time at which the copy was last complete, or at which it began. */
@@ -27,7 +28,10 @@ export interface Entry extends Checkpoint {
   readonly runs: readonly Run[];
 }
 
-/** Such an entry says that the target's partition was empty again, so that the earlier entries are void. */
+/**
+ * Whether an entry starts the copy of its partition over, because the target's partition was found empty again. The earlier entries of that
+ * partition then no longer apply.
+ */
 export function isRestart({ sourceOffset }: Checkpoint): boolean {
   return sourceOffset === 0;
 }
@@ -45,7 +49,7 @@ export function splitKey(key: string): { topic: string; partition: number } {
   return { topic: key.slice(0, at), partition: Number(key.slice(at + 1)) };
 }
 
-/** Oldest first. */
+/** Reads the entries of the offset map, oldest first. */
 export async function* readEntries(
   side: Side,
   bounds?: Pick<Range, "from" | "until">,
@@ -63,7 +67,10 @@ export class OffsetMap {
     this.#target = target;
   }
 
-  /** Creates the topic if needed, and commits one record to it. After that, no transaction of an earlier process is open or can commit. */
+  /**
+   * Creates the map's topic if needed, and commits one record to it. That fences earlier processes, so none of their transactions is still
+   * open or can commit.
+   */
   static async open(target: Side, producer: Producer): Promise<OffsetMap> {
     const configs = { "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1" };
     await target.createTopicIfMissing(MAP_TOPIC, 1, configs);

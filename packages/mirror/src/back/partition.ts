@@ -15,7 +15,10 @@ export class PartitionBack implements PartitionRequest {
   readonly inTarget: PartitionRequest;
   /** The key of this partition's entries in the offset map. */
   readonly key: string;
-  /** Below this offset both sides have the same records at the same offsets. */
+  /**
+   * Below this offset, the source and the target have the same records at the same offsets. It is Infinity if the source's topic is still a
+   * mirror of the target's topic, and so has nothing to copy back.
+   */
   sharedUntil: number;
   checkpoint: Checkpoint;
   copiedRecords = 0;
@@ -44,7 +47,10 @@ export class PartitionBack implements PartitionRequest {
     return new MirrorError("DIVERGED", `partition ${this.partition}: ${why}`);
   }
 
-  /** Throws if the source has lost records that were already copied. It may have other records at those offsets by now. */
+  /**
+   * Throws if the source has lost records that were already copied. The leader epoch is checked too, because the source may have other
+   * records at those offsets by now.
+   */
   async requireHistory({ admin, limits }: Side, end: number): Promise<void> {
     const { topic, partition } = this;
     const { sourceOffset: endOffset, sourceEpoch: leaderEpoch } = this.checkpoint;
@@ -53,7 +59,10 @@ export class PartitionBack implements PartitionRequest {
       throw this.error(`the source has lost records below offset ${endOffset}, which the target has; ${COPY_WHOLE}`);
   }
 
-  /** Called when compaction has removed records before they were copied. */
+  /**
+   * Call this when compaction has removed records before they were copied. It throws if those records may include a tombstone that the
+   * target needs.
+   */
   requireTombstones(nowMs: number): void {
     const retentionMs = tombstoneRetentionMs(this.topic);
     if (this.checkpoint.targetOffset > 0 && nowMs - this.checkpoint.syncedMs > retentionMs)
@@ -69,7 +78,7 @@ export class PartitionBack implements PartitionRequest {
   async requireNoOthersBefore(target: Side, until: number): Promise<void> {
     const { targetOffset } = this.checkpoint;
     if (until < targetOffset) throw this.error(`the target ends at offset ${until}, but had reached ${targetOffset}; ${COPY_WHOLE}`);
-    // The copy's last record is followed by its marker.
+    // If we have copied records, the commit marker of our last transaction takes one more offset.
     if (until <= targetOffset + Number(targetOffset > this.sharedUntil)) return;
     const from = Math.max(targetOffset, await target.offset(this.inTarget, "start"));
     for await (const { hasRecords, header } of readRange(target, { ...this.inTarget, from, until }))

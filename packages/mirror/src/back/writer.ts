@@ -7,7 +7,10 @@ import type { Checkpoint, OffsetMap, Run } from "./offset-map.ts";
 import { COPY_WHOLE, type PartitionBack } from "./partition.ts";
 
 const TRANSACTION_BYTES = 16 << 20;
-/** A transaction is aborted after 60 seconds. So on a slow link, it takes only as many bytes as can be sent within this time. */
+/**
+ * The coordinator aborts a transaction after 60 seconds. So on a slow link, a transaction gets only as many bytes as can be sent within
+ * TRANSACTION_SEND_MS.
+ */
 const TRANSACTION_SEND_MS = 45_000;
 /** With this many records, an entry of the offset map stays below Kafka's limit of 1 MB, even if each record needs a run of its own. */
 const TRANSACTION_RECORDS = 20_000;
@@ -35,7 +38,7 @@ interface Chunk {
 export class BackWriter {
   readonly #options: BackOptions;
   readonly #chunks = new Map<PartitionBack, Chunk>();
-  /** Only measures the rate of the transactions. */
+  /** Measures how fast the transactions are sent, for `isFull`. The window's own limit on the bytes in flight is not used. */
   readonly #window = new AdaptiveWindow({ maxBytes: TRANSACTION_BYTES });
   #size = { records: 0, bytes: 0 };
 
@@ -60,7 +63,7 @@ export class BackWriter {
     this.#size.bytes += sizeOf(record);
   }
 
-  /** Says that all records of the partition below an offset have been added. */
+  /** Notes that all records of the partition below `reached.sourceOffset` have been added. The next flush saves that as the checkpoint. */
   complete(back: PartitionBack, reached: Omit<Checkpoint, "targetOffset">): void {
     Object.assign(this.#chunkOf(back), reached);
   }

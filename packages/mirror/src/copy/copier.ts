@@ -10,18 +10,23 @@ import { importBatches, requireImportable } from "./import.ts";
 import { locate } from "./locate.ts";
 import type { Located, PartitionCopy } from "./partition-copy.ts";
 
-/** While the records of one fetch are imported, another is under way, and a third may wait for idle partitions. */
+/** Three transfers let one import its records while a second fetches, and a third waits for new records of idle partitions. */
 const TRANSFERS_PER_BROKER = 3;
-/** What all transfers hold together, whatever the number of brokers and partitions. A larger batch is still fetched whole. */
+/**
+ * The most bytes of records that all transfers hold together, whatever the number of brokers and partitions. A larger batch is still
+ * fetched whole.
+ */
 const BUFFER_BYTES = 12 << 20;
 const PARTITIONS_PER_REQUEST = 5_000;
 /** After this many empty fetches in a row, which take about half a minute, the partition is reported as stalled. */
 const EMPTY_FETCHES_OF_STALL = 120;
-/** The most partitions with a backlog that one fetch names. A few fill a response, and each further one only costs both sides time. */
+/**
+ * The most partitions with a backlog that one fetch asks for. A few such partitions fill a response, so asking for more only costs time.
+ */
 const BACKLOGS_PER_FETCH = 64;
 /**
- * After this many responses that only other partitions have filled, a partition is fetched without the busy ones. That shows whether the
- * source has any records for it.
+ * After this many responses that only other partitions have filled, a partition is fetched without those other partitions. That shows
+ * whether the source has any records for it.
  */
 const MAX_PASSED_OVER = 100;
 const RETRY = { firstMs: 50, maxMs: 2_000 };
@@ -41,7 +46,10 @@ interface Lane {
   readonly window: AdaptiveWindow;
 }
 
-/** Moves the batches of all partitions. A transfer is one fetch from a broker of the source, and the import of what it has brought. */
+/**
+ * Copies the batches of all partitions. A "transfer" is one fetch from a broker of the source, followed by the import of the fetched
+ * batches: the request that appends them to the target at their original offsets.
+ */
 export class Copier {
   copiedBytes = 0;
   readonly #route: Route;
@@ -49,7 +57,7 @@ export class Copier {
   /** The partitions that are not being transferred, located or delayed after a failure. The longest waiting one comes first. */
   readonly #ready = new Set<PartitionCopy>();
 
-  /** By broker. */
+  /** By the id of the source's broker. */
   readonly #lanes = new Map<number, Lane>();
   #isLocating = false;
   #isScheduled = false;
@@ -93,7 +101,10 @@ export class Copier {
     }
   }
 
-  /** A fetch with a backlog returns immediately, so the partitions that it leaves out do not wait long. */
+  /**
+   * How many of the partitions, counted from the first, go into the next fetch. The others do not wait long, because the source responds
+   * immediately to a fetch that includes a partition with a backlog.
+   */
   #countToFetch(partitions: readonly PartitionCopy[]): number {
     let backlogs = 0;
     for (const [at, each] of partitions.entries()) if (each.hasBacklog && ++backlogs === BACKLOGS_PER_FETCH) return at + 1;
@@ -151,7 +162,7 @@ export class Copier {
     const isEmpty = [...responses.values()].every(({ records }) => records.length === 0);
     for (const { each, from } of positions)
       try {
-        // Kafka leaves out all partitions while it throttles the client.
+        // While Kafka throttles a client, its responses have no partitions. A missing partition is therefore just fetched again.
         const fetched = responses.get(keyOf(each));
         const planned = fetched === undefined ? null : this.#plan(each, from, fetched, isEmpty);
         if (planned === null) this.add(each);
@@ -169,8 +180,8 @@ export class Copier {
       if (error.error === "OFFSET_OUT_OF_RANGE") each.locateAgain();
       throw error;
     }
-    // The reported offset is only an upper bound of where the logs diverge. After two unclean elections, it may even be beyond the copy's
-    // end.
+    // The logs diverge at `divergesAt` or earlier. After two unclean elections, `divergesAt` may even be beyond the copy's end, so the
+    // message names the last copied offset at most.
     if (fetched.divergesAt !== undefined)
       throw new DivergedError(
         `the source has lost records that were copied, from offset ${Math.min(fetched.divergesAt, from.offset - 1)} or an earlier one on`,
@@ -186,8 +197,8 @@ export class Copier {
     }
     each.onFetched(from, fetched, hadRoom);
     const { emptyFetches } = each.source;
-    // The source's first batch may begin below its log start offset. So we cover the offsets below the start with empty batches only
-    // together with that batch, or when we know that the source has no batch.
+    // If the copy ends below the source's log start offset, we fill the offsets between them with empty batches. But the source's first
+    // batch may begin below its log start offset, so we fill them only once we have that batch, or know that the source has no batch.
     const isGap = endsInGap(source, each.topic, emptyFetches);
     const emptyUntil = isGap || fetched.highWatermark === from.offset ? fetched.lastStableOffset : from.endOffset;
     if (fetched.records.length === 0 && emptyUntil <= from.endOffset) {
@@ -234,15 +245,15 @@ export class Copier {
   }
 
   /**
-   * Fetches with a backlog divide the buffer only among the brokers that have a backlog, because a single partition needs large fetches on
-   * a link with high latency.
+   * The size limit of the next fetch, which is a share of BUFFER_BYTES. For a fetch with a backlog, the buffer is divided only among the
+   * brokers that have a backlog, because a single partition needs large fetches on a link with high latency.
    */
   #maxFetchBytes(lane: Lane, hasBacklog: boolean): number {
     const { source, target } = this.#route;
     const allBrokers = Math.max(1, source.cluster.metadata.brokers.size);
     const busyBrokers = [...this.#lanes.values()].filter((each) => each === lane || each.window.inFlightBytes > 0).length;
     const brokerBytes = Math.min(BUFFER_BYTES / (hasBacklog ? busyBrokers : allBrokers), this.#bytesPerSecond / allBrokers);
-    // The import may be larger than the fetch, because it may add an empty batch before each fetched batch.
+    // A fetch gets only a third of the target's request limit, because the import may add an empty batch before each fetched batch.
     return Math.ceil(Math.min(MAX_FETCH_BYTES, brokerBytes / TRANSFERS_PER_BROKER, target.cluster.maxRequestBytes / 3));
   }
 

@@ -20,8 +20,10 @@ export class GroupCopier {
     this.#target = target;
   }
 
-  /** @param copiedEnds by partition
-   * @returns the failures, as sentences */
+  /**
+   * @param copiedEnds the end offset of each partition's copy, by `keyOf`
+   * @returns the failures, as sentences
+   */
   async copy(groups: readonly GroupPair[], copiedEnds: ReadonlyMap<string, number>): Promise<string[]> {
     const isCopied = (each: pb.FetchedOffset): boolean => each.offset <= (copiedEnds.get(keyOfResponse(each)) ?? -1);
     const waiting = new Map<string, pb.FetchedOffset>();

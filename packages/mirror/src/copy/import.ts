@@ -4,11 +4,11 @@ import { splitBySize } from "@ottla/runtime";
 import { keyOf, type Offsets, type Side } from "../side.ts";
 
 /**
- * A partition that cannot be written delays the other partitions of the same fetch by this long. It does so only once, because it is then
- * located again apart from them.
+ * A partition that cannot be written delays the other partitions of the same fetch by this long. That happens only once, because the failed
+ * partition is then left out of fetches until it has been located again (see locate.ts).
  */
 const TIMEOUT_MS = 6_000;
-/** How long the target may be silent during an import. The bytes of the import may take any time, as long as they move. */
+/** How long the target may be silent during an import. Sending the batches may take longer, as long as the bytes keep flowing. */
 const SILENCE_MS = 5_000;
 const PARTITION_OVERHEAD_BYTES = 64;
 
@@ -17,8 +17,12 @@ export interface ImportRequest extends PartitionRequest {
   readonly batches: Uint8Array;
 }
 
-/** @param transferMs how long the batches may take to reach a target that does not confirm bytes while they arrive
- * @returns the committed end offsets */
+/**
+ * Appends batches to partitions of the target, at the offsets that they have in the source. Nothing is appended to a partition that does
+ * not end at `expectedEndOffset`. A request without batches only asks for the end offset.
+ * @param transferMs how long the batches may take to reach a target that does not confirm bytes while they arrive
+ * @returns the committed end offsets
+ */
 export async function importBatches({ cluster, limits }: Side, requests: readonly ImportRequest[], transferMs = 0): Promise<Offsets> {
   const responses = await requestFromLeaders(
     cluster,
@@ -26,7 +30,7 @@ export async function importBatches({ cluster, limits }: Side, requests: readonl
     async (some, { node = -1, signal }) => {
       const connection = cluster.connection(node);
       if (connection === undefined) throw new ProtocolError("LEADER_NOT_AVAILABLE", "the partition has no reachable leader");
-      // Not `cluster.call`, which cannot pass on `transferMs`.
+      // We use the connection directly, because `cluster.call` cannot pass on `transferMs`.
       const attempt = { timeoutMs: SILENCE_MS, transferMs, signal };
       const all = some.map(({ topic, partition, expectedEndOffset, batches }) => ({
         topicId: topic.idBytes,

@@ -12,7 +12,7 @@ import { type Bounds, SourceStarts } from "./source-start.ts";
 const TAIL_FETCH_BYTES = 64 * 1024;
 const CONCURRENCY = 4;
 
-/** @param onDone called for each partition once it has an end offset or a failure */
+/** @param onDone called for each partition once it is located, or the attempt to locate it has failed */
 export async function locate(
   route: Route,
   partitions: readonly PartitionCopy[],

@@ -12,7 +12,7 @@ export interface Located {
   readonly kind: "located";
   /** The target's committed end, up to which the two sides are known to agree. */
   readonly endOffset: number;
-  /** Where to fetch. Above `endOffset` if the source starts later. */
+  /** The offset of the next fetch. It is above `endOffset` if the source's log start offset is. */
   readonly offset: number;
   /** The source's leader epoch just before `offset`. */
   readonly lastEpoch: number | undefined;
@@ -38,7 +38,7 @@ interface SourceView {
   readonly passedOver: number;
 }
 
-/** The copy of the partition's topic. */
+/** What a partition needs of its `TopicCopy`, where the members are described. */
 interface Owner {
   readonly pair: MirroredPair;
   readonly isActive: boolean;
@@ -86,7 +86,7 @@ export class PartitionCopy implements PartitionRequest {
     return this.#failure?.count ?? 0;
   }
 
-  /** A failure that an operator should know of. */
+  /** The message of the last failure, if an operator should know of it. It is null while a retriable failure may still go away. */
   get problem(): string | null {
     const failure = this.#failure;
     return failure !== null && (!failure.mayPass || failure.count > QUIET_FAILURES) ? failure.message : null;

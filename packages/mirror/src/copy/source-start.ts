@@ -19,9 +19,9 @@ export interface Bounds {
 }
 
 /**
- * The setting that records the source's end offsets when a mirror is created. Copying up to these offsets is the "first copy". During it,
- * the source may delete uncopied records without stopping the mirror, as long as no group of the topic has moved. A partition whose end is
- * unknown has no first copy.
+ * The setting that records the source's end offsets when a mirror is created. Copying up to these offsets is the "first copy". During the
+ * first copy, the source may delete uncopied records without stopping the mirror, as long as no group that reads the topic has moved to the
+ * target. A partition whose end is unknown has no first copy.
  */
 export function firstCopySettings(topic: Topic, sourceEnds: Offsets): Record<string, string> {
   const ends = partitionsOf(topic).map((each) => sourceEnds.get(keyOf(each)));
@@ -38,7 +38,11 @@ export class SourceStarts {
     this.#route = route;
   }
 
-  /** Why a copy that ends below its source's start may continue there; null if it must stop. */
+  /**
+   * Decides whether a copy that ends below the source's log start offset may skip the deleted offsets. It may do so in a repartition topic,
+   * if the copy never had records, or during the first copy (see `firstCopySettings`).
+   * @returns which of these cases applies; null if the copy must stop
+   */
   async whyMayContinue(pair: MirroredPair, partition: number, copy: Bounds): Promise<"repartition" | "empty" | "first copy" | null> {
     const { source, target } = this.#route;
     if (await isRepartitionTopic(source, pair.source)) return "repartition";

@@ -8,11 +8,11 @@ import type { PartitionCopy } from "./partition-copy.ts";
 export class TopicCopy {
   pair: MirroredPair;
   readonly partitions: PartitionCopy[] = [];
-  /** Why it has stopped for good. */
+  /** Why the copy has stopped for good; null while it can continue. */
   divergence: string | null = null;
   /** Set when the topic is finished, deleted or stopped by somebody else. */
   isDropped = false;
-  /** Whether the source has deleted records before the first copy reached them. */
+  /** Whether the source has deleted records before the first copy (see `firstCopySettings`) reached them. */
   wasOvertaken = false;
   readonly #toStable = new CatchUp();
   readonly #toEnd = new CatchUp();
@@ -30,7 +30,7 @@ export class TopicCopy {
     this.#toEnd.reachedMs = Math.min(this.completeMs, this.syncedMs);
   }
 
-  /** The wall time up to which the copy has all that a consumer with read_committed could read. */
+  /** The "synced time": the copy has all records that a read_committed consumer could read in the source at this wall time. */
   get syncedMs(): number {
     return this.#toStable.reachedMs;
   }
@@ -44,7 +44,7 @@ export class TopicCopy {
     return !this.isDropped && this.divergence === null;
   }
 
-  /** Where the partitions end; null unless each is located, and has reached the source's start. */
+  /** The end offsets of the copy's partitions. Null unless every partition is located and has reached the source's log start offset. */
   get endOffsets(): number[] | null {
     const ends = this.partitions.flatMap(({ state }) =>
       state.kind === "located" && state.offset === state.endOffset ? state.endOffset : [],
@@ -60,8 +60,10 @@ export class TopicCopy {
     this.#toEnd.onOffsets(timeMs, own(ends), partitions);
   }
 
-  /** Called when compaction has removed records before they were copied.
-   * @throws DivergedError */
+  /**
+   * Call this when compaction has removed records before they were copied.
+   * @throws DivergedError if those records may include a tombstone that the copy needs
+   */
   requireTombstones(nowMs: number): void {
     const risk = tombstoneRisk(this.pair.source, nowMs - this.syncedMs);
     if (risk !== null) throw risk;

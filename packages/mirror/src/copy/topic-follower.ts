@@ -13,15 +13,21 @@ import { TopicCopy } from "./topic-copy.ts";
 
 const CONCURRENCY = 16;
 
-/** Follows everything of the source's topics but their records: new topics, partitions, settings and log starts. */
+/**
+ * Keeps the target's topics in step with the source's: new topics, new partitions, settings and log start offsets. The records are copied
+ * by the `Copier`.
+ */
 export class TopicFollower {
   pairs: readonly Pair[] = [];
   readonly copies = new Map<string, TopicCopy>();
   /** By topic: what the last round could not do. */
   #failures = new Map<string, string>();
-  /** The settings, records and topics that are left out. */
+  /** Sentences for the operator about the settings, records and topics that are not copied. */
   notes: string[] = [];
-  /** The ids of the topics that this process knows to be finished. Such a topic belongs to the target, which may also delete it. */
+  /**
+   * The ids of the topics that this process knows to be finished. If somebody deletes such a topic in the target, this process does not
+   * copy it again.
+   */
   readonly #finishedIds = new Set<string>();
   #deletedNames: readonly string[] = [];
   readonly #route: Route;
@@ -118,7 +124,7 @@ export class TopicFollower {
       [mirrorSettings.source]: mirrorSource(id, source.clusterId),
       [mirrorSettings.syncedMs]: String(Math.floor(source.clock.wallMs())),
       ...firstCopySettings(pair.source, sourceEnds),
-      // The target may tier new topics by default, which rules out compaction.
+      // The target may enable tiered storage for new topics by default. A tiered topic cannot be compacted, so we turn tiering off.
       ...(isCompacted(pair.source) && { "remote.storage.enable": "false" }),
     };
     await target.createTopicIfMissing(name, partitions.length, configs);
@@ -142,8 +148,8 @@ export class TopicFollower {
   }
 
   /**
-   * Deletes the records that the source has deleted. A copy that ends below the source's start keeps its records, because they may be the
-   * only ones left.
+   * Deletes from the target the records that the source has deleted. A copy that ends below the source's log start offset keeps its
+   * records, because they may exist nowhere else.
    */
   async #followStarts({ partitions, pair }: TopicCopy, starts: Offsets, copiedStarts: Offsets): Promise<void> {
     const { admin, limits } = this.#route.target;

@@ -6,7 +6,10 @@ import { DivergedError } from "./plan-import.ts";
 import type { Range } from "./read.ts";
 
 const FIRST_TAIL_OFFSETS = 32;
-/** If the first tail is larger than this, only the last record is compared. Otherwise each check could take minutes on a slow link. */
+/**
+ * A "tail" is the last offsets of a range. If the first tail has more bytes than this, the comparison starts over with only the last
+ * offset. Otherwise each check could take minutes on a slow link.
+ */
 const FIRST_TAIL_BYTES = 64 * 1024;
 const TAIL_GROWTH = 16;
 const LOST = "the source has lost records that were copied";
@@ -19,14 +22,16 @@ const LOST = "the source has lost records that were copied";
  */
 export async function requireSameTail(route: Route, topic: Topic, range: Range): Promise<number | undefined> {
   const { compared, tail, records } = await compareTail(route, range, isCompacted(topic), range.from);
-  // Compaction explains a record that only one side has, unless it is the latest of its key.
+  // If only one side has the last records, compaction may have removed them from the other side. That is harmless only if both sides still
+  // have the same latest value for each key.
   const difference = compared.endsUnmatched ? await compareKeys(route, tail, records) : null;
   if (difference !== null) throw new DivergedError(`${LOST}, or has removed a tombstone before it was copied: ${difference}`);
   return compared.lastEpoch;
 }
 
 /**
- * For a finished topic. The target deletes and compacts by itself since the finish, so only records that both sides have are compared.
+ * Like `requireSameTail`, but for a finished topic. Since the finish, the target applies retention and compaction on its own, so only the
+ * records that both sides have are compared.
  * @throws DivergedError
  */
 export async function requireSameEnd(route: Route, range: Range): Promise<void> {

@@ -10,7 +10,10 @@ import { finishOffsets, isMirrored, type Pair } from "../topics/pairs.ts";
 import type { ShareChanges } from "./copy.ts";
 import { cutAt, type GroupProgress, isSameProgress, type Progress, readFinalProgress, readProgress, startOf } from "./progress.ts";
 
-/** The advice includes copying the settings, because workers apply their settings only to a new group, and the reset creates the group. */
+/**
+ * How to move a share group by hand. The advice includes copying the group's settings, because the reset creates the group, and workers
+ * apply their settings only to a group that does not exist yet.
+ */
 const BY_HAND =
   "stop its producers, let it finish its jobs in the source, and wait until the lag is 0; before the finish, copy its settings with `ottla group config`, and reset it to the latest offsets in the target with kafka-share-groups.sh, since `ottla group reset-offsets` would create a consumer group";
 const ONLY_STARTS =
@@ -29,7 +32,7 @@ interface PartitionPair {
   readonly present: Progress | undefined;
 }
 
-/** @returns nothing if it reads no included topic */
+/** @returns an empty array if the group reads no included topic */
 export async function compareShareGroup(route: Route, listings: Listings, pairs: readonly Pair[]): Promise<GroupPair[]> {
   const [{ group }] = listings;
   const compared = await compare(route, listings, pairs).catch((error: unknown): Compared => {
@@ -94,7 +97,7 @@ function sharedEnd(pair: Pair | undefined, partition: number): number | null {
   return pair?.state === "stopped" ? null : Infinity;
 }
 
-/** What becomes of the jobs that a moved group has finished only in the source. */
+/** Warnings about the jobs that a moved group has finished only in the source: they run again in the target, or are missing there. */
 function whyAhead({ whole, end, wanted, present }: PartitionPair): string[] {
   const isBehind = startOf(wanted) > (present === undefined ? 0 : startOf(present));
   const again = "the group has finished more jobs in the source than in the target, and those jobs run again in the target";

@@ -5,11 +5,14 @@ import { splitBySize } from "@ottla/runtime";
 import { keyOfResponse, type Offsets, type Side } from "../side.ts";
 import { cutAt, isSameProgress, type Progress, readProgress, RUNS_PER_REQUEST } from "./progress.ts";
 
-/** Estimated sizes in the controllers' log: of one record without its runs and its group id, and of one run at most. */
+/**
+ * Estimated sizes in the metadata log. RECORD_BYTES is one record without its group id and its runs (see RUNS_PER_REQUEST), and RUN_BYTES
+ * is the most that one run takes.
+ */
 const RECORD_BYTES = 60;
 const RUN_BYTES = 20;
 
-/** What the target should have and does not. */
+/** The progress and the settings of a share group that the target still lacks. */
 export interface ShareChanges {
   readonly partitions: readonly { readonly wanted: Progress; readonly present: Progress | undefined }[];
   readonly settings: readonly (readonly [name: string, value: string])[];
@@ -17,7 +20,7 @@ export interface ShareChanges {
 
 /**
  * @param changes what to copy, or the error that prevented the comparison
- * @param copiedEnds the end offset of each partition's copy; negative while the copy is being checked
+ * @param copiedEnds the end offset of each partition's copy. A partition whose end is not known is absent, and its progress is not copied.
  * @throws ProtocolError
  */
 export async function copyShareGroup(

@@ -1,22 +1,25 @@
-// The progress of a share group in one partition, and how it is read.
+// The progress of a share group in one partition, and how it is read. A "job" is a record that a share group consumes.
 import { OFFSETS_PER_SHARE_BLOCK, type pb, uuidFromBytes } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
 import { keyOf, keyOfResponse, offsetIn, type Side } from "../side.ts";
 
-/** This many runs take up to 2 MB, which is half of what the controllers accept in one change. */
+/**
+ * A "run" is a range of consecutive unfinished jobs in a `pb.ShareBlock`. This many runs take up to 2 MB, which is half of what the
+ * controllers accept in one change.
+ */
 export const RUNS_PER_REQUEST = 100_000;
 
 /** All jobs below `endOffset` are finished, except those in `blocks`. `endOffset` is -1 if the group has not begun. */
 export interface Progress extends pb.TopicPartition, pb.StoredShareProgress {
   readonly endOffset: number;
-  /** Whether Kafka says that no job is left. */
+  /** Whether the cluster reports a lag of 0 for the group. It is only set over Kafka's protocol. */
   readonly drained: boolean;
 }
 
 export interface GroupProgress {
   /** By `keyOf`. */
   readonly partitions: ReadonlyMap<string, Progress>;
-  /** False for Kafka and older releases, which tell only start offsets. */
+  /** Whether the cluster reports a group's full progress and can import it. Kafka and older releases of Ottla report only start offsets. */
   readonly supportsCopies: boolean;
 }
 
@@ -39,8 +42,9 @@ export async function readProgress(
 }
 
 /**
- * Reads the progress of a group that has no members. Kafka's start offset stays behind the last acknowledged jobs, so those would run
- * again. We read the end offsets, and then the lag: if the lag is 0, all jobs below those end offsets are finished.
+ * Reads the progress of a group that has no members. Kafka's start offset stays behind the last acknowledged jobs, so those jobs would run
+ * again if we copied that offset. So we read the partitions' last stable offsets, and then the group's lag: if the lag is 0, all jobs below
+ * those offsets are finished.
  */
 export async function readFinalProgress(
   source: Side,

@@ -12,8 +12,11 @@ const FINISHED_TOPIC = "__ottla_mirror_finished";
 export const DELETED =
   "it was deleted in the target after its finish; leave it out with --exclude, or copy it again with a new `ottla mirror start` whose --topics names only deleted topics";
 
-/** Records the included topics that are former mirrors. They are writable already, so a failure is only a warning.
- * @returns the warnings */
+/**
+ * Records which of the included topics are finished mirrors. Those topics are writable already, so a failure to record them is only a
+ * warning.
+ * @returns the warnings
+ */
 export async function rememberFinished(target: Side, includes: Route["includes"]): Promise<string[]> {
   try {
     const records = [...(await target.topics(includes)).values()].flatMap((topic) => {
@@ -30,8 +33,8 @@ export async function rememberFinished(target: Side, includes: Route["includes"]
 }
 
 /**
- * The names of the finished topics that the target has deleted. If it has deleted all finished topics, the result is empty: that is how a
- * rehearsal ends, and the topics are then copied again.
+ * The names of the finished topics that were deleted in the target. If all finished topics were deleted, the result is empty, and the
+ * topics are copied again: an operator deletes them all after a trial of the migration.
  */
 export async function findDeleted(target: Side, pairs: readonly Pair[]): Promise<Set<string>> {
   const deleted = pairs.some(({ state }) => state === "finished") ? await onceFinished(target, pairs) : [];
@@ -52,7 +55,8 @@ async function onceFinished(target: Side, pairs: readonly Pair[]): Promise<Topic
     for await (const { key, value } of recordsOfTopic(target, FINISHED_TOPIC))
       if (key !== null) isFinished.set(asBuffer(key).toString(), value !== null);
   } catch (error) {
-    // A user who may access only some topics cannot read this one. The finish warns that user when it cannot write to it.
+    // A user who may access only some topics cannot read FINISHED_TOPIC, so no topic counts as finished earlier. The finish warns such a
+    // user when it cannot write to FINISHED_TOPIC.
     if (!(error instanceof ProtocolError) || error.error !== "TOPIC_AUTHORIZATION_FAILED") throw error;
   }
   return uncopied.filter(({ id }) => isFinished.get(id) === true);

@@ -2,13 +2,13 @@ import { mirrorSettings } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
 import type { Side } from "../side.ts";
 
-/** Older versions of DescribeConfigs cannot carry a longer value. */
+/** The longest value that we store in a topic setting. Older versions of DescribeConfigs cannot carry a longer value. */
 export const MAX_SETTING_LENGTH = 32_767;
 const TOPICS_PER_REQUEST = 100;
 
 export interface End {
   readonly topic: string;
-  /** Null if some are unknown. */
+  /** The offset at which the copy of each partition ends; null if any of these offsets is unknown. */
   readonly offsets: readonly number[] | null;
   readonly syncedMs: number;
 }

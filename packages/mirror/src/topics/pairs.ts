@@ -1,4 +1,5 @@
-// What each topic of the source has become in the target.
+// A "pair" is a topic of the source together with its counterpart in the target. A topic is `new` while the target lacks it, `copying`
+// while the target has a read-only mirror of it, and `finished` once that mirror was made writable.
 import { mirrorSettings, mirrorSource, ProtocolError } from "@ottla/protocol";
 import type { Route } from "../route.ts";
 import type { Topic } from "../side.ts";

@@ -5,11 +5,14 @@ import type { Side, Topic } from "../side.ts";
 
 const OF_KAFKA_STREAMS = /-(?:repartition|subscription-(?:registration|response).*-topic)$/i;
 
-/** Whether this is a repartition topic. A stream application deletes its records once it has processed them, so nobody misses them. */
+/**
+ * Whether the topic is a repartition topic. A stream application deletes the records of such a topic once it has processed them, so the
+ * mirror may skip records that were deleted before it could copy them.
+ */
 export async function isRepartitionTopic(side: Side, { name, settings }: Topic): Promise<boolean> {
   if (settings.get("retention.ms") !== "-1" || settings.get("cleanup.policy") !== "delete") return false;
   if (OF_KAFKA_STREAMS.test(name)) return true;
-  // @ottla/streams lists its own topics (docs/internals/formats/streams.md).
+  // An application of @ottla/streams lists its internal topics in its "program" topic (docs/internals/formats/streams.md).
   for (const other of side.topicNames) {
     const program = ownerOfStreamTopic(other, "program");
     if (program === null || !name.startsWith(`${program}-`)) continue;

@@ -3,9 +3,9 @@ import { isMirrorSetting, ProtocolError } from "@ottla/protocol";
 import { MirrorError } from "../errors.ts";
 import type { Side, Topic } from "../side.ts";
 
-/** With another value of one of these, the target would delete records that the source keeps. */
+/** The settings that must be copied. If the target had another value for one of them, it could delete records that the source keeps. */
 const VITAL = ["cleanup.policy", "retention.ms", "retention.bytes"];
-/** Tiering is the target's own choice, unless a topic asks for it. */
+/** The settings of tiered storage. They are copied only if they are set on the topic itself, and not if they are defaults of the source. */
 const TIERING = /^(?:remote|local)\./;
 
 const LEFT_OUT: readonly (readonly [names: RegExp, why: string])[] = [
@@ -17,11 +17,14 @@ const LEFT_OUT: readonly (readonly [names: RegExp, why: string])[] = [
 export interface Setting {
   readonly name: string;
   readonly value: string;
-  /** Why it is never copied; null if it is. */
+  /** Why the setting is not copied; null if it is to be copied. */
   readonly whyLeftOut: string | null;
 }
 
-/** The settings of the source that the target should have, or whose absence a user should know of. */
+/**
+ * The settings of the source's topic that the target's topic lacks. The result includes those that are set on the topic but never copied,
+ * so that the user can be told.
+ */
 export function differingSettings(source: Topic, target: Topic): Setting[] {
   return [...source.settings].flatMap(([name, value]) => {
     const whyLeftOut = whyNeverCopied(name);
@@ -33,7 +36,10 @@ export function differingSettings(source: Topic, target: Topic): Setting[] {
   });
 }
 
-/** The source's defaults that differ and are never copied, as `name=value`. All its topics have them, so they are named only once. */
+/**
+ * The source's defaults that differ from the target's values and are never copied, as `name=value`. They are separate from
+ * `differingSettings`, so that the status can list them once instead of for every topic.
+ */
 export function leftOutDefaults(source: Topic, target: Topic): string[] {
   return [...source.settings].flatMap(([name, value]) => {
     const isLeftOut = whyNeverCopied(name) !== null || TIERING.test(name);

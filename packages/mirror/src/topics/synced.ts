@@ -1,20 +1,27 @@
-// What a mirror's `mirror.synced.ms` tells: whether a mirror runs, and whether it may have missed a tombstone.
+// The "synced time" is the latest wall time at which the source had no committed record that the copy now lacks. A mirror saves it in the
+// topic setting `mirror.synced.ms`. Its age tells whether a mirror is running, and whether the copy may have missed a tombstone.
 import { DivergedError } from "../records/plan-import.ts";
 import { tombstoneRetentionMs, type Topic } from "../side.ts";
 import { type MirroredPair, syncedMs } from "./pairs.ts";
 
 const MAX_CLOCK_SKEW_MS = 60_000;
-/** Mirrors of earlier releases save the synced time only this often. With a lower value, `isOverdue` would report them as not running. */
+/**
+ * The upper limit of `maxUnsavedMs`. Do not lower it: mirrors of earlier releases save the synced time only this often, and `isOverdue`
+ * would report them as not running.
+ */
 const MAX_UNSAVED_MS = 3_600_000;
 /** Extra time for slow rounds, and for a mirror whose clock is behind the clock of the machine that runs `ottla mirror status`. */
 const GRACE_MS = 900_000;
 
-/** How far a running mirror lets the setting fall behind. */
+/** How far a running mirror lets `mirror.synced.ms` fall behind the synced time before it saves the time again. */
 export function maxUnsavedMs(source: Topic): number {
   return Math.min(MAX_UNSAVED_MS, tombstoneRetentionMs(source) / 10);
 }
 
-/** Whether a mirror without a backlog would have saved a later time. An open transaction does not hold that time back. */
+/**
+ * Whether the saved synced time is so old that a running mirror without a backlog would have saved a later one. An open transaction in the
+ * source does not keep the synced time from advancing.
+ */
 export function isOverdue({ source, target }: MirroredPair, nowMs: number): boolean {
   return nowMs - syncedMs(target) > maxUnsavedMs(source) + GRACE_MS;
 }
