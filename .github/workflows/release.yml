@@ -65,8 +65,8 @@ jobs:
           tags: ${{ steps.names.outputs.tags }}-${{ matrix.arch }}
           labels: ${{ steps.names.outputs.labels }}
 
-  # Joins both images under the tags that users pull. The tags are chosen here, so that repeating this job after a newer release
-  # does not move `latest` back.
+  # Joins both images under the tags that users pull. This job asks npm for the latest version each time it runs, so repeating it
+  # after a newer release does not move `latest` back.
   manifest:
     needs: image
     runs-on: ubuntu-latest
