@@ -1,9 +1,12 @@
 import { SHARE_BACKLOG_MARK_MS } from "@ottla/protocol";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
-/** How many records of a batch that the broker cannot open are offered to members at a time. */
+/** If the broker cannot open a batch (see `UnopenedBatch`), members are offered at most this many of its records at a time. */
 export const UNOPENED_WINDOW = 1000;
-/** The most offsets in a backlog. The controllers store a block for every thousand, and the header of a batch may claim billions. */
+/**
+ * The most offsets in a backlog. The header of a batch may claim billions of offsets, so without a limit the controllers would have to
+ * store millions of blocks for that batch.
+ */
 const OFFSETS_MAX = 10_000_000;
 
 interface Range {
@@ -16,9 +19,9 @@ export function isBacklogRun({ notBeforeMs }: UnfinishedRun): boolean {
 }
 
 /**
- * The records of large batches that the broker cannot open, beyond the first {@link UNOPENED_WINDOW} of each batch. They are kept as ranges
- * of offsets, because perhaps no member can read them either. If each had its own state, they would use up the partition's limit of
- * unfinished records, and the group would get no later records.
+ * The records of large batches that the broker cannot open, beyond the first {@link UNOPENED_WINDOW} of each batch. The members may be
+ * unable to read such a batch too, and then never finish its records. If each of those records had its own state, they would use up the
+ * partition's limit of unfinished records, and the group would get no later records. So the backlog keeps only ranges of offsets.
  */
 export class Backlog {
   /** In ascending order of offsets. No range is empty. */

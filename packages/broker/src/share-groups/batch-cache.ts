@@ -13,7 +13,7 @@ interface Entry {
   readonly batch: ShareBatch;
 }
 
-/** The batches that share groups have used last. All groups of a broker share them. */
+/** Caches the batches that were most recently read for share groups. A broker has one cache for all its groups. */
 export class BatchCache {
   /** The most recently used one is last. */
   readonly #entries: Entry[] = [];
@@ -42,7 +42,8 @@ export class BatchCache {
   }
 
   add(entry: Entry): void {
-    // An entry of an earlier leadership is never found again, and would keep a deleted partition in memory.
+    // Remove one entry of an earlier leader epoch, if there is any. `get` never returns such an entry, and the entry could keep a deleted
+    // partition in memory.
     const at = this.#entries.findIndex(({ partition, leaderEpoch }) => leaderEpoch !== partition.leaderEpoch);
     if (at >= 0) for (const { batch } of this.#entries.splice(at, 1)) this.#bytes -= batch.bytes;
     this.#entries.push(entry);

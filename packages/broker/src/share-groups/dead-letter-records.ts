@@ -7,12 +7,15 @@ import type { ShareRecordReader } from "./record-reading.ts";
 /** Limit on the bytes read from the log for one batch of dead letters. */
 const READ_BYTES = 1024 * 1024;
 
-/** Kafka's texts for the header that says why a record was dead-lettered. */
+/** The texts for the header that says why a record was dead-lettered. The first two are the same as in Kafka. */
 const REJECTED = "Offset rejected by client.";
 const FAILED_TOO_OFTEN = "Offset delivery count exceeded the threshold.";
 const CORRUPT = "The record batch is corrupt.";
 
-/** The most headers that are copied from the original. A dead letter adds six, and must not exceed the limit itself. */
+/**
+ * If the original has more headers than this, none of them is copied. A dead letter adds six headers of its own, and must stay within the
+ * limit on the headers of a record.
+ */
 const COPIED_HEADERS_MAX = limits.recordHeaders - 6;
 
 /** The content of a dead record, which may be copied into its dead letter. */

@@ -15,7 +15,7 @@ import type { SharePartition } from "./share-partition.ts";
 /** Limit on the dead letters in one batch. */
 const RECORDS_MAX = 500;
 const TIMEOUT_MS = 8_000;
-/** Lets the leader respond when its own timeout expires. */
+/** We wait this much longer than the timeout in the produce request, so that the leader's response to that timeout still arrives. */
 const RESPONSE_SLACK_MS = 2_000;
 /** The backoff before each retry of a failed write. If the last retry fails too, the records are skipped without a dead letter. */
 const RETRY_PAUSES_MS = [1_000, 2_000, 4_000, 8_000, 16_000];
@@ -51,8 +51,9 @@ export class DeadLetters {
   }
 
   /**
-   * Starts to write the dead letters of a partition, unless they are being written already. If writing fails for half a minute, the records
-   * are finished without a dead letter and a warning names them, so that the group is not blocked.
+   * Starts to write the dead letters of a partition, unless they are being written already. If a write fails with an error that is not
+   * retriable, or still fails after the last retry, its records are finished without a dead letter, so that the group is not blocked. A
+   * warning is logged in that case.
    * @param onFinished called after each batch, so that the caller reports its records to the controllers as finished
    */
   startWriting(from: SharePartition, onFinished: () => void): void {
@@ -112,8 +113,8 @@ export class DeadLetters {
       const isCorrupt = recordReader.isKnownCorrupt(from.partition, one.offset);
       return buildDeadLetter(from, { ...one, isCorrupt }, clock.wallMs(), originals?.get(one.offset));
     });
-    // Halves the number of dead letters until their batch fits the topic's max.message.bytes. If even a single one is too large, only its
-    // headers are sent.
+    // Halves the number of dead letters until their batch fits the topic's max.message.bytes. If even a single dead letter is too large, it
+    // is sent with only the headers that say where the original record is.
     for (let fitting = letters.length; ; fitting = Math.ceil(fitting / 2)) {
       const batch = encodeBatchSync(letters.slice(0, fitting));
       if (batch.length > maxMessageBytes && fitting > 1) continue;

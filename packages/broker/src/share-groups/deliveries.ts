@@ -15,7 +15,10 @@ interface Unfinished {
   deliveries: number;
   /** The member that holds its lock; null if none does. */
   member: string | null;
-  /** Tells the record's locks apart, which the delivery count does not: a delivery that is released untouched is not counted. */
+  /**
+   * Identifies the current lock. The delivery count cannot do that: if a member releases the record before it has begun to process it, that
+   * delivery is not counted, and the next lock has the same count.
+   */
   lockId: number;
   /** When the lock expires, on the monotonic clock. */
   lockedUntilMs: number;
@@ -117,8 +120,8 @@ export class Deliveries {
   readonly #unreported: UnreportedChanges;
   #next: number;
   /**
-   * The id of the locks that the last call of {@link acquire} has taken. Each call raises it. Set it before the first call, so that the ids
-   * differ from those of earlier leaders.
+   * The id of the locks that the last call of {@link acquire} has taken. Each call raises the id. The owner sets a random start value
+   * before the first call, so that the ids differ from those of earlier leaders.
    */
   lastLockId = RECLAIMED_LOCK_ID;
   /** How many records have become dead, whether they were then dead-lettered or dropped. */
@@ -157,7 +160,10 @@ export class Deliveries {
     return this.#unfinished.size;
   }
 
-  /** How many records are neither available nor locked. Most of them wait for their time, for a retry, or behind another with their key. */
+  /**
+   * How many records are neither available nor locked. Most of them wait for their delivery time, for a retry, or for an earlier record
+   * with the same key.
+   */
   get waitingCount(): number {
     return this.size - this.availableCount - this.lockedCount;
   }
@@ -276,10 +282,11 @@ export class Deliveries {
   }
 
   /**
-   * Gives a member back the locks that it got from an earlier leader. The same delivery continues, so its count does not rise.
-   * The limit of locked records does not apply, because newer records may have used it up before the member reached this leader.
-   * @param mayDisplace whether a claim with a higher delivery count takes the lock from another member. That is right during the
-   *   handover, when the other member can only have reclaimed a lock that had expired without its knowledge.
+   * Gives a member back the locks that it got from an earlier leader. The same delivery continues, so its count does not rise. The limit of
+   * locked records does not apply, because newer records may have used it up before the member reached this leader.
+   * @param mayDisplace whether a claim with a higher delivery count takes the lock from another member. Pass true during the
+   *   `LockHandover`. The other member can then only have reclaimed the lock too, and its lower count shows that its lock had already
+   *   expired at the earlier leader.
    * @returns the deliveries whose lock the member holds now
    */
   reclaim<Claim extends AcquiredRecord>(
@@ -294,10 +301,12 @@ export class Deliveries {
       const record = this.#unfinished.get(offset);
       if (record === undefined || this.#dead.has(record)) return false;
       if (record.member === member && record.deliveries === deliveries) return true;
-      // Unless the count is higher, that delivery has ended: its lock expired, or the member released the record.
+      // The record's count includes only deliveries that have ended, unless the record is locked. So a claim needs a higher count.
+      // Otherwise the claimed delivery is over: its lock has expired, or the member has released the record.
       if (deliveries <= record.deliveries || deliveries > Math.max(limits.deliveries, record.deliveries + 1)) return false;
       if (record.member === null ? !this.#takeTurnOfKey(record) : !mayDisplace) return false;
-      // The stored end of a pause is rounded up, and clocks differ, so a record that was delivered may still be waiting here.
+      // The stored end of a pause is rounded up, and clocks differ, so a record that the earlier leader has delivered may still be paused
+      // or scheduled on this broker. The claim ends that wait.
       hasEndedWait ||= record.pause !== null || record.notBeforeMs > 0;
       this.#available.delete(record);
       this.#setAside.delete(record);
@@ -349,16 +358,18 @@ export class Deliveries {
   }
 
   /**
-   * Makes the records that were set aside available again, before all others and the lowest offset first. A fetch reads its records in that
-   * order too, so the next one begins with the record that was waited for.
+   * Makes the records that were set aside available again, before all others and the lowest offset first. A fetch also reads its records
+   * from the lowest offset on, so the next fetch begins with the record whose download was awaited.
    */
   resumeSetAside(): void {
     this.#available = new Set([...[...this.#setAside].sort((one, other) => one.offset - other.offset), ...this.#available]);
     this.#setAside.clear();
   }
 
-  /** The first offset in the range whose lock the member does not hold; null if it holds all of them.
-   * @param named if it has a lock id or a delivery count, a lock with another one does not count, even if it is the same member's */
+  /**
+   * The first offset in the range whose lock the member does not hold; null if it holds all of them.
+   * @param named the lock id and the delivery count that the member has named, if any. A lock counts as held only if it matches them.
+   */
   firstNotHeld(
     member: string,
     first: number,

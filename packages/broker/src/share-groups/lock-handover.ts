@@ -1,9 +1,13 @@
 /**
  * How long a new leader waits for a member that is not connected to it. A live member may need a heartbeat interval to learn of the leader
- * change, and then several round trips to connect. Older records wait this long if a member has crashed.
+ * change, and then several round trips to connect. If a member has crashed, the records from before the election are withheld for this
+ * long.
  */
 const WAIT_MS = 15_000;
-/** The same for a member that is connected. It is alive, and the news of the leader change may be queued behind records on a slow link. */
+/**
+ * How long a new leader waits for a member that is connected to it. This wait is longer, because such a member is known to be alive, and on
+ * a slow link the news of the leader change may be queued behind records.
+ */
 const CONNECTED_WAIT_MS = 30_000;
 
 /**

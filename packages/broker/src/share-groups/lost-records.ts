@@ -36,7 +36,7 @@ export class LostRecords {
 
   /**
    * Starts to count for a share partition that was just loaded. A monitoring system notices the first increase of a counter only if it has
-   * seen the counter at 0.
+   * seen the counter at 0, so the counters are created before anything is lost.
    */
   watch(share: SharePartition): void {
     this.#countsOf(share);

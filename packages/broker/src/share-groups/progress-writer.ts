@@ -34,8 +34,11 @@ export class ProgressWriter {
     this.#link = link;
   }
 
-  /** Resolves once the controllers have committed all changes that were made in the share partition up to now.
-   * @throws ProtocolError that closed the partition, or REQUEST_TIMED_OUT if it is unknown whether the changes are committed */
+  /**
+   * Resolves once the controllers have committed all changes that were made in the share partition up to now.
+   * @throws ProtocolError that closed the share partition, or one of `RETRIABLE_ERRORS`, after which the changes may or may not be
+   *   committed
+   */
   async write(partition: SharePartition): Promise<void> {
     const batch = (this.#next ??= this.#startBatch());
     batch.partitions.add(partition);

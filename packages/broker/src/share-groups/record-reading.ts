@@ -49,7 +49,7 @@ interface ReadResult {
 export class ShareRecordReader {
   readonly #host: BatchHost;
   readonly #cache: BatchCache;
-  /** The headers of the corrupt batches that were found last. */
+  /** The headers of each partition's most recently found corrupt batches. */
   readonly #corrupt = new WeakMap<Partition, BatchHeader[]>();
 
   constructor(host: BatchHost, cacheBytes: number) {
@@ -130,7 +130,7 @@ export class ShareRecordReader {
     return { parts, bytes, expandedBytes, count: at, gone, corrupt };
   }
 
-  /** Whether the offset lies in one of the corrupt batches that this broker has found last. */
+  /** Whether the offset lies in one of the corrupt batches that this broker has found most recently. */
   isKnownCorrupt(partition: Partition, offset: number): boolean {
     return (this.#corrupt.get(partition) ?? []).some(({ baseOffset, lastOffset }) => offset >= baseOffset && offset <= lastOffset);
   }
@@ -150,7 +150,7 @@ export class ShareRecordReader {
     try {
       batch = await withOpenedBatch(this.#host, stored, (cursor) => DecompressedBatch.index(this.#host.clock, header, stored, cursor));
     } catch (error) {
-      // The log has verified the CRC, so every replica holds the same bytes.
+      // The log has verified the CRC, so the batch was not damaged on this broker's disk. If it is corrupt, it is corrupt on every replica.
       const isCorrupt = provesCorruption(error);
       if (isCorrupt) this.#corrupt.set(partition, [...(this.#corrupt.get(partition) ?? []), header].slice(-CORRUPT_BATCHES_MAX));
       batch = new UnopenedBatch(header, stored, { isCorrupt, reason: messageOf(error) });

@@ -13,7 +13,10 @@ const UNFINISHED_MAX = 100_000;
 /** Limit on the unfinished records that an earlier leader can have had. Its last scan may have gone beyond `UNFINISHED_MAX`. */
 const INHERITED_MAX = 2 * UNFINISHED_MAX;
 const WARN_EVERY_MS = 600_000;
-/** Limits the errors in the log: if the broker lacks a compression codec, it may be unable to open any batch of a partition. */
+/**
+ * The shortest interval between two logged errors about intact batches that the broker cannot open. A broker that lacks a compression codec
+ * could otherwise log an error for every batch of a partition.
+ */
 const REPORT_UNOPENED_EVERY_MS = 10_000;
 
 /** Scans a partition's log for the records that a share group has not seen yet, and adds them to the group's {@link Deliveries}. */
@@ -54,15 +57,19 @@ export class RecordSearch {
     return size >= UNFINISHED_MAX || this.#components.unfinishedLimit.roomFor(size) === 0;
   }
 
-  /** Why the group gets no later records, and the fix. Undefined unless the limit of unfinished records keeps some out. */
+  /**
+   * A message that says why the group gets no later records, and how to fix that. Undefined unless a limit of unfinished records keeps the
+   * scan from reaching further records in the log.
+   */
   get blockedReason(): string | undefined {
     const { partition, isolation } = this.#source;
     const { size, waitingCount, delayedCount, pausedCount, firstUnseenOffset } = this.#deliveries;
     if (!this.#isFull || firstUnseenOffset >= readableEnd(partition, isolation)) return undefined;
-    // A partition in which no record waits is only slowed down by the broker's limit.
+    // If only the broker's limit is reached and no record waits, the group is slowed down but not blocked: each record that it finishes
+    // makes room for another.
     if (size < UNFINISHED_MAX && waitingCount === 0) return undefined;
     const { count, max, reserve } = this.#components.unfinishedLimit;
-    // More partitions help only against the limit of one partition.
+    // The message suggests more partitions only if `UNFINISHED_MAX` is reached, because they do not help against the broker's limit.
     const [until, whereToDelay] =
       size < UNFINISHED_MAX
         ? [
@@ -107,9 +114,12 @@ export class RecordSearch {
     }
   }
 
-  /** Scans the log up to and including an offset, unless its end or the limit of unfinished records comes first.
-   * @param options.ignoresLimit for records that an earlier leader has delivered. That leader had room for them, and this broker may not.
-   * @param requireOpen throws once the share partition is closed */
+  /**
+   * Scans the log up to and including an offset, unless its end or the limit of unfinished records comes first.
+   * @param options.ignoresLimit true to apply only `INHERITED_MAX`. This is for records that an earlier leader has delivered: that leader
+   *   had room for them, even if this broker has none.
+   * @param requireOpen throws once the share partition is closed
+   */
   async findThrough(offset: number, { ignoresLimit }: { readonly ignoresLimit: boolean }, requireOpen: () => void): Promise<void> {
     const isFull = (): boolean => (ignoresLimit ? this.#deliveries.size >= INHERITED_MAX : this.#isFull);
     for (;;) {
@@ -174,8 +184,9 @@ export class RecordSearch {
     const { records, until, unopened } = await this.#components.records.find(partition, isolation, from, end);
     for (const batch of unopened) this.#reportUnopened(batch);
     const wallMs = this.#components.clock.wallMs();
-    // Reading ahead is limited to the reserve, or partitions with a backlog would use up the broker's limit with records that nobody has
-    // asked for yet. The scan of an unopened batch is never cut short, because the rest of that batch goes to the backlog.
+    // Keep no more records than are wanted or fit into the share partition's reserve, whichever is more. Otherwise groups with a large lag
+    // would use up the broker's limit with records that nobody has asked for yet. A scan that includes an unopened batch is kept whole,
+    // because the rest of that batch is added to the `Backlog` below, from the offset at which the scan stopped.
     const { unfinishedLimit } = this.#components;
     const room = Math.min(unfinishedLimit.roomFor(this.#deliveries.size), Math.max(wanted, unfinishedLimit.reserve));
     const keptCount = unopened.length > 0 ? records.length : Math.max(minKept, room);
@@ -186,7 +197,8 @@ export class RecordSearch {
     }));
     // Advance by at least one offset, so that the loop in `findUntil` ends.
     this.#addCounted(() => this.#deliveries.addScanned(found, Math.max(records[keptCount]?.offset ?? until, from + 1)));
-    // The scan may have stopped inside a batch that this broker cannot open.
+    // The scan may have stopped inside a batch that this broker cannot open. Unless that batch is corrupt, the rest of it goes to the
+    // `Backlog`.
     const last = unopened.at(-1);
     if (last?.isCorrupt === false) this.#deliveries.addToBacklog(Math.min(end, last.header.lastOffset + 1));
   }

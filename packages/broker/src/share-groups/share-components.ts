@@ -8,8 +8,8 @@ import type { UnfinishedLimit } from "./unfinished-limit.ts";
 export interface ShareComponents extends Components<"clock" | "codecs" | "config" | "image" | "controllerLink" | "logger" | "random"> {
   readonly records: ShareRecordReader;
   /**
-   * The scans for keys that wait for a download from the object store, by partition and group. The next fetch resumes such a scan. If it
-   * started over instead, a scan of more records than the cache of downloads holds would never end.
+   * The unfinished key scans, by partition and group. A scan stops when it has to wait for a download from the object store, and the next
+   * fetch resumes it. If it started over instead, a scan of more records than the cache of downloads holds would never end.
    */
   readonly keyScans: Map<string, KeyScan>;
   readonly unfinishedLimit: UnfinishedLimit;

@@ -12,16 +12,19 @@ import { SharePartition } from "./share-partition.ts";
 import type { ShareComponents } from "./share-components.ts";
 import { UnfinishedLimit } from "./unfinished-limit.ts";
 
-/** How often each share partition is checked for records that are due and for expired locks. */
+/** The interval of the timer that calls {@link SharePartition.tick}, starts to write dead letters, and evicts idle share partitions. */
 const TICK_MS = 100;
-/** A share partition from which no member has fetched for this long is evicted from memory. */
+/** A share partition from which no member has fetched for this long is evicted from memory, unless it is busy. */
 const EVICT_AFTER_MS = 60_000;
 const OPEN_TIMEOUT_MS = 10_000;
-/** A live member fetches at least this often. If no member of a group has fetched for longer, the group may have been empty meanwhile. */
+/** If no member of a group has fetched for longer than this, the broker assumes that the group may have been empty meanwhile. */
 const FETCH_GAP_MAX_MS = 15_000;
 /** The pause before a failed write is retried. */
 const RETRY_MS = 100;
-/** Limit on the interrupted scans for keys. A limit is needed because nothing removes the scan of a group that stops fetching. */
+/**
+ * Limit on the entries of {@link ShareComponents.keyScans}. A limit is needed because nothing removes the scan of a group that stops
+ * fetching.
+ */
 const MAX_KEY_SCANS = 1000;
 
 interface FetchingMember {
@@ -29,7 +32,10 @@ interface FetchingMember {
   readonly connection: AbortSignal;
   /** Aborted when the member leaves the group, or its program is blocked. */
   left: AbortController;
-  /** A connection can outlast many members, and its listeners would keep them all in memory. */
+  /**
+   * Removes this member's listener from `connection`. A connection can outlast many members, and their listeners would otherwise keep them
+   * all in memory.
+   */
   stopWatching(): void;
 }
 
@@ -76,8 +82,8 @@ export class ShareGroups {
   /**
    * Resolves once the controllers have committed all changes that were made in the share partition up to now. Retries while they are
    * unreachable.
-   * @throws ProtocolError that closed the share partition, or REQUEST_TIMED_OUT if it is unknown at the deadline whether the changes are
-   *   committed
+   * @throws ProtocolError that closed the share partition, or the last retriable error, such as REQUEST_TIMED_OUT, if it is unknown at the
+   *   deadline whether the changes are committed
    */
   async write(share: SharePartition, deadlineMs: number): Promise<void> {
     for (;;) {
@@ -159,7 +165,8 @@ export class ShareGroups {
 
   /**
    * Call this when retention has deleted records of these partitions. It finds the groups that had not finished them, also groups without
-   * members, so that the loss is reported now and not when a member next fetches. That fetch is also the fallback if this fails.
+   * members, so that the loss is reported now and not when a member next fetches. If this check fails, the loss is still reported at that
+   * next fetch.
    */
   async onRecordsExpired(partitions: readonly Partition[]): Promise<void> {
     const { controllerLink, image, logger } = this.#components;
@@ -221,8 +228,9 @@ export class ShareGroups {
     opened.observer = this.observeLocks?.(partition) ?? null;
     if (this.#closed) opened.close(shuttingDown());
     try {
-      // The controllers must have stored the group's start offset before the first record is delivered. An earlier leader's progress has it.
-      // That state must not be dropped after a failed write: if the write was stored after all, the next load would skip the lock handover.
+      // The controllers must have stored the group's start offset before the first record is delivered, so we wait for the write. If an
+      // earlier leader has stored progress, the start offset is stored already, and we must not wait: a write that seems to fail would
+      // close the share partition, and if that write was stored after all, the next load would skip the lock handover.
       if (opened.continuesEarlierLeader) this.writeSoon(opened);
       else await this.#writer.write(opened);
     } catch (error) {
@@ -253,7 +261,7 @@ export class ShareGroups {
       const nowMs = this.#components.clock.monotonicMs();
       const wallMs = this.#components.clock.wallMs();
       for (const [key, share] of this.#open) {
-        // Records released by an expired lock are written too, so that delivery counts survive a change of the leader.
+        // `tick` also asks for a write when locks have expired, so that the raised delivery counts survive a change of the leader.
         if (share.isOpen && share.isBusy && share.tick(nowMs, wallMs)) this.writeSoon(share);
         this.lostRecords.collect(share);
         if (share.hasDead) this.#deadLetters.startWriting(share, () => this.writeSoon(share));

@@ -15,7 +15,7 @@ import { initialDeliveries, restoreDeliveries } from "./starting-point.ts";
 import { TieredBatches } from "./tiered-batches.ts";
 
 const RESET_CHECK_TIMEOUT_MS = 5_000;
-/** Locks, the start of the log and tiered records that could not be read are checked at most this often. */
+/** At most this often, `tick` looks for expired locks and removed records, and retries the tiered records that could not be read. */
 const CHECK_EVERY_MS = 1_000;
 
 /** The records that a member has acquired from a partition with one fetch. */
@@ -133,8 +133,8 @@ export class SharePartition implements WaitingFetch {
     const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(components.config, groupOverrides);
     const source = { partition, isolation, keepsOrder: shareOrder === "key" };
     const { reset = 0, write = 0 } = progress ?? {};
-    // The same leader epoch continues its numbering of writes. A new epoch starts again: with 1 if the group has no write yet, otherwise
-    // with 2.
+    // `fence.write` is the number of the last write. If the stored progress is from this leader epoch, the numbering continues. In a new
+    // epoch, the next write gets the number 1 if the group has no write yet, and otherwise 2 (see `WriteFence.write`).
     const fence = { leaderEpoch, reset, write: progress?.leaderEpoch === leaderEpoch ? write : Math.min(write, 1) };
     // An end of -1 means that the group's offsets were deleted, so it starts like a new group.
     const hasBegun = progress !== undefined && progress.end >= 0;
@@ -253,19 +253,26 @@ export class SharePartition implements WaitingFetch {
       return await this.#acquireAvailable(member, room, isAbandoned);
     } catch (error) {
       if (!isRemoteError(error)) throw error;
-      // Otherwise every fetch would fail at the same tiered record, and the group would not get the records on the disk either.
+      // Withhold the tiered records for now. Otherwise every fetch would fail at the same tiered record, and the group would not get the
+      // records on the local disk either.
       this.#deliveries.setAsideBelow(this.partition.log.startOffset);
       if (error instanceof DownloadPendingError) return null;
       throw error;
     }
   }
 
-  /** The keys of the records found so far were not kept, so the share partition delivers nothing more, and has to be loaded again. */
+  /**
+   * Whether the group was switched to share.order=key after this share partition was loaded. The keys of the records that were scanned
+   * before are unknown, so the share partition delivers nothing more until it has been loaded again.
+   */
   get #isSwitchingToKeyOrder(): boolean {
     return !this.#keepsOrder && this.#settings.shareOrder === "key";
   }
 
-  /** Closes the share partition once nothing would be lost. Members reclaim their locks only from a new leader, not after a reload. */
+  /**
+   * Closes the share partition, so that the next fetch loads it again, but only once no lock and no unreported change would be lost. Locks
+   * do not survive a reload, because members reclaim them only after a leader change.
+   */
   #reloadIfDrained(): void {
     if (this.#deliveries.lockedCount > 0 || this.#handover !== null || this.hasUnreportedChanges) return;
     const message = `Share group "${this.group}" was switched to ordering by key, so its state must be reloaded: try again`;
@@ -298,7 +305,8 @@ export class SharePartition implements WaitingFetch {
    * @throws ProtocolError when this broker does not lead any more, or cannot read the records yet */
   async reclaim(member: string, locks: readonly pb.ReclaimedLock[]): Promise<Pick<pb.ReclaimedPartition, "lost" | "finished">> {
     const { record, startOffset: epochStartOffset } = this.partition.requireLeader();
-    // After an unclean election, an offset may belong to another record than the one that the member has.
+    // After an unclean election, an offset may belong to another record than the one that the member has. So a lock can be reclaimed only
+    // if it was given in `completeSinceEpoch` or later.
     const { completeSinceEpoch = this.leaderEpoch } = record;
     const inheritedEnd = this.#inheritedEnd ?? -1;
     const claims = locks.filter(
@@ -330,13 +338,14 @@ export class SharePartition implements WaitingFetch {
     const { clock, isConnected } = this.#components;
     if (!this.#handover?.isOver(clock.monotonicMs(), (member) => isConnected(this.group, member))) return;
     this.#handover = null;
-    // The next write stores this leader's epoch, so that it does not wait again if it loads the state again.
+    // Force a write, which stores this leader's epoch. If this leader loads the state again later, it then does not start a second
+    // handover.
     this.#deliveries.markStartUnreported();
     this.#deliveries.resumeSetAside();
     this.wakeNext();
   }
 
-  /** Tries again the tiered records that could not be read, unless their download is still running. */
+  /** Makes the tiered records that could not be read available again, unless a download or the lock handover is still running. */
   #resumeTiered(): void {
     if (!this.#deliveries.hasSetAside || this.#handover !== null || this.#batches.isDownloading) return;
     this.#deliveries.resumeSetAside();
@@ -386,7 +395,8 @@ export class SharePartition implements WaitingFetch {
 
   #finishGone(offset: number): void {
     this.#deliveries.finish(offset, offset);
-    // Only a record below the log start is lost. Above it, compaction has replaced the record with a later one, which the group gets.
+    // The record counts as lost only if it is below the log start. Any other record was removed by compaction, and the group gets the later
+    // record with the same key.
     if (offset < this.partition.startOffset) this.#deliveries.removedCount++;
   }
 
@@ -413,7 +423,9 @@ export class SharePartition implements WaitingFetch {
     return outcomes.every((outcome) => this.#deliveries.firstNotHeld(member, outcome.firstOffset, outcome.lastOffset, outcome) === null);
   }
 
-  /** The parts of acknowledgements that are at or above the group's start offset, below which all records are finished. */
+  /**
+   * Returns the acknowledgements without the offsets below the group's start offset. All records below that offset are finished already.
+   */
   withoutFinishedStart(member: string, outcomes: readonly pb.ShareOutcome[]): readonly pb.ShareOutcome[] {
     // Finding the start offset visits all unfinished records, which the usual acknowledgement should not pay for.
     if (this.holdsAll(member, outcomes)) return outcomes;
@@ -423,14 +435,17 @@ export class SharePartition implements WaitingFetch {
     );
   }
 
-  /** Call this when all members may have left since the last fetch: then an administrator may have reset the group, or deleted it. */
+  /**
+   * Makes the next fetch ask the controllers whether the group was reset or deleted. Call this when the group may have been empty since the
+   * last fetch, because an administrator can reset or delete an empty group.
+   */
   requestResetCheck(): void {
     this.#resetCheck = null;
   }
 
   /**
-   * Waiting records keep a share partition in memory, possibly for months, and a broker is not told when a group is deleted or reset. So
-   * while nobody fetches, this asks the controllers once in each `intervalMs`.
+   * Closes the share partition if its group was deleted or reset. A broker is not told of either, and delayed records could keep the share
+   * partition in memory for months. So while records wait and nobody fetches, this method asks the controllers once in each `intervalMs`.
    */
   closeIfDeleted(nowMs: number, intervalMs: number): void {
     if (this.waitingCount === 0 || nowMs - Math.max(this.#fetchedMs, this.#askedMs) < intervalMs) return;

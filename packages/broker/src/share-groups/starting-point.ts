@@ -9,7 +9,10 @@ import { Deliveries } from "./deliveries.ts";
 import type { KeyScan, ShareComponents, ShareSource } from "./share-components.ts";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
-/** The fetch that opens a share partition waits this long for a download. Then it serves its other partitions, and tries again. */
+/**
+ * How long the loading of a share partition waits for a download from the object store. After that the load fails, and a later attempt
+ * finds the download finished or still running.
+ */
 const DOWNLOAD_WAIT_MS = 500;
 
 /** Restores the delivery state of a share group in one partition from the progress that the controllers have stored.
@@ -55,7 +58,8 @@ function survivingEnd(partition: Partition, progress: pb.ShareProgressRecord): n
   const { log } = partition;
   const { leaderEpoch, completeSinceEpoch = leaderEpoch } = partition.requireLeader().record;
   const { by, epoch } = shareProgressOrigin(progress);
-  // An administrator may set an offset that the log has yet to reach.
+  // An administrator may set an offset that the log has yet to reach. So an offset from a reset is kept as it is, unless the log may have
+  // lost records since the reset.
   if (by === "reset" && (epoch < 0 || epoch >= completeSinceEpoch)) return progress.end;
   const endOffset = epoch < 0 ? -1 : log.epochEnd(epoch).endOffset;
   return Math.min(progress.end, endOffset < 0 ? log.endOffset : endOffset);

@@ -7,9 +7,9 @@ import type { ShareRecordReader } from "./record-reading.ts";
 /**
  * Reads the batches of one share partition's acquired records, with at most one download from the object store at a time.
  *
- * The cache of downloads keeps downloaded bytes for several seconds until they are read, and other downloads wait for that space. A
- * consumer fetches the same offset again and so frees the space, but the next fetch of a share group may get other records. So this class
- * reads each download itself as soon as it arrives.
+ * Downloaded bytes occupy the cache of downloads until they are read, or for several seconds, and other downloads wait for that space. An
+ * ordinary consumer soon fetches the same offset again, which frees the space. The next fetch of a share group may get other records
+ * instead, so this class reads each download itself as soon as it arrives.
  */
 export class TieredBatches {
   readonly #reader: ShareRecordReader;
@@ -43,7 +43,10 @@ export class TieredBatches {
     });
   };
 
-  /** Reads the batch into the reader's cache, where the next fetch finds it. That fetch also meets any error again, and reports it. */
+  /**
+   * Reads the batch into the reader's cache, where the next fetch finds it. Errors are ignored here, because that fetch repeats the read
+   * and reports them.
+   */
   async #readOnArrival(offset: number, download: DownloadPendingError): Promise<void> {
     this.#pending = download;
     while (this.#pending !== null) {

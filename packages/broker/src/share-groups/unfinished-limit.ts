@@ -1,11 +1,12 @@
-/** When the broker's limit is reached, a share partition may still hold this many records, however many share partitions there are. */
+/** The smallest reserve of a share partition (see {@link UnfinishedLimit}), however many share partitions there are. */
 const LEAST_RESERVE = 100;
 /** The part of the limit that the reserves of all share partitions add up to. */
 const RESERVED_PART = 1 / 4;
 
 /**
  * Limits the unfinished records of all share groups on this broker. A record that is not read stays in the log, so nothing is lost at the
- * limit. Each share partition has a reserve that it may fill even then, so that one group's delayed jobs do not stop the other groups.
+ * limit. Even at the limit, each share partition may hold a certain number of unfinished records, its *reserve*, so that one group's
+ * delayed records do not stop the other groups.
  */
 export class UnfinishedLimit {
   readonly max: number;

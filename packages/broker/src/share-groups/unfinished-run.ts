@@ -7,7 +7,7 @@ export interface UnfinishedRun {
   readonly length: number;
   /** Their delivery count, and whether they are dead: see {@link encodeDeliveries}. */
   readonly deliveries: number;
-  /** The earliest time of delivery, on the wall clock; 0 if there is none. */
+  /** The earliest time of delivery, on the wall clock; 0 if there is none. `SHARE_BACKLOG_MARK_MS` instead marks a run of the `Backlog`. */
   readonly notBeforeMs: number;
   /** The end of the pause before the next delivery attempt, on the wall clock; 0 if there is none. */
   readonly pausedUntilMs: number;
@@ -17,7 +17,7 @@ export interface UnfinishedRun {
 
 /** Added to the delivery count of a record that has reached the delivery limit and is not yet in the dead-letter topic. */
 const FAILED_TOO_OFTEN = 1_000_000;
-/** Added instead of `FAILED_TOO_OFTEN` if a member has rejected the record. */
+/** Added instead of `FAILED_TOO_OFTEN` if a member has rejected the record, or its batch is corrupt. */
 const REJECTED = 2_000_000;
 
 /** Why a record waits to be written to the dead-letter topic; null while members may still acquire it. */

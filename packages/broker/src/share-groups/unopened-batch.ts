@@ -11,8 +11,8 @@ const CORRUPT_OFFSETS_MAX = 1000;
 
 /**
  * A batch of the log whose records this broker cannot read. Unless it is corrupt, members get it as it is stored: they may have the codec
- * that the broker lacks, or a higher limit. Its keys and delivery times are unknown, so its records are delivered without regard to key
- * order or delivery time.
+ * that the broker lacks, or a higher limit on the decompressed size. Its keys and delivery times are unknown, so its records are delivered
+ * without regard to key order or delivery time.
  */
 export class UnopenedBatch {
   readonly header: BatchHeader;

@@ -8,7 +8,7 @@ import { type Partitions, type PartitionTaskOptions } from "../partition/partiti
  * the marker only if the log does not have it, and otherwise just waits again.
  */
 const COMMIT_WITHIN_MS = 10_000;
-/** Pause after a marker could not be written, because the partition has no leader yet or its log accepts no writes. */
+/** The pause before a marker is tried again, after writing it or confirming it to the controllers has failed. */
 const RETRY_MS = 50;
 
 export interface MarkerWriterOptions extends Omit<PartitionTaskOptions, "partitions"> {
@@ -141,8 +141,9 @@ export class MarkerWriter {
       // controllers about each open transaction. Wait for their response: this marker may belong to the producer's next transaction, and
       // the lost marker must be written first.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
-      // That reply has also brought the metadata up to date. If the marker is no longer pending, the open transaction may be the producer's
-      // next one, which a replica that has forgotten the producer's previous marker cannot tell from its log.
+      // The controllers' response has also brought this broker's metadata up to date, so check that the marker is still pending. If it is
+      // not, the open transaction may be the producer's next one, and the marker would end that transaction wrongly. A replica that has
+      // forgotten the producer's previous marker cannot detect this from its log.
       const pending = image.markers.get(marker.producerId);
       if (pending?.producerEpoch !== marker.producerEpoch || pending.number !== marker.number) return new Error("it is no longer pending");
       return await partition.requireLeader().endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());
@@ -171,7 +172,8 @@ export class MarkerWriter {
     this.#options.confirm(markers).then(
       () => {
         for (const marker of markers) this.#busy.delete(keyOf(marker));
-        // The confirmation may have gone to the previous active controller, which may not have replicated it.
+        // If a controller was elected meanwhile, confirm the markers again: the confirmation may have gone to the previous active
+        // controller, which may not have replicated it.
         if (term !== this.#term) for (const { producerId } of markers) this.#write(producerId);
       },
       () => {

@@ -88,7 +88,7 @@ function requireInternals(em: Internals<unknown>): void {
   const types = em.getMetadata().getAll();
   const prototypes = (types instanceof Map ? [...types.values()] : Object.values(types)).flatMap(({ prototype }) => prototype ?? []);
   if (prototypes.length === 0) return;
-  // `__helper` is a getter that works only on an entity, so this only checks that it exists.
+  // `__helper` is a getter that works only on an entity, not on a prototype. So we check that it exists without reading it.
   const hasHelper = prototypes.some((prototype) => "__helper" in prototype);
   requirePrivateFields({ __helper: hasHelper || undefined }, "fromMikroOrm", ["__helper"]);
 }

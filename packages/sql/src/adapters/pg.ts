@@ -28,7 +28,8 @@ export function fromPg<Tx extends PgClient>(
     dialect: "postgres",
     async transaction(callback) {
       const client = await pool.connect();
-      // Without a listener, a lost connection ends the process. The next query reports it.
+      // Without a listener, the error event of a lost connection would end the process. The event can be ignored, because the next query
+      // fails too.
       const ignore = (): void => {};
       client.on("error", ignore);
       try {
@@ -85,7 +86,7 @@ class QueryQueue {
       const inTurn = (): Promise<unknown> => (this.#sends === null ? run() : this.#sends.then(run));
       if (![submit, callback, args.at(-1)].some((each) => typeof each === "function")) return inTurn();
       if (this.#sends === null && this.#queued === 0) return call(args);
-      // A cursor, or a query with a callback, reports its own result.
+      // A cursor, or a query with a callback, delivers its result without a promise. So we queue it, and return what pg would return.
       void inTurn();
       return submit === undefined ? undefined : query;
     });

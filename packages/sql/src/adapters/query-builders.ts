@@ -104,7 +104,10 @@ interface DrizzleOnPool<Tx> {
   transaction<T>(callback: (tx: Tx) => Promise<T>): Promise<T>;
 }
 
-/** Drizzle 0.45 never releases a connection of pg whose BEGIN fails. So it gets a view of the pool that tells us which one it took. */
+/**
+ * Drizzle 0.45 never releases a connection of pg whose BEGIN fails. So we give Drizzle a wrapper of the pool that remembers the connection,
+ * and release that connection ourselves if Drizzle has not.
+ */
 async function drizzleTransaction<Tx, T>(db: DrizzleOnPool<Tx>, callback: (tx: Tx) => Promise<T>): Promise<T> {
   const { session } = db;
   const pool = session?.client;
@@ -112,7 +115,7 @@ async function drizzleTransaction<Tx, T>(db: DrizzleOnPool<Tx>, callback: (tx: T
   let releaseLeaked = (): void => {};
   const connect = async (): Promise<object> => {
     const client = await pool.connect();
-    // The pool sets a new `release` each time that it lends the client.
+    // The pool sets a new `release` each time that it lends the client, so our replacement ends with this transaction.
     const { release } = client;
     releaseLeaked = () => release(true);
     client.release = (destroy) => {
@@ -142,7 +145,7 @@ interface PrismaTransaction {
   $executeRawUnsafe(sql: string, ...values: Value[]): PromiseLike<unknown>;
 }
 
-/** For a `PrismaClient`, which does not tell its dialect. */
+/** For a `PrismaClient`. Pass the dialect too, because the client does not expose it. */
 export function fromPrisma<Tx extends PrismaTransaction>(
   prisma: { $transaction<T>(callback: (tx: Tx) => Promise<T>, options: { maxWait: number; timeout: number }): Promise<T> },
   dialect: Dialect,

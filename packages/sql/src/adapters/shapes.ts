@@ -29,7 +29,10 @@ export function serverDialect(adapter: string, name: string): Dialect {
   throw new OptionError("database", `Cannot use ${adapter} with ${name}: the database must be Postgres, MySQL or MariaDB`);
 }
 
-/** Our statements use each value once, in order, and have no other `$` or `?`. */
+/**
+ * Returns the text between the placeholders of a statement, as a tagged template would. A plain split is enough, because our statements use
+ * each value once, in order, and have no other `$` or `?`.
+ */
 export function splitAtPlaceholders(sql: string): TemplateStringsArray {
   const strings = sql.split(/\$\d+|\?/);
   return Object.assign(strings, { raw: strings });

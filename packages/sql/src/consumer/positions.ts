@@ -10,7 +10,10 @@ import { type OffsetRow, OffsetRows, type Position } from "./offset-rows.ts";
 import { transact } from "./transaction.ts";
 
 const CONCURRENCY = 16;
-/** How long a partition without a leader may hold up the others. */
+/**
+ * How long `align` waits for the cluster's responses about one partition, so that a partition without a leader does not hold up the others
+ * for longer.
+ */
 const LEADER_TIMEOUT_MS = 10_000;
 /** How long a group without a coordinator may hold up a commit. */
 const COMMIT_SILENCE_MS = 5_000;
@@ -41,8 +44,9 @@ export class Positions<Tx> {
     this.#timeoutMs = timeoutMs;
     this.#rows = new OffsetRows(sql, parts.group);
     this.#admin = new Admin(parts.client.cluster);
-    // Before a partition is aligned, it gets a mark only if the group has no offset yet. Such a first commit overwrites no earlier mark,
-    // and saves the start that `offsetReset: "latest"` has found.
+    // A "mark" is the metadata of an offset commit (see group-marks.ts). Before a partition is aligned, its commits get a mark only if the
+    // group has no offset yet. Such a first commit overwrites no earlier mark, and saves the start offset that `offsetReset: "latest"` has
+    // found.
     parts.commits.metadataOf = (partition) => this.#markOf(partition) ?? (partition.committed < 0 ? START_MARK : undefined);
   }
 
@@ -124,8 +128,8 @@ export class Positions<Tx> {
   }
 
   /**
-   * Moves the row ahead to the group's offset. During a rolling deploy, or after its rollback, consumers without the database have
-   * processed records that the row does not count.
+   * Advances the partition's row in the offsets table to the group's offset. The group can be ahead during a rolling deploy, or after its
+   * rollback, because consumers that do not use the database commit only to the group.
    * @returns the row's next offset; null if another consumer has changed the row
    */
   async #follow(partition: Partition, nextOffset: number, position: Position): Promise<number | null> {
@@ -192,8 +196,9 @@ export class Positions<Tx> {
     } else if (row.lastRecord === null && nextOffset === row.firstOffset && nextOffset > start)
       await this.#describeStart(partition, nextOffset, signal);
     if (nextOffset === null) return;
-    // Records were deleted unread, unless only transaction markers lay between the row's offset and the log's start. Our own commit to the
-    // group proves that, because the group's offset also moves past the markers that follow the last record.
+    // If the row's offset is below the log's start, records were deleted unread, unless only transaction markers lay in between. The
+    // group's offset also moves past the markers that follow the last record. So nothing is lost if our own commit for this row's offset
+    // has reached the log's start.
     if (nextOffset < start && !(committed?.by === "database" && committed.nextOffset === nextOffset && committed.offset >= start)) {
       const lost = `${cannot}: the records before offset ${start} are deleted`;
       if (settings.offsetReset === "none")

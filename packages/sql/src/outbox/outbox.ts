@@ -21,7 +21,7 @@ export interface OutboxOptions {
 
 export interface RelayOptions extends Pick<ProducerOptions, "compression" | "partitioner"> {
   readonly signal?: AbortSignal;
-  /** How often an idle relay looks for the rows of other processes. 250 ms by default. */
+  /** How often an idle relay polls the outbox table for rows that other processes have inserted. 250 ms by default. */
   readonly pollIntervalMs?: number;
   /**
    * The timeout of the relay's transactions. Over Kafka's protocol, it is also the session timeout of the relay's consumer group. A frozen
@@ -76,7 +76,7 @@ export class Outbox<Tx> {
 
   /**
    * Relays committed rows to their topics until the signal aborts or the client closes. Any number of processes may call it, and one at a
-   * time is active. It waits for a database or cluster that is down, also at its start.
+   * time is active. If the database or the cluster is down, even when `run` is called, the relay waits for it.
    * @throws SqlError; the error of a database or cluster that denies access
    */
   async run(options: RelayOptions = {}): Promise<void> {
@@ -98,7 +98,7 @@ export class Outbox<Tx> {
     return this.#sender.monitor.status();
   }
 
-  /** Lets the relay try all parked rows again. */
+  /** Lets the relay try all parked rows again (see {@link OutboxStatus.parked}). */
   retryParked(): Promise<void> {
     return this.#sql.locking(this.#ottla.context.cluster.host.clock, DEFAULT_TIMEOUT_MS, (tx) => new OutboxRows(this.#sql).unpark(tx));
   }

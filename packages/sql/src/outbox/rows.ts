@@ -9,9 +9,14 @@ import type { Executor } from "../sql/executor.ts";
 import type { Mark } from "./marks.ts";
 
 export const BATCH_ROWS = 4_000;
-/** The first batch is small enough for a slow link. Each batch that is sent quickly doubles the limit. */
+/**
+ * The most rows in a relay's first batch, which must be small enough for a slow link. The relay then adapts its limit, up to `BATCH_ROWS`.
+ */
 export const FIRST_BATCH_ROWS = 125;
-/** A poll leaves out the content of larger rows, until it knows how many of them fit into a batch. */
+/**
+ * The first query of a poll returns only the size of a row that is larger than this. A second query reads the content of the rows that fit
+ * into the batch.
+ */
 const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;
 /** The most headers in one batch. A header of a few bytes takes hundreds of bytes in memory. */
@@ -21,7 +26,10 @@ const MAX_ERROR_LENGTH = 1_000;
 export interface OutboxStatus {
   /** The rows that are not sent yet, without the parked ones. */
   readonly waiting: number;
-  /** The rows that the cluster has rejected, and later ones with their keys. */
+  /**
+   * The rows that the relay has set aside until `retryParked` is called: those that the cluster has rejected, and later rows with the same
+   * topic and key.
+   */
   readonly parked: number;
   /** The age of the oldest waiting row; 0 if there is none. */
   readonly oldestAgeMs: number;
@@ -117,7 +125,8 @@ export class OutboxRows<Tx> {
   }
 
   async delete(tx: Tx, rows: readonly OutboxRow[]): Promise<void> {
-    // After a failover of the database, a newer row may have one of the ids.
+    // After a failover of the database, a newer row may have one of the ids. The condition on `created_ms` keeps that row from being
+    // deleted unsent.
     const newestMs = Math.max(...rows.map(({ createdMs }) => createdMs));
     const ids = rows.map(({ id }) => id).join(", ");
     const condition = `id in (${ids}) and created_ms <= ${newestMs}`;

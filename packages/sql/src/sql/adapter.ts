@@ -9,8 +9,10 @@ export type Row = Readonly<Record<string, unknown>>;
 /** What this package needs of a driver. */
 export interface Adapter<Tx> {
   readonly dialect: Dialect;
-  /** Commits if the callback resolves, and rolls back if it rejects.
-   * @param timeoutMs for a driver that has a time limit of its own, which must not be shorter */
+  /**
+   * Commits if the callback resolves, and rolls back if it rejects.
+   * @param timeoutMs how long the caller waits for the transaction. If the driver has a time limit of its own, set it to at least this.
+   */
   transaction<T>(callback: (tx: Tx) => Promise<T>, timeoutMs: number): Promise<T>;
   /** Placeholders are `$1`, `$2` and so on in Postgres, and otherwise `?`. Only a statement that begins with "select" has rows. */
   query(tx: Tx, sql: string, values: Value[]): Promise<readonly Row[]>;
@@ -19,8 +21,11 @@ export interface Adapter<Tx> {
    * If this method is missing or returns undefined, `outbox.send` asks the server, which takes a few more statements.
    */
   isTransaction?(tx: Tx): boolean | undefined;
-  /** For a driver whose `tx` is the shared connection: true if the open transaction is not that of the calling code.
-   * @internal */
+  /**
+   * Only for a driver whose `tx` is a connection that all callers share, as in SQLite. True if the calling code is not part of the callback
+   * of the transaction that is open on that connection.
+   * @internal
+   */
   isCallerOutside?(): boolean;
   /**
    * Some libraries have one shared object, such as MikroORM's `orm.em`, that stands for the transaction of whoever calls it. Given that
@@ -28,8 +33,11 @@ export interface Adapter<Tx> {
    * @internal
    */
   resolve?(tx: Tx): Tx;
-  /** Locks the rows that a unit of work has changed but not written yet. Called before a send inserts its rows.
-   * @internal */
+  /**
+   * For an ORM that collects changes and writes them later: locks the rows that it has yet to write. Called before `outbox.send` inserts
+   * its rows.
+   * @internal
+   */
   lockChanges?(tx: Tx): Promise<void>;
   /**
    * The methods of `tx` that can return its connection to the pool before the callback has ended; by default `commit` and `rollback`. The
@@ -40,12 +48,14 @@ export interface Adapter<Tx> {
   /** True if the callback has begun another transaction on `tx`, so that the methods of `releasedBy` now end that one.
    * @internal */
   hasBegunAnother?(tx: Tx): boolean;
-  /** Writes the changes that a unit of work has collected.
-   * @internal */
+  /**
+   * For an ORM that collects changes and writes them later: writes them now.
+   * @internal
+   */
   flush?(tx: Tx): Promise<void>;
   /**
    * Makes the further queries of a failed callback fail, while `query` keeps working. If an adapter has this method, callbacks get `tx`
-   * itself instead of a stand-in.
+   * itself instead of the proxy that `lend` makes (see lending.ts).
    * @internal
    */
   cutOff?(tx: Tx): void;

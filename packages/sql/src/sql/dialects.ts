@@ -2,7 +2,7 @@
 import type { Bind, Dialect } from "./adapter.ts";
 import { bytesOf, textOf } from "./columns.ts";
 
-/** Quoted, and perhaps with a schema. */
+/** The names of the tables as they appear in a statement: quoted, and qualified with a schema if one is known. */
 export type TableNames = Readonly<Record<"offsets" | "outbox" | "relay", string>>;
 
 export interface Syntax {
@@ -11,9 +11,15 @@ export interface Syntax {
   toInteger(expression: string): string;
   toText(expression: string): string;
   readonly bytes: { select(column: string): string; read(selected: unknown): Uint8Array };
-  /** An expression for the schema in which the connection finds a table. Null if a callback cannot change that. */
+  /**
+   * An expression for the schema in which the connection finds a table. Null in SQLite, where a callback cannot switch the connection to
+   * another schema.
+   */
   readonly schemaOf: ((table: string, bind: Bind) => string) | null;
-  /** Selects a `place` that differs between two outboxes. It needs no privilege, and starts no snapshot in MySQL. */
+  /**
+   * A query whose column `place` identifies the outbox table by its server and database, so that two outboxes can be told apart. The query
+   * needs no privilege, and starts no snapshot in MySQL.
+   */
   identity(names: TableNames, bind: Bind): string;
   /**
    * Selects the `name` of each table and index of a schema, by default the schema in which new tables are created. Null if it is harmless
@@ -41,7 +47,7 @@ export interface Syntax {
   /** The beginnings of an UPDATE and a DELETE for rows that are listed by id. */
   updateByIds(table: string): string;
   deleteByIds(table: string): string;
-  /** The settings for a transaction that takes our locks. Null without a server. */
+  /** The settings for a transaction that takes our locks. Null in SQLite, which has no server. */
   readonly guard: Guard | null;
 }
 
@@ -73,7 +79,7 @@ export const SYNTAX: Readonly<Record<Dialect, Syntax>> = {
     placeholder: (number) => `$${number}`,
     toInteger: (expression) => `${expression}::text::bigint`,
     toText: (expression) => `${expression}::text`,
-    // With the prefix, no parser takes the digits for a number.
+    // The "x" in front keeps the application's result parsers from taking the hexadecimal digits for a number.
     bytes: { select: (column) => `'x' || encode(${column}, 'hex')`, read: (selected) => Buffer.from(textOf(selected).slice(1), "hex") },
     schemaOf: postgresSchemaOf,
     identity: ({ outbox }, bind) =>

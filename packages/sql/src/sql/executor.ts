@@ -15,7 +15,7 @@ const SERVER_GRACE_MS = 1_000;
 
 /** A transaction that this package has begun. */
 interface Owned {
-  /** Settles when the transaction's sends have settled; null while it has none. */
+  /** Settles when the calls of `outbox.send` in this transaction (its "sends") have settled; null while there have been none. */
   sends: Promise<unknown> | null;
   isCallbackOver: boolean;
 }
@@ -24,11 +24,14 @@ interface Owned {
 export class Executor<Tx> {
   readonly adapter: Adapter<Tx>;
   readonly syntax: Syntax;
-  /** As the application has named them, for messages and DDL. */
+  /** The tables under the names that the application has configured. Messages and DDL use these names. */
   readonly tables: Tables;
-  /** The tables with the schemas in which our own connection has found them, so that a callback's search path cannot redirect us. */
+  /**
+   * The table names for our statements. They are qualified with the schemas in which `locate` has found the tables, so that a callback that
+   * changes the search path cannot redirect our statements.
+   */
   names: TableNames;
-  /** {@link Syntax.identity} on our own connection; null while that is unknown. */
+  /** The result of the query {@link Syntax.identity} in a transaction of ours; null while it is unknown. */
   outboxIdentity: string | null = null;
   #isLocated = false;
   /** Called when rows of the outbox have been committed, or may soon be. */
@@ -42,8 +45,11 @@ export class Executor<Tx> {
     this.syntax = SYNTAX[adapter.dialect];
   }
 
-  /** Columns need names of one lowercase word, because drivers can be told to change others to camel case.
-   * @throws SqlError if a table is missing */
+  /**
+   * Runs the statement that `build` returns. Name each selected column with one lowercase word, because a driver may be configured to
+   * change other names to camel case.
+   * @throws SqlError if a table is missing
+   */
   async query(tx: Tx, build: (bind: Bind) => string): Promise<readonly Row[]> {
     const values: Value[] = [];
     const add = (value: Value): string => this.syntax.placeholder(values.push(value));
@@ -154,7 +160,10 @@ export class Executor<Tx> {
     return known === true && mayEndUnnoticed ? undefined : known;
   }
 
-  /** In a transaction of ours, sends keep their order, and one that fails rolls it back. */
+  /**
+   * Runs the `insert` of an `outbox.send`. In a transaction of ours, the inserts run in the order of the calls, and a failed insert rolls
+   * the transaction back.
+   */
   send(tx: Tx, insert: () => Promise<void>): Promise<void> {
     const owned = this.#owned.get(tx);
     if (owned === undefined) return trackSend(tx as object, insert()).then(() => this.#notify());
@@ -165,7 +174,7 @@ export class Executor<Tx> {
     return sent;
   }
 
-  /** A transaction that the caller stops waiting for at the timeout. Its work is not interrupted. */
+  /** Runs `work` in a transaction, and rejects after `timeoutMs`. The timeout aborts `expired`, but does not interrupt `work`. */
   async timed<T>(clock: Clock, timeoutMs: number, work: (tx: Tx, expired: AbortSignal) => Promise<T>): Promise<T> {
     const { signal, cancel } = deadline(clock, timeoutMs, "The database's transaction");
     const begun = this.transaction((tx) => {

@@ -6,9 +6,12 @@ const MAX_CAUSES = 8;
 /** Deadlocks, serialization failures, timeouts, and a server that is full, read-only or shutting down. */
 const TRANSIENT =
   /^(40...|55P03|53...|57...|25006|25P0[34]|1317|1969|3024|REGISTRY_TIMEOUT|1021|1020|1053|1114|1205|1213|1290|1836|P2034|SQLITE_(BUSY|LOCKED|FULL|IOERR).*)$/;
-/** What a deferred constraint or trigger raises, and a statement after an error that the callback has swallowed. */
+/**
+ * The errors that a callback's writes can cause after the callback has returned: those of a deferred constraint or trigger, and Postgres's
+ * rejection of all further statements after an error that the callback has swallowed.
+ */
 const CAUSED_BY_WRITES = /^(2[23]...|P0...|25P02|P200[234]|SQLITE_CONSTRAINT.*)$/;
-/** node:sqlite has only the numbers. */
+/** The names of SQLite's result codes, because the errors of node:sqlite have only the numbers. */
 const SQLITE_NAMES: Readonly<Record<number, string>> = { 5: "BUSY", 6: "LOCKED", 10: "IOERR", 13: "FULL", 19: "CONSTRAINT" };
 
 interface DriverError {
@@ -47,7 +50,10 @@ export function isSchemaError(error: unknown): boolean {
   );
 }
 
-/** The error's message, or that of its cause if it is Drizzle's or Sequelize's, which leave out the reason. */
+/**
+ * The error's message. Drizzle and Sequelize wrap the driver's error and leave out its reason, so for their errors this is the message of
+ * the cause.
+ */
 export function describe(error: unknown): string {
   return messageOf(
     causesOf(error).find((each) => each instanceof Error && !("params" in each && each.cause) && !("original" in each)) ?? error,

@@ -5,7 +5,10 @@ import type { Adapter } from "./adapter.ts";
 import { SYNTAX, type Undo } from "./dialects.ts";
 import { intercept } from "./open-transactions.ts";
 
-/** The transactions whose session we have changed and not yet restored. Some pools use the same `tx` object for their next transaction. */
+/**
+ * The transactions whose session we have changed and not yet restored. Some pools use the same `tx` object for their next transaction, so
+ * `withGuard` removes an entry only if it is still its own.
+ */
 const changedSessions = new WeakMap<object, ChangedSession>();
 
 export function hasChangedSession(tx: object): boolean {
@@ -44,7 +47,7 @@ function restoreBeforeRelease<Tx>(adapter: Adapter<Tx>, tx: Tx): void {
     });
 }
 
-/** Restores a session once, for whichever caller comes first. */
+/** Restores the settings of a session. Only the first call of any of its methods runs statements; later calls get the same promise. */
 class ChangedSession {
   readonly #run: (sql: string) => Promise<unknown>;
   readonly #undo: Undo;

@@ -58,7 +58,10 @@ export function originalOf<T>(value: T): T {
   return loan === undefined ? value : (loan.original as T);
 }
 
-/** Instances of the driver's classes, as opposed to rows, bytes and plain promises. */
+/**
+ * Whether a value looks like an instance of one of the driver's classes, such as a query builder, and not like rows, bytes or a plain
+ * promise.
+ */
 function mayRunQueries(value: unknown): value is object {
   if (typeof value !== "object" || value === null || Symbol.iterator in value) return false;
   const prototype: unknown = Object.getPrototypeOf(value);

@@ -1,4 +1,5 @@
-// What this process knows of a transaction: whether it is open, and which sends must settle before it may end.
+// What this process knows of a transaction: whether it is open, and which calls of `outbox.send` (its "sends") must settle before it may
+// end.
 import { isThenable } from "@ottla/runtime";
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
@@ -24,7 +25,10 @@ export function endTransaction(tx: object): Promise<PromiseSettledResult<void>[]
   return sendsSettled(tx);
 }
 
-/** @returns the send's outcome, once it no longer counts as pending */
+/**
+ * Counts a send as pending in its transaction until it settles.
+ * @returns the send's outcome
+ */
 export function trackSend(tx: object, send: Promise<void>): Promise<void> {
   const pending = pendingSends.get(tx) ?? new Set();
   pendingSends.set(tx, pending.add(send));
@@ -32,8 +36,9 @@ export function trackSend(tx: object, send: Promise<void>): Promise<void> {
 }
 
 /**
- * Wraps a library's transaction method, so that its transactions end only after their sends, and notes when each has ended. There is no
- * other way to know that: a stale `tx` may still reach its connection, on which the pool has begun somebody else's transaction.
+ * Wraps a library's transaction method, so that its transactions end only after their sends, and notes when each has ended. The database
+ * cannot tell us that a transaction has ended: a stale `tx` may still reach its connection, on which the pool has begun somebody else's
+ * transaction.
  * @param method the name of the method, which takes a callback
  * @param nesting the method of `tx` that does the same for a savepoint
  */
@@ -45,7 +50,7 @@ export function watchTransactions(library: object, method: string, nesting = met
 
 function watched(callback: Method, nesting: string): (tx: object, ...others: unknown[]) => unknown {
   return (tx, ...others) => {
-    // TypeORM passes the same object for a savepoint.
+    // A `tx` that is open already needs no second watch. That happens in TypeORM, which passes the same object for a savepoint.
     if (Object(tx) !== tx || isOpen(tx) === true) return callback(tx, ...others);
     watchTransactions(tx, nesting);
     isOpenByTransaction.set(tx, true);
@@ -71,7 +76,10 @@ async function endAfterSends(tx: object, returned: PromiseLike<unknown>): Promis
   return outcome.value;
 }
 
-/** Wraps a method of this one object, once, if it has the method and allows that. */
+/**
+ * Replaces a method of `owner`, but not of its prototype, with one that calls `around`. Does nothing if the method is missing, read-only or
+ * already intercepted.
+ */
 export function intercept(owner: object, name: string, around: (call: (args: unknown[]) => unknown, args: unknown[]) => unknown): void {
   const method: unknown = Reflect.get(owner, name);
   if (typeof method !== "function" || interceptors.has(method)) return;

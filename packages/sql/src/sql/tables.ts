@@ -12,7 +12,7 @@ export interface TableOptions {
   readonly schema?: string;
 }
 
-/** `offsets` is for consumers. `outbox` has two tables. */
+/** `offsets` is the table that consumers need. `outbox` stands for the two tables that the outbox needs, `outbox` and `relay`. */
 export type TableSet = "offsets" | "outbox";
 
 /** The statements that `Database.createTables` runs, for a migration tool. They can be run again.
@@ -47,13 +47,16 @@ export class Tables {
     this.#indexOnOutbox = dialect === "sqlite" ? `${inSchema}${index} on ${local("outbox")}` : `${index} on ${this.outbox}`;
   }
 
-  /** The name of a table in the schema where it was found, unless that has no usable name. */
+  /**
+   * The name of a table, qualified with the schema in which it was found. The name stays as it is if the application has configured a
+   * schema, or if `schema` is null or has characters that we do not allow.
+   */
   inSchema(table: keyof TableNames, schema: string | null): string {
     const { quote } = SYNTAX[this.#dialect];
     return this.schema === null && schema !== null && NAME.test(schema) ? `${quote}${schema}${quote}.${this[table]}` : this[table];
   }
 
-  /** Gives the outbox a random name, unless it has one. */
+  /** The statement that inserts the relay table's only row, unless it exists. That row gives the outbox a random name. */
   insertRelay(table = this.relay): string {
     const { randomHex, unlessPresent } = SYNTAX[this.#dialect];
     return `insert into ${table} (id, name, batch, digest) values (1, ${randomHex}, 0, '') ${unlessPresent("id")}`;
@@ -108,7 +111,10 @@ export class Tables {
   }
 }
 
-/** Quoting is not enough: drivers find placeholders within quotes, and Postgres cuts a long name silently. */
+/**
+ * Checks a prefix or a schema name. Quoting the name is not enough: drivers find placeholders within quotes, and Postgres cuts a long name
+ * silently.
+ */
 function checkedName(option: string, name: string, maxBytes: number): string {
   if (typeof name === "string" && NAME.test(name) && Buffer.byteLength(name) <= maxBytes) return name;
   const rule = `it must be 1 to ${maxBytes} bytes of letters, digits, spaces, "_" and "-"`;
