@@ -76,7 +76,7 @@ test.for(["gives up the offsets", "restores the file"])(
     await statusWith(new RegExp(`Next step: start node ${nodeId}`));
     const listed = await paste(commandsIn(status)[0]!);
     const choices = commandsIn(listed.stderr);
-    expect(listed.stderr).toContain("may hold only the marker of a transaction");
+    expect(listed.stderr).toContain("might be just the marker that ends a transaction");
     if (choice === "restores the file") {
       const copy = join(directory.path, "copy.log");
       await writeFile(copy, intact!);

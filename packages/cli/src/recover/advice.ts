@@ -74,7 +74,7 @@ export function describeChoices(findings: Findings): string[] {
 
 function describeRestoring({ flags, files, keptFilePrefix }: Findings): string[] {
   return [
-    "A. If you have an intact copy of a listed FILE, move the damaged file aside, and put the copy in its place.",
+    "A. If you have an intact copy of a listed FILE, from any replica, move the damaged file aside, and put the copy in its place.",
     "   Replace YOUR_COPY with the path of the copy, and run both commands for that file:",
     ...[...new Set(files)].flatMap((file) => [
       // With -n, an operator who repeats the commands for another copy does not overwrite the damaged file.
@@ -91,7 +91,7 @@ function describeRestoring({ flags, files, keptFilePrefix }: Findings): string[]
 
 function describeGivingUp(findings: Findings): string[] {
   const aboutTransactions = [
-    "A damaged offset may hold only the marker of a transaction. Giving up such an offset loses none of your records.",
+    "A damaged offset might be just the marker that ends a transaction. Giving up such an offset loses none of your records.",
     "If a committed transaction had records at the damaged offsets, consumers get only its other records.",
   ];
   return [
