@@ -29,8 +29,12 @@ export interface AuditFinding {
   readonly ranges: pb.OffsetRange[];
 }
 
-/** @returns one finding for each log that cannot be read whole
- * @throws ObjectStoreError if the store fails; the signal's reason */
+/**
+ * Checks the uploaded logs of partitions in the object store.
+ * @returns one finding for each log of which some part cannot be read
+ * @throws ObjectStoreError if the store fails
+ * @throws the reason of `signal` if the signal aborts
+ */
 export async function audit(options: AuditOptions, signal: AbortSignal): Promise<AuditFinding[]> {
   const logs = options.logs.filter(({ upload }) => upload?.manifest !== undefined);
   if (logs.length === 0) return [];

@@ -1,8 +1,9 @@
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 
 /**
- * Whether a transaction that is open at the end of a partition in a restore point (its cut) had already been committed by the controllers
- * when the point began. Every other open transaction counts as aborted.
+ * A restore point holds each partition up to a certain offset, the end of its "cut", and a transaction may still be open at that offset.
+ * This function returns true if the controllers had already decided to commit that transaction when the restore point began. Every other
+ * open transaction counts as aborted.
  */
 export type IsCommitted = (cut: Pick<pb.PartitionCut, "topicId" | "partition">, open: pb.OpenTransaction) => boolean;
 

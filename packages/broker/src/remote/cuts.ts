@@ -6,8 +6,9 @@ import type { Partitions } from "../partition/partitions.ts";
 import { isReached, remoteStartOffset, type UploadGoal } from "./partition-upload.ts";
 
 /**
- * How often the broker tells the controllers what its cuts are waiting for. It is also the time within which the high watermarks must reach
- * the cuts, or the barrier is abandoned.
+ * While a restore point waits for this broker's uploads, the broker tells the controllers at this interval which partition it is waiting
+ * for. Each partition's high watermark must also reach the end offset that the point needs within this time. Otherwise the broker abandons
+ * this attempt to make a restore point. {@link Cuts} explains the terms "cut" and "barrier".
  */
 const REPORT_EVERY_MS = 5000;
 

@@ -90,8 +90,9 @@ async function replaceManifest(goal: UploadGoal, context: ChainContext, earlier:
   if (remote.tiered && suspect.length === 0 && knownLost.length > 0) return blocked;
   const recovered = await earlier.recover(topicId, index, remote.upload, startOffset);
   if (!remote.tiered) return startingFrom(recovered.known, goal, recovered.barrier);
-  // Replicas of a tiered partition may be deleting the records that were uploaded, so its remote log must never become shorter, not even
-  // for a while. The offsets after the end of the earlier manifest are therefore all uploaded again in this round.
+  // The lost manifest is replaced by the manifest of an earlier restore point, which may end at a lower offset. But the remote log of a
+  // tiered partition must never become shorter, not even for a while, because its replicas may be deleting the records that were uploaded.
+  // So we upload all offsets between the ends of the two manifests again now, and leave none of them for a later round of uploads.
   const unknown = unionOf([{ from: recovered.known.endOffset, until: remote.upload.endOffset }]);
   const { chain, lost } = await mend(goal, recovered.chain, unknown, Infinity, context);
   if (lost.length > 0) return { ...blocked, report: { examined: unionOf(suspect, lost), lost, suspect: [] } };

@@ -26,7 +26,10 @@ export function decodeRuns({
   }));
 }
 
-/** Encodes the unfinished records in a block of offsets for the controllers. The controllers delete a block that has no runs. */
+/**
+ * Builds the record that the controllers store for one block, which is a fixed range of offsets. It lists the runs of unfinished records
+ * in that range. The controllers delete a block that has no runs.
+ */
 export function encodeRuns(
   { group, topicId, partition }: Pick<pb.ShareBlockRecord, "group" | "topicId" | "partition">,
   block: number,

@@ -207,7 +207,7 @@ describe("the status", () => {
     expect(cluster.logged.map((line) => line.split(":")[0])).toEqual(["info", "warn", "info"]);
   });
 
-  test("names an active controller that lacks the URL of the brokers", async () => {
+  test("reports a problem if the active controller restarts without remote.storage.url while the backup is on", async () => {
     const cluster = await backedUpCluster();
     await cluster.restart({ remoteStorageUrl: "" });
     await cluster.pass(INTERVAL_MS);

@@ -48,7 +48,10 @@ export class Coordinator implements ActiveBackup {
   #hasClaim = false;
   /** The barrier that is decided but not committed yet. */
   #proposed: { readonly index: number; readonly number: number; readonly timeMs: number } | null = null;
-  /** The committed barrier, until the record of its outcome is committed or the barrier is abandoned. */
+  /**
+   * The {@link Barrier} of the present attempt to make a restore point. It is set when the entry that begins the attempt is committed in
+   * the controllers' log. It becomes null again when the controllers have recorded that the attempt succeeded, or when the attempt fails.
+   */
   #barrier: Barrier | null = null;
   /** When the first attempt at the present point began, by the monotonic clock; null between points. */
   #dueMs: number | null = null;

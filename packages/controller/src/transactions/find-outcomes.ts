@@ -43,8 +43,9 @@ function findOutcome(
   const openIn = isOfLaterEpoch ? [] : (pending?.partitions ?? (isOngoing ? record.partitions : []));
   const latestNumber = latest !== undefined && isSameEpoch(latest, open) ? latest.number : 0;
   const number = open.lastEnded + 1;
-  // Whether the numbers show that the log's open transaction is not the latest transaction that the controllers know. The log's transaction
-  // is usually the earlier of the two, but can be the later one if the controllers have lost log entries.
+  // Whether the numbers show that the transaction that is open in the partition is not the latest transaction that the controllers know.
+  // The partition's transaction is then usually the older of the two. It can be the newer one if the controllers have lost entries of their
+  // own Raft log.
   const isAnother = number < latestNumber ? areNumbersInLogs(record) : number > latestNumber && latestNumber > 0;
   const isOpenInPartition = PartitionSet.of(openIn).has(uuidFromBytes(topicId), partition);
   if (isOpenInPartition && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {

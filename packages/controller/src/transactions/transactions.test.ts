@@ -21,7 +21,7 @@ test("a transaction completes once all its partitions have confirmed the marker,
   expect(rig.join(next, 0)).toBe(1);
 });
 
-test("the controllers log no confirmations until all partitions have confirmed, and then notify the waiting broker immediately", () => {
+test("the controllers store nothing until every partition has confirmed its transaction marker, and then notify the waiting broker", () => {
   const rig = new Rig();
   const { decisions } = rig;
   const producer = rig.begin();

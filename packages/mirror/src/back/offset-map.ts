@@ -98,7 +98,11 @@ export class OffsetMap {
   }
 }
 
-/** The target's offset of the first record at or after `offset`; null if that is not among the runs. */
+/**
+ * Translates an offset of the source into an offset of the target. It finds the first record in `runs` whose source offset is at least
+ * `offset`, and returns the offset that this record has in the target.
+ * @returns null if all records in `runs` are before `offset`
+ */
 export function translate(runs: readonly Run[], offset: number): number | null {
   const run = runs.find(([first, , count]) => offset < first + count);
   return run === undefined ? null : run[1] + Math.max(0, offset - run[0]);

@@ -19,8 +19,9 @@ export async function locate(
   onDone: (partition: PartitionCopy) => void,
 ): Promise<void> {
   const { source, target } = route;
-  // The starts are read first and the source's ends last. In another order, a second mirror that runs meanwhile could make the copy seem to
-  // be outside the source's log.
+  // We read the start offsets first, then the target's end offsets, and the source's end offsets last, because a second mirror may be
+  // copying meanwhile. If we read the source's end earlier, for example, that mirror could copy newer records before we read the target's
+  // end. The target would then seem to have records that the source has lost.
   const [sourceStarts, targetStarts] = await Promise.all([source.offsets(partitions, "start"), target.offsets(partitions, "start")]);
   const probes = partitions.map(({ topic, partition }) => ({ topic, partition, expectedEndOffset: 0, batches: new Uint8Array() }));
   const targetEnds = await importBatches(target, probes);

@@ -13,8 +13,8 @@ export const DELETED =
   "it was deleted in the target after its finish; leave it out with --exclude, or copy it again with a new `ottla mirror start` whose --topics names only deleted topics";
 
 /**
- * Records which of the included topics are finished mirrors. Those topics are writable already, so a failure to record them is only a
- * warning.
+ * Writes a record to `FINISHED_TOPIC` in the target for each included topic whose mirroring has been finished. Those topics are writable
+ * already, so a failure to write the records is only a warning.
  * @returns the warnings
  */
 export async function rememberFinished(target: Side, includes: Route["includes"]): Promise<string[]> {

@@ -54,8 +54,9 @@ async function settingMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint): Promise<M
 }
 
 /**
- * In MySQL and SQLite, the mark is a row of the outbox table that has no topic and is parked, so the relay skips it. If the transaction
- * commits the mark and the rest of the send fails, the row stays in the table, and is reported like any parked row.
+ * Places the mark in MySQL and SQLite, where it is an extra row in the outbox table. A rollback removes that row, which tells the send that
+ * the application's transaction has ended. The row has no topic and is parked, so the relay skips it. If the transaction commits the mark
+ * and the rest of the send fails, the row stays in the table, and is reported like any parked row.
  */
 async function rowMark<Tx>(sql: Executor<Tx>, tx: Tx, id: bigint, nowMs: number): Promise<Mark> {
   const isMysql = sql.adapter.dialect === "mysql";

@@ -118,8 +118,9 @@ export class Relay<Tx> {
       this.#receiptOffset = await this.#producer.transaction(
         async (tx) => {
           assert(tx instanceof OpenTransaction, "a transaction is not from this client");
-          // An expired transactional id fences nobody, so another relay may have sent these rows while this one was frozen. This relay
-          // therefore ends, and the next one finds out from the last receipt.
+          // If the cluster has let our transactional id expire, another relay may have used that id without fencing this relay. It may
+          // have sent these rows while this process was paused. So this relay ends, and the next relay learns from the last receipt which
+          // rows were sent.
           if (tx.followsExpiry) throw new Error(`the transactional id "${this.#name}" has expired since the last batch`);
           for (const [topic, ofTopic] of groupBy(rows, (row) => row.topic)) void tx.sendAll(topic, ofTopic.map(recordOf));
           // The error of this send is dropped, because the transaction rejects anyway with the first error of any send, which names the
