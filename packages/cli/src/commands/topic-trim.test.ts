@@ -55,7 +55,7 @@ describe("topic trim", { tags: "slow" }, () => {
     expect(output).toContain("This trim deletes 4 of the 5 records of topic active and frees no disk space.\n");
     const size = formatBytes(await sizeOf(node, "active"));
     expect(output).toContain(
-      `ottla topic trim active --before end --bootstrap ${node.bootstrap}  # deletes all records of the topic, frees ${size} more\n`,
+      `ottla topic trim active --before end --bootstrap ${node.bootstrap.join()}  # deletes all records of the topic, frees ${size} more\n`,
     );
     expect(await startOf(node, "active")).toBe(0);
   });
@@ -67,7 +67,7 @@ describe("topic trim", { tags: "slow" }, () => {
     expect(errors).toContain(`deletes 4 of the 9 records of topic rolled and frees ${formatBytes(segmentBytes)}.\n`);
     expect(errors).toContain(`Freed ${formatBytes(segmentBytes)}.\n`);
     expect(await sizeOf(node, "rolled")).toBe(2 * segmentBytes);
-    const suggested = `ottla topic trim rolled --partition 0 --before 6 --bootstrap ${node.bootstrap}`;
+    const suggested = `ottla topic trim rolled --partition 0 --before 6 --bootstrap ${node.bootstrap.join()}`;
     expect(errors).toContain(`${suggested}  # deletes 2 more records, leaves 3 in the partition, frees ${formatBytes(segmentBytes)} more`);
     await ottla(node, suggested);
     expect(await sizeOf(node, "rolled")).toBe(segmentBytes);
@@ -167,7 +167,7 @@ test(
     while ((await admin.describeLogDirs()).every(({ freeBytes }) => freeBytes >= minFreeBytes)) await fill(full, "large", 1);
     const { output } = await ottla(full, "cluster status");
     expect(output).toMatch(/The disk of broker 1 .* is full.*\n.*The largest topics on broker 1: large \(.*\), little \(/);
-    expect(output).toContain(`ottla topic trim large --before end --dry-run --bootstrap ${full.bootstrap}\n`);
+    expect(output).toContain(`ottla topic trim large --before end --dry-run --bootstrap ${full.bootstrap.join()}\n`);
 
     const questions: string[] = [];
     const ask = async (question: string): Promise<string> => (questions.push(question), "n");
