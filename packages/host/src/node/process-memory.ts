@@ -3,6 +3,8 @@ import v8 from "node:v8";
 import { type ProcessMemory, processMemoryLimit } from "@ottla/runtime";
 import { collectGarbage, limitGarbage } from "./garbage.ts";
 
+let lastUsedBytes = 0;
+
 export const processMemory: ProcessMemory = {
   get limitBytes() {
     return processMemoryLimit();
@@ -10,10 +12,18 @@ export const processMemory: ProcessMemory = {
   get heapLimitBytes() {
     return v8.getHeapStatistics().heap_size_limit;
   },
-  usedBytes: () => anonymousBytes() ?? process.memoryUsage.rss(),
+  usedBytes: () => (lastUsedBytes = anonymousBytes() ?? residentBytes() ?? lastUsedBytes),
   collectGarbage: () => collectGarbage("major"),
   limitGarbage,
 };
+
+function residentBytes(): number | null {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return null; // on Linux this opens a file too, which fails while the process is out of file descriptors
+  }
+}
 
 /** Leaves out the pages of files, such as Node.js itself, which Linux drops before it kills a process. */
 function anonymousBytes(): number | null {
