@@ -47,8 +47,8 @@ export class AutoCommit {
   }
 
   /**
-   * Runs in `close`, and with `assign` again when the reader has finished. Only the first failure is logged, and as an error, because no
-   * periodic commit follows.
+   * Makes the consumer's final commit. It runs in `close`, and for a consumer with `assign` again when the application's loop or run has
+   * ended. Only the first failure is logged. It is logged as an error, because no periodic commit will try again.
    */
   async commitLast(): Promise<void> {
     try {

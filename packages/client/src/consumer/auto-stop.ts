@@ -12,11 +12,11 @@ export interface AutoStopOptions {
   readonly reader: Pick<Reader<unknown>, "isActive" | "hasReachedCount">;
   /** null without the option `autoCommit`. */
   readonly autoCommit: AutoCommit | null;
-  /** `onAssigned`, `onRevoked` and `onLost`. */
+  /** The scope in which the application's callbacks `onAssigned`, `onRevoked` and `onLost` run. */
   readonly rebalanceScope: CallbackScope;
   readonly isClosed: () => boolean;
   readonly close: () => Promise<void>;
-  /** Called once the source has stopped and the consumer has left its group. */
+  /** Called once the consumer has stopped fetching and has left its group. */
   readonly onStopped: () => void;
   /** Called before a restart. If it returns false, the consumer is closed instead. */
   readonly tryRestart: () => boolean;
@@ -24,8 +24,9 @@ export interface AutoStopOptions {
 }
 
 /**
- * Stops the source of a consumer that has reached `until: "end"` or `count`, once its records are committed. Starts the source again when
- * the program goes on using the consumer (ADR 0030).
+ * Stops a consumer's "source" once the consumer has reached `until: "end"` or `count` and its offsets are committed. The source is the part
+ * of the consumer that holds its partitions, fetches their records and, unless the consumer uses `assign`, is a member of the group (see
+ * {@link RestartableSource}). This class starts the source again if the application goes on using the consumer (ADR 0030).
  */
 export class AutoStop {
   readonly #options: AutoStopOptions;
@@ -40,13 +41,15 @@ export class AutoStop {
     this.#options = options;
   }
 
-  /** Called before a loop or run begins. */
+  /** Called before the application begins to read, with a `for await` loop or with `run`. */
   beforeReading(): void {
     const { source, cluster, reader, close } = this.#options;
     if (source.stopped === null) return;
-    // The client has forgotten this consumer, so it has not closed it.
+    // `Ottla.close` does not close a stopped consumer, because the client keeps no reference to it. So if the client has been closed
+    // meanwhile, the consumer closes itself now.
     if (cluster.closing.aborted) void close();
-    // A timer job may use one consumer for all its runs.
+    // A periodic job may use the same consumer each time. So after a pause of `rebalanceTimeoutMs`, the consumer joins its group again to
+    // read the new records, unless it has reached `count`.
     else if (this.#hasBeenIdle && !reader.hasReachedCount) void this.restart();
   }
 
@@ -65,7 +68,7 @@ export class AutoStop {
     if (autoCommit === null || (await autoCommit.commitAtEnd())) await this.stopIfFinished();
   }
 
-  /** Runs a commit of the program, which may be the last one that the source was waiting for. */
+  /** Runs a commit that the application has asked for. Then stops the source, if the consumer has finished and needs no further commit. */
   async stopAfter(commit: () => Promise<void>): Promise<void> {
     this.#commitsInProgress++;
     try {
@@ -82,7 +85,8 @@ export class AutoStop {
   stopIfFinished(): Promise<void> | null {
     const { source, autoCommit, isClosed, onStopped } = this.#options;
     if (!this.#hasFinishedReading || this.#commitsInProgress > 0 || isClosed() || source.stopped !== null) return null;
-    // A member that left now would hand over records that the program is about to commit. With `assign`, it can commit at any time.
+    // A group member stays until every delivered record is committed, or the next owner of its partitions would process those records
+    // again. A consumer with `assign` and without `autoCommit` need not wait, because it can still commit after it has stopped.
     const waitsForCommit = autoCommit !== null || source.group !== null;
     if (waitsForCommit && source.partitions.all.some(({ lastDelivered, committed }) => lastDelivered >= Math.max(0, committed)))
       return null;
@@ -103,7 +107,10 @@ export class AutoStop {
     onRestarted();
   }
 
-  /** A member without a reader for `rebalanceTimeoutMs` loses its partitions and their end offsets, whether it has finished or not. */
+  /**
+   * Whether the consumer is a group consumer that finished reading at least `rebalanceTimeoutMs` ago. Any member that the application does
+   * not read from for that long loses its partitions and their end offsets, so a stopped consumer does not keep them either.
+   */
   get #hasBeenIdle(): boolean {
     const { cluster, settings } = this.#options;
     return settings.membership !== null && cluster.host.clock.monotonicMs() - this.#finishedMs >= settings.membership.rebalanceTimeoutMs;

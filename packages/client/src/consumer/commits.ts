@@ -123,7 +123,10 @@ export class Commits {
     if (refused !== undefined) throw new ProtocolError(errorName(refused.errorCode), refused.errorMessage, { notAppended: true });
   }
 
-  /** Undoes how the previous run has set up commits. That must last until now, because commits and renewals continue after a run. */
+  /**
+   * Clears the hooks for commit metadata and for renewals that the previous run has set. They are cleared when the next loop or run begins,
+   * and no earlier, because commits and renewals continue after a run has ended.
+   */
   onReaderBegun(): void {
     this.metadataOf = null;
     this.renewal.renewInTransaction = null;
@@ -180,14 +183,14 @@ export class Commits {
     };
   }
 
-  /** Only for Kafka, because Ottla ignores a renewal that is outdated. */
+  /** Watches for renewals that may undo this commit (see {@link StaleRenewals}). Only Kafka needs that: Ottla ignores outdated renewals. */
   #watchForStaleRenewals(offsets: readonly OffsetToStore[]): void {
     if (offsets.some(({ partition }) => this.#staleRenewals.hasUnanswered(partition)))
       this.#cluster.warnOnce(
         { group: this.#group },
         `a renewal of the offsets of group "${this.#group}" got no response. If it still arrives, Kafka moves the offsets back. They are then committed again, but if this process ends first, records are processed twice. To rule that out, use runExactlyOnce`,
       );
-    // A group rejects the renewal of a replaced member.
+    // Only a consumer with `assign` is at risk from the process that it has replaced. A group rejects the renewals of a replaced member.
     if (this.#committer === null) for (const { partition } of offsets) this.#staleRenewals.onPossibleTakeover(partition);
   }
 
@@ -208,7 +211,11 @@ export class Commits {
     }
   }
 
-  /** The consumer goes on, because a new one would start at `offsetReset`, and so would skip or repeat records even without a successor. */
+  /**
+   * Warns that the group's offsets have expired, so the consumer cannot tell whether another instance has taken over. The consumer
+   * continues anyway, because a new consumer would start at `offsetReset`, and could skip or repeat records even if no other instance has
+   * run.
+   */
   #warnOfUnknownSuccessor(): void {
     this.#cluster.warnOnce(
       { group: this.#group },

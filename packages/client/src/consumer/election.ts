@@ -23,7 +23,7 @@ export interface Candidate {
   lead(signal: AbortSignal): Promise<void>;
   /** Runs in every process, whether it leads or not, until the signal aborts. */
   watch(standing: Standing, signal: AbortSignal): Promise<never>;
-  /** Whether an error counts although its signal has aborted. By default such an error is taken for the result of the abort. */
+  /** Whether an error is a real failure although the signal has aborted. By default, the election assumes that the abort caused it. */
   countsAfterAbort?(error: unknown): boolean;
 }
 

@@ -6,11 +6,14 @@ import type { Partition } from "./partition.ts";
 import type { CommittedOffset, StaleRenewals } from "./stale-renewals.ts";
 
 /**
- * The time between two looks at whether anything is due, and so the shortest time between two periodic renewals. It is short, because the
- * offsets may be about to expire, and `offsets.retention.minutes` can be as low as 1.
+ * How often the consumer checks whether offsets are due for a "renewal", which commits a stored offset again so that it does not expire.
+ * The interval is short, because the offsets may be about to expire, and `offsets.retention.minutes` can be as low as 1.
  */
 const MIN_INTERVAL_MS = 20_000;
-/** The longest time between two renewals. It is far below the usual retention, so a stopped consumer's offsets last nearly all of that. */
+/**
+ * The longest time between two renewals. It is far below the usual retention time, so the offsets are kept for nearly the whole retention
+ * time after the consumer stops.
+ */
 const MAX_INTERVAL_MS = 3_600_000;
 /** An offset is renewed at most two intervals after its commit. */
 const INTERVALS_PER_RETENTION = 3;
@@ -18,7 +21,10 @@ const INTERVALS_PER_RETENTION = 3;
 const ASSUMED_RETENTION_MS = 30 * 60_000;
 /** Fewer failures in a row are usual during a failover, and are not logged. */
 const FAILURES_BEFORE_WARNING = 3;
-/** The time for a round that `close` waits for. The last commit may wait for it too, and must have most of its own 5 s left. */
+/**
+ * The time limit for a "round" (one pass that fetches offsets and commits them again) that `close` waits for. The consumer's last commit
+ * may wait for the round too, and must have most of its own 5 s left afterwards.
+ */
 const BRIEF_ROUND_MS = 2_000;
 
 export type StoredOffset = readonly [Partition, CommittedOffset];
@@ -29,7 +35,7 @@ export interface OffsetRenewalOptions {
   /** The partitions whose offsets can expire. */
   readonly partitions: () => readonly Partition[];
   readonly fetch: (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
-  /** Makes a single attempt. A cluster that knows renewals ignores one unless the offset is unchanged. */
+  /** Commits the offsets without retries. Ottla ignores a renewal if the stored offset has changed meanwhile, but Kafka applies it. */
   readonly commit: (offsets: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits) => Promise<void>;
   readonly staleRenewals: StaleRenewals;
 }

@@ -4,8 +4,9 @@ import type { Partition } from "./partition.ts";
 export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | "metadata">;
 
 /**
- * Recognizes that a renewal has undone a commit of this consumer. Kafka applies a renewal like any commit, even if the offset has changed
- * since it was fetched. Only an offset that such a renewal may carry is suspect, so that other changes, such as a reset, are respected.
+ * Detects that a renewal has undone a commit of this consumer. A renewal fetches a stored offset and commits it again, so that it does not
+ * expire. Kafka applies a late renewal like any commit, which moves the offset back. This class suspects only the exact offset that such a
+ * renewal would write, so that the consumer respects other changes, such as an operator's reset.
  */
 export class StaleRenewals {
   /** The consumer's last commit for each partition, or else the offset that it has found at its start. */

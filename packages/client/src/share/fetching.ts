@@ -109,7 +109,7 @@ export class ShareFetcher {
     }
   }
 
-  /** The fetch does not wait for records, because other members may have taken them meanwhile. */
+  /** Fetches from this broker alone. The fetch does not wait for records, because other members may have taken them meanwhile. */
   #giveTurn(node: number, partitions: readonly NamedPartition[], topics: ReadonlyMap<Uuid, TopicInfo>): void {
     const { cluster } = this.#options;
     const turn = cluster.host.clock.after(cluster.withRoundTrips(TURN_MS), () => {

@@ -77,8 +77,9 @@ export class Acknowledger {
   }
 
   /**
-   * Wait for this before a fetch. An older broker gives its locks no ids, so a late release would end the lock of a record that the fetch has
-   * acquired again. Undefined for a broker that has always given ids.
+   * Returns the promise of the latest release without a lock id, which the caller must await before it fetches from this broker. An older
+   * broker gives its locks no ids, so a late release would unlock a record that the fetch has acquired again. Returns undefined for a
+   * broker that has always given ids.
    */
   unnamedReleases(node: number): Promise<unknown> | undefined {
     return this.#unnamedReleases.get(node);

@@ -10,8 +10,9 @@ const WAIT_MS = 10_000;
 const RESPONSE_TIMEOUT_MS = 5_000;
 const RETRY_MS = 200;
 /**
- * A member that is assigned a smaller part of a topic than one in this many belongs to a group of over 200. A new leader cannot tell when
- * all of those have reported, so the member does not report for the other partitions.
+ * If a topic has more than this many partitions for each one that is assigned to this member, the group has over 200 members. A new
+ * partition leader cannot tell when that many members have all reported their locks. So the member then sends no reports for partitions
+ * that are not assigned to it and have no record in progress.
  */
 const MAX_PARTITIONS_PER_ASSIGNED = 25;
 
@@ -77,8 +78,8 @@ export class Reclaimer {
   }
 
   /**
-   * By leader, the partitions that are assigned or have a record in progress. The other partitions of the topics are included until their
-   * leader has answered once, because it cannot know that this member has no locks there.
+   * Groups by leader the partitions that are assigned to this member or have a record in progress. Each other partition of the topics is
+   * included until its leader has answered once, because that leader cannot otherwise know that this member has no locks there.
    */
   #leaderships(): Map<number, Map<string, Leadership>> {
     const byLeader = new Map<number, Map<string, Leadership>>();

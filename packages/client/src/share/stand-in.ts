@@ -40,7 +40,10 @@ export class StandIn {
     ]);
   }
 
-  /** Looks for new leaders, and reclaims the locks of the started records. A leader that has none of them waits for this request too. */
+  /**
+   * Looks for new partition leaders, and asks them to restore the locks of the records in progress. A new leader waits for this request
+   * even if none of those records is in its partitions.
+   */
   async followLeaders({ group, memberId, topics }: MemberInfo, isStillBlocked: () => boolean): Promise<void> {
     if (this.#isFollowing || this.#started.list().length === 0) return;
     this.#isFollowing = true;

@@ -115,7 +115,8 @@ async function drizzleTransaction<Tx, T>(db: DrizzleOnPool<Tx>, callback: (tx: T
   let releaseLeaked = (): void => {};
   const connect = async (): Promise<object> => {
     const client = await pool.connect();
-    // The pool sets a new `release` each time that it lends the client, so our replacement ends with this transaction.
+    // We wrap `client.release` to learn whether Drizzle has released the connection. The wrapper need not be removed afterwards, because
+    // pg's pool overwrites `client.release` whenever it hands out the connection.
     const { release } = client;
     releaseLeaked = () => release(true);
     client.release = (destroy) => {

@@ -109,8 +109,9 @@ export class OutboxRows<Tx> {
     if (rows.every(({ bytes }) => bytes <= SMALL_ROW_BYTES)) return rows;
     let total = 0;
     const fitting = rows.filter(({ bytes }, at) => (total += bytes) <= BATCH_BYTES || at === 0);
-    // Whether a row is blocked is taken from the first query. If a parked row is unparked between the two queries, it is not in this batch.
-    // Later rows with its key must then stay blocked, or they would be sent before it.
+    // A row is "blocked" if an earlier row with its topic and key is parked. We keep the `isBlocked` of the first query and ignore that of
+    // the second, because the earlier row may be unparked between the two. That row is missing from this batch, so the later rows must stay
+    // blocked, or the relay would send them before it.
     const blocked = new Set(fitting.flatMap(({ id, isBlocked }) => (isBlocked ? [id] : [])));
     return (
       await this.byIds(

@@ -76,7 +76,10 @@ export function diagnoseOutage(nodes: readonly ClusterNode[], contacts: Readonly
   };
 }
 
-/** The fields of a summary that replace those which were judged from outdated metadata. The counts stay, because programs read them. */
+/**
+ * Returns the fields that replace a health summary's verdict during an outage, because that verdict rests on outdated metadata. The summary
+ * keeps its counts, because programs read them.
+ */
 export function outageVerdict(
   outage: ControllerOutage,
 ): Pick<ClusterSummary, "healthy" | "headline" | "troubles" | "underWay" | "controllerOutage"> {

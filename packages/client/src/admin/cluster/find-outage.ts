@@ -27,8 +27,8 @@ export async function findControllerOutage(
     .filter(({ broker, fenced }) => broker && !fenced)
     .map(async ({ nodeId }): Promise<[number, BrokerContact]> => {
       const atBroker = { ...limits, atBroker: nodeId };
-      // A request for the quorum that times out does not show that the broker is down, because the broker relays it. The broker describes
-      // the cluster by itself.
+      // A broker forwards a request for the quorum to the controllers, so a timeout does not show that the broker is down. We therefore
+      // also send `describeCluster`, which the broker answers by itself.
       const [contact, described] = await Promise.all([
         contactOf(admin, atBroker),
         admin.describeCluster({ ...atBroker, once: true }).catch((error: unknown) => nullIfFailedCall(error, options)),

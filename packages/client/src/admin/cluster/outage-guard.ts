@@ -43,7 +43,7 @@ export async function guardAgainstOutage<T>(
     options.onChecked(outage);
   };
   await check();
-  // Brokers notice an outage only after some seconds, so one that has just begun has passed the first check.
+  // Brokers notice an outage only after some seconds, so the first check misses an outage that has just begun. We therefore keep checking.
   const watching = (async (): Promise<void> => {
     try {
       for (;;) {

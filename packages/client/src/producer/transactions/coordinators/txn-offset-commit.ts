@@ -50,9 +50,10 @@ export function txnOffsetCommit(
         onUnanswered?.();
         throw error;
       });
-    // A request that we no longer wait for may still wait for replicas. If it then times out, Kafka 3 forgets the producer's pending
-    // offsets, also those of the retry, which succeeds all the same. The transaction would commit without its offsets. Once a retry is
-    // stored, all requests that arrived before it have ended, so the one after it counts. Those that arrive later are left to the caller.
+    // An earlier TxnOffsetCommit that got no response may still be waiting for replicas on the broker. If it times out there, Kafka 3 drops
+    // all pending offsets of the producer, including those of our retry, and still reports the retry as successful. The transaction would
+    // then commit without its offsets. Once a retry has succeeded, all requests that reached the broker before it have ended, so we send
+    // the offsets once more. The caller deals with requests that reach the broker later still.
     let response = await send();
     const isStored = response.topics.some(({ partitions }) => partitions.some(({ errorCode }) => errorCode === 0));
     const unanswered = calls.unansweredOffsets.get(group);
