@@ -93,8 +93,8 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
 const besideTheBundle: readonly string[] = ["classic-level", "@node-rs/crc32", "snappy", "lz4-napi", "@mongodb-js/zstd"];
 
 /**
- * The only source of the package `ottla` that loads other packages. All other sources go into the bundle of the command together with
- * what they import, so those imports are development dependencies, which users do not install.
+ * The only source file of the package `ottla` that loads other packages at run time. The build bundles all other source files together with
+ * the packages that they import, so those packages are development dependencies, which users do not install.
  */
 const COMMAND_LIBRARY = "packages/cli/src/index.ts";
 
@@ -114,7 +114,10 @@ export interface PackageFiles {
   readonly optionalDependencies: readonly string[];
   /** Its peer dependencies, without the optional ones. */
   readonly peerDependencies: readonly string[];
-  /** The peer dependencies of its dependencies. It must declare them even if it does not import them, because Yarn installs no peers. */
+  /**
+   * The peer dependencies of this package's dependencies. This package must declare them even if it does not import them, because Yarn does
+   * not install peer dependencies automatically.
+   */
   readonly peersToProvide: readonly string[];
   /** The dependencies of its tests, and those that the build copies into it. */
   readonly devDependencies: readonly string[];

@@ -56,7 +56,7 @@ export async function publish(packages: readonly PublicPackage[], options: Publi
       const failure = `Could not publish ${id}, after ${done} of ${manifests.length} packages.`;
       if (result !== "version-used")
         throw new Error(`${failure} ${fixOf(result)} Then run the same command again: it skips what is already published.`);
-      // The remaining packages may depend on this one, so they wait until it is known to be installable.
+      // The remaining packages may depend on this package, so we publish them only after the registry lists this version.
       console.log(
         `The registry says that ${id} was published before. Waiting up to ${listing.timeoutMs / 60_000} minutes until it is listed.`,
       );
@@ -70,7 +70,10 @@ export async function publish(packages: readonly PublicPackage[], options: Publi
   await waitUntilListed(registry, accepted, listing);
 }
 
-/** npm lists the versions in any order, and may hold one back. Until it lists that one, the packages that need it cannot be installed. */
+/**
+ * Waits until the registry lists all published versions. npm lists them in any order, and may delay a version. Until that version is
+ * listed, users cannot install the packages that depend on it.
+ */
 async function waitUntilListed(registry: Registry, ids: readonly string[], listing: typeof LISTING): Promise<void> {
   if (ids.length > 0) console.log("Waiting until the registry lists the new versions, which may take minutes.");
   for (const id of ids)

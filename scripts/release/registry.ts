@@ -50,7 +50,10 @@ export class Registry {
     throw new Error(`Could not ask ${this.url} for ${id}: ${answer?.error.summary ?? "npm view failed"}`);
   }
 
-  /** The newest release, or null before the first. A release publishes `@ottla/runtime` first, so an interrupted one counts too. */
+  /**
+   * The version that has the tag `latest`, or null before the first release. We look at `@ottla/runtime` because every release publishes
+   * that package first, so the result includes a release that was interrupted.
+   */
   latestVersion(): string | null {
     return this.find("@ottla/runtime@latest")?.version ?? null;
   }
@@ -83,7 +86,7 @@ export class Registry {
     ];
     // With the terminal, npm can ask for a one-time password.
     const { succeeded, stderr } = npm(args, { stdio: ["inherit", "inherit", "pipe"] });
-    // E409 alone proves nothing: npm also gives it when it fails to save.
+    // We match the message and not the code E409, because npm also returns E409 when the registry fails to save a new version.
     if (/cannot publish over|EPUBLISHCONFLICT/i.test(stderr)) return "version-used";
     process.stderr.write(stderr);
     if (succeeded) return "published";

@@ -3,8 +3,9 @@ import { ProtocolError } from "@ottla/protocol";
 import type { ClusterOptions } from "./invocation.ts";
 
 /**
- * Runs the part of a command that only reads from the cluster. If the controllers are lost, this prints why and what to do, and `work` shows
- * what it can get or fails within seconds. A user who has given --timeout wants to wait that long, so then `work` does not fail early.
+ * Runs `work`, the part of a command that only reads from the cluster. If the controllers are unavailable, this function prints the cause
+ * and the next steps, and `work` either shows what the brokers still know or fails within seconds. If the user has given --timeout, `work`
+ * waits for that long instead of failing early.
  * @param work gets a function that tells whether the cluster's metadata is out of date at the moment
  */
 export async function explainingControllerOutage<T>(

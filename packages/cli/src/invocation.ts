@@ -22,7 +22,10 @@ export interface ClusterOptions extends Connection {
   readonly json: boolean;
   readonly timeoutMs: number;
   readonly context: CommandContext;
-  /** Whether {@link withClient} explains a loss of the controllers and ends its waits early, which is safe only for commands that read. */
+  /**
+   * Whether {@link withClient} prints a warning and stops waiting early when the controllers are unavailable. Stopping early is safe only
+   * for commands that change nothing.
+   */
   readonly explainsOutage?: boolean;
   /** Whether the user has given --timeout. */
   readonly hasOwnTimeout?: boolean;
@@ -56,9 +59,9 @@ export interface ClusterFlags extends ConnectionFlags {
   readonly context?: string;
   readonly timeout: string;
   readonly json: boolean;
-  /** Not a flag: it follows from the name of the subcommand. */
+  /** Whether the subcommand only reads from the cluster. The user does not set this field: we derive it from the subcommand's name. */
   readonly onlyReads?: boolean;
-  /** Not a flag: it is set if the user has given --timeout. */
+  /** Whether the user has given --timeout. This field has no command-line flag of its own. */
   readonly hasOwnTimeout?: boolean;
 }
 

@@ -36,8 +36,8 @@ export interface SocketLimit {
 }
 
 /**
- * A check stops trying an address after this long without progress. One step can take two round trips of a slow link: a TLS 1.2 handshake
- * does, and so does the first response through a proxy.
+ * A connection check gives up on an address after this long without progress. The limit must allow for two round trips on a slow link,
+ * because a TLS 1.2 handshake takes two, and so does the first response through a proxy.
  */
 export const CHECK_SILENCE_MS = 4_000;
 

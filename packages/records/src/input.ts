@@ -12,7 +12,7 @@ import { NumberColumns, numericCellJson } from "./number-columns.ts";
 import { nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
 import { type Advice, advice, commandLineWording, option, worded, type Wording } from "./advice.ts";
 
-/** The hint about columns of numbers names at most this many, and only counts the others. */
+/** The hint that lists the columns which contain numbers names at most this many columns, and gives only a count of the rest. */
 const HINTED_COLUMNS_MAX = 20;
 
 /** How `ottla produce` and the HTTP gateway turn their input into records. */

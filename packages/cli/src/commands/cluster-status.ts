@@ -15,7 +15,7 @@ export function clusterStatusCommand(context: CommandContext): Command {
     .addHelpText("after", `\n${statusColumns}`)
     .action(async (options: { bootstrap?: string; timeout: string; json: boolean; exitCode: boolean }) => {
       const cluster = clusterOptions(options, context);
-      // The status has its own, fuller report of an outage.
+      // This command prints its own, fuller report when the controllers are unavailable, so we turn off the warning of `withClient`.
       await withClient({ ...cluster, explainsOutage: false }, async (ottla) => {
         const view = await fetchClusterView(ottla.admin(), { signal: context.signal });
         const status = summarizeCluster(view, Date.now());

@@ -19,7 +19,7 @@ import { readValueFile } from "../text-files.ts";
 
 interface DamagedLog extends DamagedOffsets {
   readonly log: string;
-  /** False if the replica has only copied the gap from its leader, so that `file` does not exist. */
+  /** False if `file` does not exist, because this replica lacks the records only as a result of copying from a leader that lacked them. */
   readonly hasFile: boolean;
 }
 

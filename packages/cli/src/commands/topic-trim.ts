@@ -93,7 +93,8 @@ async function trim(
   if (!isRefused) terminal.error(asText(explanation(deletion, before)));
   const answer = isRefused ? "not-asked" : await askIfDiskStaysFull(deletion, options, context);
   if (answer === "no") return terminal.error("Nothing was deleted\n");
-  // The question may have stood open for minutes, and the user has agreed to lose only the records that were shown.
+  // The prompt may have waited for minutes while producers wrote more records. The user has agreed to lose only the records that we counted
+  // before the prompt, so after a "yes" we replace "end" with the end offset from that time.
   const requests = deletion.storage.partitions.map(({ partition, offsets }) => ({
     topic: topic.name,
     partition,
@@ -140,7 +141,10 @@ function refusalOfCompacted({ storage: { topic }, settings, connectionFlags }: D
   return `Topic ${topic} cannot be trimmed, because it keeps the last record of each key (cleanup.policy=compact). Choose another topic. If its keys may be lost, to a trim and to retention.ms, first run: ${alter}`;
 }
 
-/** Asks only a person who tries to free a full disk with a trim that cannot. Scripts rely on all other trims running without a question. */
+/**
+ * Asks for confirmation only if the user is at a terminal and a broker's disk would still be full after the trim. Every other trim runs
+ * without a prompt, because scripts rely on that.
+ */
 async function askIfDiskStaysFull(
   { forecast }: Deletion,
   { execute, json }: Options,
@@ -170,8 +174,9 @@ function formerSegments(before: TopicStorage, after: TopicStorage): { partition:
 }
 
 /**
- * While producers write, a trim to the end leaves the records that have arrived meanwhile, and with them their whole segment. The brokers
- * have closed that segment by now, so a second trim deletes it. If that one fails, the first has still done what the user asked for.
+ * Trims these partitions to the end a second time. Records that arrive during the first trim keep their whole segment on the disk. The
+ * brokers have closed that segment by now, so the second trim can delete it. If a broker rejects the second trim, we return the result of
+ * the first trim, which has already done what the user asked for.
  */
 async function trimAgain(
   admin: Admin,
@@ -192,7 +197,7 @@ async function trimAgain(
   }
 }
 
-/** How many records a trim to the end has deleted beyond those that it had announced. */
+/** How many records `--before end` has deleted in addition to the number that the command printed beforehand. */
 function unannouncedCount({ partitions }: TopicStorage, deleted: readonly DeletedRecords[]): number {
   const ends = new Map(partitions.map(({ partition, offsets }) => [partition, offsets?.end]));
   return sum(deleted.map(({ partition, logStartOffset }) => logStartOffset - (ends.get(partition) ?? logStartOffset)));

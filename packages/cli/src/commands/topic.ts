@@ -111,7 +111,7 @@ function listCommand(context: CommandContext): Command {
         const described = names.length === 0 ? [] : await describedTopics(ottla, names.sort(), context.signal);
         const { topics, notes } = await withSizes(ottla, described, context.signal);
         await printItems(context.terminal, cluster.json, topics, {
-          // Kafka cannot be asked whether it hides topics.
+          // A Kafka broker omits the topics that the user may not describe, and we cannot find out whether it has omitted any.
           emptyMessage:
             (await ottla.protocol()) === "kafka"
               ? "No topics yet, or this user lacks the permission Describe on them; create one with: ottla topic create NAME"

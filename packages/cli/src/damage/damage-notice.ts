@@ -157,7 +157,10 @@ function logsOfCommand(nodeId: number, due: readonly Planned[]): DamagedPartitio
   return due.flatMap(({ partition, step }) => ("nodeId" in step && step.nodeId === nodeId ? partition : [])).slice(0, LOGS_PER_COMMAND_MAX);
 }
 
-/** The command names its logs, so that `--accept-loss` cannot give up offsets that must be handled on another node. */
+/**
+ * Builds the `ottla recover` command for one node. The command lists these partitions with `--log`, so that adding `--accept-loss` cannot
+ * give up offsets of other partitions, which the operator may have to repair on another node.
+ */
 function recoverCommand(nodeId: number, partitions: readonly DamagedPartition[], view: View): string {
   const described = view.directories.find((each) => each.nodeId === nodeId);
   assert(described !== undefined, `node ${nodeId} has described a log but no directory`);
@@ -166,7 +169,10 @@ function recoverCommand(nodeId: number, partitions: readonly DamagedPartition[],
   return ottlaCommand("recover", [], ["--data-dir", dataDir, ...(runsEarlierRelease(nodeId, view) ? [] : logs)]);
 }
 
-/** Such a node does not report gaps, and its `ottla recover` has no `--log`. */
+/**
+ * Whether the node runs an earlier release of Ottla, whose `ottla recover` has no `--log` flag. We recognize such a release because its
+ * description of the log directory has no `gaps` field for any partition.
+ */
 function runsEarlierRelease(nodeId: number, { directories }: View): boolean {
   return directories.some((each) => each.nodeId === nodeId && each.partitions.every(({ gaps }) => gaps === undefined));
 }

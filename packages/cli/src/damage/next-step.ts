@@ -10,22 +10,40 @@ export interface Recopy {
 }
 
 export type Step =
-  /** These nodes are down. They may still have the records, or were stopped for `ottla recover`. */
+  /**
+   * The operator must start these nodes. They may have intact copies of the records, or the operator has stopped them for `ottla recover`.
+   */
   | { readonly kind: "start"; readonly nodeIds: readonly number[] }
-  /** A drain would delete this node's replica, and does not let a replica be added to the node again. */
+  /**
+   * The operator must cancel the drain of this node. The drain would delete the node's replica, and the repair cannot add a replica to a
+   * node that is being drained.
+   */
   | { readonly kind: "cancel-drain"; readonly nodeId: number }
   /** The replicas are still repairing each other. */
   | { readonly kind: "wait" }
-  /** One replica is repaired, and another takes over its records and its transactions' outcomes. */
+  /**
+   * The replica on `sourceId` is repaired, and has every record that the damaged replica on `nodeId` has. So the damaged replica can safely
+   * be replaced with a copy, which includes the outcomes of the transactions.
+   */
   | ({ readonly kind: "copy" } & Recopy)
-  /** No replica has the records. The operator restores them or gives them up, on this node. */
+  /**
+   * Every replica is damaged. On this node, the operator must restore the damaged file from a copy, or give up the damaged offsets, which
+   * means accepting that their records are lost.
+   */
   | { readonly kind: "decide"; readonly nodeId: number }
-  /** One replica is repaired, but copying it might delete records that the operator has given up only there. */
+  /**
+   * The replica on `sourceId` counts as repaired, but the operator may have given up offsets there whose records are still intact in the
+   * damaged replica on `nodeId`. Replacing the damaged replica with a copy would delete those records. So the operator must either accept
+   * that loss, or repeat `ottla recover` on `nodeId`.
+   */
   | ({ readonly kind: "repeat" } & Recopy)
-  /** Nothing is damaged, but a transaction is in doubt. */
+  /** No records are damaged, but the broker does not know whether this transaction was committed. The operator must give the outcome. */
   | { readonly kind: "resolve"; readonly firstOffset: number; readonly lastOffset: number };
 
-/** Across partitions, the steps come in this order, so that no node is stopped while a repair may need it. */
+/**
+ * When partitions need different steps, `ottla cluster status` shows the step that comes first in this list. "decide" and "repeat" can make
+ * the operator stop a node, so they come after the steps in which another partition may need that node for its repair.
+ */
 export const stepOrder: readonly Step["kind"][] = ["start", "cancel-drain", "wait", "copy", "decide", "repeat", "resolve"];
 
 /** @param draining the brokers that are being drained */
@@ -46,7 +64,7 @@ export function nextStep(partition: DamagedPartition, draining: readonly number[
   const repaired = logs.filter((log) => log.damaged.length === 0);
   const source = repaired.find(({ nodeId }) => nodeId === leader) ?? repaired[0];
   if (source === undefined) return { kind: "decide", nodeId: bestPlaceToDecide(firstDamaged, damaged).nodeId };
-  // A damaged leader goes first, because an added replica copies from the leader.
+  // If the leader is damaged, we replace its replica first. A new replica copies from the leader, and would otherwise copy the damage.
   const target = damaged.find(({ nodeId }) => nodeId === leader) ?? firstDamaged;
   const withoutNode = [source.nodeId, ...replicas.filter((nodeId) => nodeId !== source.nodeId && nodeId !== target.nodeId)];
   return { kind: hasAllRecordsOf(source, target) ? "copy" : "repeat", sourceId: source.nodeId, nodeId: target.nodeId, withoutNode };
@@ -57,14 +75,16 @@ function isCopying({ replicas, inSyncReplicas, leader, adding, removing }: Damag
 }
 
 function isComparingDamage({ replicas, logs }: DamagedPartition): boolean {
-  // A single replica has nobody to ask for the records, so its damage never gets the state "lost".
+  // A gap changes from "damaged" to "lost" once the broker has asked the other replicas for the records in vain. If the partition has only
+  // one replica, that change never happens, so we must not wait for it.
   return replicas.length > 1 && logs.some(({ gaps = [] }) => gaps.some(({ state }) => state === "damaged"));
 }
 
 /**
- * The replica that lacks the fewest offsets, and among those the one that still has the damaged files. The other replicas have truncated
- * their logs during the repair, so they have no file to restore, and have lost the snapshots that tell how transactions ended. The choice
- * does not depend on the leader, so it stays the same when the node is stopped and started.
+ * Chooses the replica on which the operator should run `ottla recover`: the replica with the fewest damaged offsets or, in a tie, with the
+ * most damaged files still on its disk. A replica without those files has truncated its log during the automatic repair, so it has no file
+ * to restore, and has lost the snapshots that tell how transactions ended. The choice does not depend on the leader, so it stays the same
+ * when the operator stops and starts the node.
  */
 function bestPlaceToDecide(first: ReplicaLog, logs: readonly ReplicaLog[]): ReplicaLog {
   const lacking = ({ damaged }: ReplicaLog): number => damaged.reduce((sum, { from, until }) => sum + until - from, 0);
@@ -72,7 +92,10 @@ function bestPlaceToDecide(first: ReplicaLog, logs: readonly ReplicaLog[]): Repl
   return logs.reduce((best, log) => ((lacking(log) - lacking(best) || files(best) - files(log)) < 0 ? log : best), first);
 }
 
-/** Whether every gap of `source` is a gap of `target` too. An older broker does not list the offsets that were given up. */
+/**
+ * Whether every offset that `source` lacks is missing in `target` too, so that replacing `target` loses no record. Returns false if
+ * `source` is on a broker of an earlier release, because such a broker does not report the offsets that the operator has given up.
+ */
 function hasAllRecordsOf(source: ReplicaLog, target: ReplicaLog): boolean {
   const targetGaps = target.gaps ?? target.damaged;
   const isGapInTarget = ({ from, until }: { from: number; until: number }): boolean =>

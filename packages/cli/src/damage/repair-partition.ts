@@ -15,9 +15,12 @@ const DELETION_TIMEOUT_MS = 5_000;
 type RepairAdmin = Pick<Admin, "describeCluster" | "describeTopics" | "describeLogDirs" | "reassignPartitions">;
 
 export interface Repair extends TopicPartition {
-  /** The replicas that the partition had before the repair. With them, a repeated command can finish one that was killed halfway. */
+  /**
+   * The replicas that the partition had before the repair. If the command is killed after it has removed a replica, the next run finds out
+   * from this list which replica to add again.
+   */
   readonly replicas: readonly number[];
-  /** Whether to replace a replica that may have records which were given up on the repaired one. */
+  /** Whether to replace a damaged replica even if it may hold intact records that the operator has given up on the repaired replica. */
   readonly acceptLoss: boolean;
   /** Bytes per second for each copy. */
   readonly rate?: number;
@@ -87,14 +90,18 @@ async function describe(
   return { state, draining: nodes.filter((node) => node.draining).map(({ nodeId }) => nodeId) };
 }
 
-/** Ignores Ctrl-C, because the cluster does not report a partition that stays with one replica fewer. */
+/**
+ * Removes the damaged replica and adds it again. This function ignores Ctrl-C: stopping between the two steps would leave the partition
+ * with one replica fewer, and `ottla cluster status` would not report that as a problem.
+ */
 async function replaceReplica(
   admin: RepairAdmin,
   repair: Repair,
   { topicId, logs }: DamagedPartition,
   { nodeId, withoutNode }: Recopy,
 ): Promise<void> {
-  // A replica that is still damaged must not be the preferred leader, because the node would then copy its gap.
+  // If the preferred leader is another damaged replica, we keep the repaired replica first in the list for now. Otherwise the damaged
+  // replica could become the leader, and the new replica would copy its log without the damaged records.
   const isPreferredDamaged = logs.some((log) => log.nodeId === repair.replicas[0] && log.nodeId !== nodeId && log.damaged.length > 0);
   const withNode = isPreferredDamaged ? [...withoutNode, nodeId] : repair.replicas;
   try {
@@ -110,7 +117,10 @@ async function replaceReplica(
   }
 }
 
-/** A broker that learns of its removal and its addition at the same time would keep its damaged log. */
+/**
+ * Waits until the broker has deleted the log of the removed replica. If we added the replica again sooner, the broker could learn of both
+ * reassignments at once, and would keep its damaged log.
+ */
 async function waitUntilDeleted(admin: RepairAdmin, nodeId: number, topicId: string, partition: number): Promise<void> {
   const signal = AbortSignal.timeout(DELETION_TIMEOUT_MS);
   try {

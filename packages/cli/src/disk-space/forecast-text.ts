@@ -8,10 +8,10 @@ const FURTHER_TRIMS_MAX = 3;
 const WHOLE_SEGMENTS = "A broker frees disk space only when it can delete a whole segment file";
 
 export interface Deletion {
-  /** Begins a sentence, such as "This trim". */
+  /** The words that name the deletion at the start of a printed sentence, such as "This trim". */
   readonly subject: string;
   readonly storage: TopicStorage;
-  /** Null if the user may not see them. */
+  /** Null if the user lacks the permission to read the topic's settings. */
   readonly settings: TopicSettings | null;
   readonly forecast: Forecast;
   /** Set if only this partition is concerned. */
@@ -51,7 +51,7 @@ export function furtherTrimLines({ storage, forecast, partition, connectionFlags
   const { furtherTrims } = forecast;
   if (furtherTrims.length === 0) return [];
   const keptBytes = sum(forecast.disks.map((disk) => disk.keptBytes));
-  // A trim of one partition is left out if it frees everything, because the last command does the same.
+  // We do not suggest a trim of one partition that frees all remaining bytes, because `trimAll`, which is printed last, does the same.
   const partial = furtherTrims.filter(({ before, moreBytes }) => before !== "end" || moreBytes < keptBytes).slice(0, FURTHER_TRIMS_MAX);
   return [
     `${WHOLE_SEGMENTS}. Each of these commands frees more${forecast.disks.length > 1 ? " (in total on all brokers; add --dry-run to see each broker)" : ""}:`,
@@ -73,7 +73,8 @@ function recordCount({ storage, settings, forecast }: Deletion): string {
   const records = sum(forecast.partitions.map((one) => one.records ?? 0));
   if (records === 0) return "no records";
   const total = sum(storage.partitions.map(({ offsets }) => (offsets === null ? 0 : offsets.end - offsets.start)));
-  // The offsets of a compacted topic have gaps.
+  // `records` counts offsets. Compaction leaves offsets without a record, so the count is only an upper limit if the topic may be
+  // compacted.
   if (settings === null || hasCleanupPolicy(settings, "compact")) return `at most ${counted(records, "record")}`;
   return records === total ? `all ${counted(total, "record")}` : `${formatCount(records)} of the ${counted(total, "record")}`;
 }

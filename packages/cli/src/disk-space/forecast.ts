@@ -65,8 +65,9 @@ export function forecastDeletion(storage: TopicStorage, beforeOf: (partition: St
 }
 
 /**
- * The offset up to which the leader's next retention check deletes. This is the rule of `startAfterRetention` in `@ottla/log`: whole
- * segments go, oldest first, and the active segment goes only because of its age.
+ * Predicts the offset before which the leader's next retention check deletes all records. This repeats the rule of `startAfterRetention` in
+ * `@ottla/log`: the leader deletes whole segments, oldest first. It deletes the active segment only for retention.ms, never for
+ * retention.bytes.
  */
 export function offsetAfterRetention({ leader, replicas, offsets }: StoredPartition, { ms, bytes }: RetentionLimits): number {
   const segments = replicas.find(({ nodeId }) => nodeId === leader)?.segments ?? [];
@@ -95,10 +96,12 @@ function furtherTrim(stored: StoredPartition, offset: number): FurtherTrim | nul
   const { partition, offsets, replicas } = stored;
   const nextEnds = replicas.flatMap(({ segments }) => segments.find(({ endOffset }) => endOffset > offset)?.endOffset ?? []);
   if (offsets === null || nextEnds.length === 0) return null;
-  // Each replica begins its segments by itself, so their ends may differ.
+  // Each replica rolls its segments independently, so their end offsets may differ. The highest offset frees a segment on every replica.
   const next = Math.max(...nextEnds);
   const segments = segmentsOf(stored);
-  // An active segment grows until the user runs the command, so only "end" is sure to reach its end.
+  // We suggest `--before end` instead of a number if the offset is above the high watermark, or if a segment to delete is still active.
+  // Producers may append to an active segment before the user runs the suggested command. A trim to the segment's present end offset would
+  // then leave records in the segment, and the broker could not delete the file.
   const needsEnd = next > offsets.end || segments.some(({ active, endOffset }) => active && nextEnds.includes(endOffset));
   const until = needsEnd ? Infinity : next;
   return {

@@ -64,7 +64,7 @@ async function retentionForecast(ottla: Ottla, target: Target, settings: TopicSe
   const [described] = await ottla.admin().describeTopics([target.topic], { signal });
   if (described === undefined) return [];
   const storage = await fetchTopicStorage(ottla, described, signal);
-  // The leader decides for all replicas, by its own segments.
+  // The leader applies retention to its own segments, and the followers adopt the result. So a forecast needs every leader's segments.
   if (storage.partitions.some(({ leader, replicas }) => !replicas.some(({ nodeId }) => nodeId === leader)))
     return [unknownLine(target, storage.unknown.join("; ") || "a partition has no leader")];
   const limits = { ms: Number(settings.get("retention.ms")), bytes: Number(settings.get("retention.bytes")) };
@@ -76,7 +76,7 @@ async function retentionForecast(ottla: Ottla, target: Target, settings: TopicSe
   const rule =
     "Retention keeps a segment until its newest record is older than retention.ms, or the later segments alone reach retention.bytes.";
   if (further.length === 0) return forecastLines(deletion);
-  // Commands that delete records are offered only to somebody who needs the space now.
+  // We print commands that delete records only if a broker's disk would stay full. Otherwise we suggest only a dry run.
   const dryRun = trimCommandLine(target.topic, null, "end", ["--dry-run", ...target.connectionFlags]);
   const advice = forecast.disks.some(staysFull) ? further : [`If you need the space now, this shows what a trim would free: ${dryRun}`];
   return [...forecastLines(deletion), rule, ...advice];

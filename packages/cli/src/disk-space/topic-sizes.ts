@@ -14,7 +14,7 @@ export interface TopicSize {
   readonly sizeIsComplete: boolean;
 }
 
-/** Adds their sizes to topics. A broker that does not tell them is left out, and `notes` says why. */
+/** Returns the topics with their sizes on disk. If a broker does not report sizes, its replicas are not counted, and `notes` says why. */
 export async function withSizes(
   ottla: Ottla,
   topics: readonly TopicDescription[],

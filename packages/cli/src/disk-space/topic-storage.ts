@@ -1,5 +1,5 @@
-// Collects what the brokers know about the files of one topic. Whatever they do not tell becomes a sentence in `unknown`, and never an
-// error, because a deletion must work without this information.
+// Collects what the brokers know about the files of one topic. If a broker does not provide its information, we put the reason into
+// `unknown` instead of throwing an error, because the user must still be able to delete records.
 import type { Ottla, TopicDescription } from "@ottla/client";
 import { describeSegments, isDenied } from "@ottla/client/internal";
 import { type pb, ProtocolError } from "@ottla/protocol";

@@ -76,8 +76,8 @@ export class StallNotice implements Disposable {
 }
 
 /**
- * Returns a sentence that names the brokers that do not respond, or else those whose disks are full. DescribeLogDirs serves as the probe, because it is sent to every live
- * broker.
+ * Returns a sentence that names the brokers that do not respond or, if all respond, the brokers whose disks are full. We probe with
+ * DescribeLogDirs, because the client sends that request to every live broker.
  */
 export async function describeUnresponsiveBrokers(
   admin: Pick<Admin, "describeCluster" | "describeConfigs" | "describeLogDirs">,

@@ -9,13 +9,13 @@ export interface Findings {
   /** The flags that choose the data directory and the logs. Every printed `ottla recover` repeats them. */
   readonly flags: readonly string[];
   readonly logs: ChosenLogs;
-  /** The damaged files. A replica that has only copied a gap from its leader has none. */
+  /** The paths of the damaged files. A follower has no such file if it lacks the records only because its leader lacked them too. */
   readonly files: readonly string[];
   /** The start of the paths to which the operator moves damaged files. It is outside the logs' directories, and differs for each run. */
   readonly keptFilePrefix: string;
   /** Whether the readable part of a damaged log has any transaction. */
   readonly hasTransactions: boolean;
-  /** Whether some damage has not been compared with other replicas yet. */
+  /** Whether other replicas may still supply some of the damaged records, because this node has not asked them yet. */
   readonly mayBeRepaired: boolean;
   readonly transactions: readonly TransactionAtGap[];
 }
