@@ -5,7 +5,10 @@ import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 const VOTERS = [1, 2, 3];
 
-/** Lists the events as the command does, and returns what the checks for an outage have found meanwhile. */
+/**
+ * Calls `describeEvents` inside `guardAgainstOutage`, the way the CLI runs its read-only commands. Returns whether the call failed, how
+ * long it took, and the causes of a controller outage that the guard reported during the call.
+ */
 async function guardedEvents(nodes: SimulatedNodes, ottla: Ottla): Promise<{ hasFailed: boolean; causes: string[]; tookMs: number }> {
   const causes = new Set<string>();
   const onChecked = (outage: ControllerOutage | null): void => void (outage && causes.add(outage.cause));

@@ -5,7 +5,8 @@ const group = "billing";
 
 test("a member under Kafka's consumer protocol renews the offset of a quiet partition in a short job", async () => {
   await using kafka = await ImitatedKafka.start("kafka-4");
-  // The imitation of Kafka 4 still tells the client that it is Ottla, where a member's offsets need no renewal.
+  // The imitated Kafka 4 still identifies itself as Ottla. A group member does not renew (commit again) its offsets on Ottla, so the test
+  // makes the client believe that it talks to Kafka.
   vi.spyOn(kafka.client.context.cluster, "isOttla", "get").mockReturnValue(false);
   const topic = await kafka.createTopic();
   const { ottla } = kafka.cluster;
@@ -31,7 +32,7 @@ test("runExactlyOnce with assign repeats its commit if the renewal of a process 
   const running = successor.runExactlyOnce({ eachRecord() {} });
   await expect.poll(async () => (await successor.lag()).total).toBe(0);
   await expect.poll(offsets).toEqual([1]);
-  // For Kafka, this is what the fenced process's renewal looks like.
+  // This commit stands in for a late renewal by the fenced process, which Kafka sees as an ordinary commit of the old offset.
   await commitStartOffset();
   await Promise.all([successor.close(), running]);
   expect(await offsets()).toEqual([1]);
@@ -51,7 +52,7 @@ test.each(["kafka-3.9", "kafka-4"] as const)(
       return offsets[0]!;
     };
     const before = await stored();
-    // Only a commit in a transaction can succeed.
+    // The broker rejects plain OffsetCommit requests, so the consumer can renew the offset only in a transaction.
     kafka.inject("OffsetCommit", { kind: "error", error: "GROUP_AUTHORIZATION_FAILED" }, 100);
     await kafka.client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
     await expect.poll(async () => (await stored()).commitTimeMs).toBeGreaterThan(before.commitTimeMs);

@@ -284,7 +284,8 @@ test.each([
   busy.setLink({ delayMs, bytesPerSecond: 10_000 });
   await cluster.clock.advance(20_000);
   cluster[how](3);
-  // This worker finds the new leader first, and would get the job.
+  // The worker "new" reaches the new leader before "busy" does. It would get the job if the leader did not wait for "busy" to reclaim its
+  // lock.
   await cluster.clock.advance(2_500);
   await cluster.startWorker("new", { concurrency: 1 });
   await cluster.clock.advance(70_000);

@@ -55,7 +55,8 @@ test.for(["gives up the offsets", "restores the file"])(
     };
     const statusWith = async (text: RegExp): Promise<string> => {
       let status = "";
-      // Only the status gets the variable, so the printed commands must name the cluster themselves.
+      // Only `ottla cluster status` runs with OTTLA_BOOTSTRAP set, so the commands that it prints must name the cluster's address
+      // themselves.
       const env = { OTTLA_BOOTSTRAP: cluster.bootstrap.join() };
       await expect.poll(async () => (status = (await ottla(["cluster", "status"], { env })).stdout), { timeout: 60_000 }).toMatch(text);
       return status;
@@ -92,7 +93,7 @@ test.for(["gives up the offsets", "restores the file"])(
     expect((await paste("ottla partition list --bootstrap HOST:PORT")).stdout).toMatch(/^orders( +\d+){3} +\d,\d,\d /m);
     expect((await paste(repair)).stdout).toContain(` ${/--replicas '?([\d,]+)/.exec(repair)![1]} `);
     await statusWith(/^Healthy/);
-    // A repair that is killed after it has removed a replica leaves this state.
+    // Reduce the partition to one replica, to imitate a repair command that was killed after it had removed a replica.
     await paste(`ottla partition reassign orders 0 --to ${nodeId} --wait --bootstrap HOST:PORT`);
     expect((await paste(repair)).stdout).toMatch(/ \d,\d,\d +\d,\d,\d/);
     for (const replicas of ["1,2,3", "2,3,1", "3,1,2"]) {

@@ -71,7 +71,10 @@ export class Compose implements AsyncDisposable {
     await run("docker", ["start", await container(node)]);
   }
 
-  /** The engine fails when a process waits for the disk or a health check has just begun one; then it is asked again. */
+  /**
+   * Pauses the container of a node. `docker pause` fails if a process in the container waits for the disk, or if a health check has just
+   * started a process. This method then retries.
+   */
   async pause(node: number): Promise<void> {
     const id = await container(node);
     for (let attempt = 1; ; attempt++) {

@@ -47,7 +47,7 @@ test.skipIf(browserPath === null)(
     await using browsing = await Browsing.start();
     const page = await browsing.open(shown.url);
     await page.getByRole("columnheader", { name: "Leaders" }).waitFor();
-    // A single node cannot lose its controller and still respond.
+    // The test fakes the health response, because a cluster of one node cannot lose its controller and still respond.
     const controllerOutage = { explanation: "Nodes 2, 3 are down.", nextSteps: ["Start nodes 2, 3."] };
     const result = { ...(await ottla.admin().describeHealth()), controllerOutage };
     await page.route("**/api/admin/describeHealth", (route) => route.fulfill({ json: { result } }));

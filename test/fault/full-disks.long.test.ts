@@ -64,7 +64,8 @@ test.skipIf(typeof disks === "string")(
     };
     await expect.poll(hasReserves).toBe(true);
 
-    // What nodes free of their reserves while they run, the filling would take too: it could take all of it.
+    // Kill the nodes before filling the disks. A running node frees space from its reserve file when the disk is full, and `fill` would use
+    // up that space too, possibly the whole reserve.
     for (const nodeId of nodeIds) await cluster.killNode(nodeId);
     for (const disk of disks) await fill(disk);
     await Promise.all(nodeIds.map((nodeId) => cluster.startNode(nodeId)));

@@ -8,7 +8,7 @@ import { startRegistry } from "./registry.ts";
 import { publishAs } from "./two-versions.ts";
 import { installTools, root, run } from "./tools.ts";
 
-/** They differ in the major version, because npm upgrades the client by itself if the project's range allows the new version. */
+/** The two versions have different majors, because npm upgrades the client by itself if the project's range allows the new version. */
 const [OLD, NEW] = ["90.0.0", "91.0.0"];
 const USERS_OF_INTERNALS = ["sql", "schemas", "streams"];
 const cleanups: (() => PromiseLike<void>)[] = [];
@@ -32,7 +32,10 @@ afterAll(async () => {
   for (const cleanup of cleanups) await cleanup();
 });
 
-/** Prints the first sentence of the error that each package throws when it loads, or that it has loaded the project's client. */
+/**
+ * A script that loads each package, and prints "loaded" or the first sentence of the error. It also prints "a second client" if the package
+ * resolves another copy of @ottla/client than the project does.
+ */
 const LOAD_EACH = `
 const { createRequire } = require("node:module");
 for (const name of ${JSON.stringify(USERS_OF_INTERNALS.map((name) => `@ottla/${name}`))}) {
@@ -45,7 +48,10 @@ for (const name of ${JSON.stringify(USERS_OF_INTERNALS.map((name) => `@ottla/${n
   }
 }`;
 
-/** Gives sql a client that the project has installed under another name, and prints all warnings and the first sentence of each error. */
+/**
+ * A script that passes @ottla/sql a client from a copy of @ottla/client that the project has installed under another name. The script
+ * prints all warnings and the first sentence of each error.
+ */
 const PASS_OTHER_CLIENT = `
 process.on("warning", (warning) => console.log(warning.message));
 const { createOutbox, fromPGlite } = require("@ottla/sql");

@@ -1,4 +1,5 @@
-// npm rejects a version with the same words if it was unpublished, and if it was published a moment ago and is not listed yet.
+// npm rejects a publish with the same error message in two cases: the version was unpublished earlier, or the version was published a
+// moment ago and the registry does not list it yet.
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

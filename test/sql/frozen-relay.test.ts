@@ -33,7 +33,8 @@ test(
       return w.run(outbox.run({ signal: stop.signal }));
     };
     await relayFor(1_000);
-    // An idle member wins the election, so the relays take over without it. Otherwise the frozen relay may be stopped by losing its partition.
+    // The relays elect their leader through a consumer group. This idle member keeps the group's only partition, so each relay has to take
+    // over without being elected. Otherwise the loss of that partition could stop the frozen relay.
     const name = `ottla-outbox-${String(await w.column("select name from ottla_relay"))}`;
     const idle = w.ottla.consumer({ group: name, topics: [name], autoCommit: false });
     void idle.run({ eachRecord() {} });
@@ -45,7 +46,7 @@ test(
 
     await relayFor(120_000);
     expect(await w.values()).toEqual(["a"]);
-    // After an hour, a producer checks its id before the next transaction, which then succeeds.
+    // After an idle hour, a producer checks its producer id before its next transaction, so that transaction succeeds.
     await w.clock.advance(3_600_000);
     expect(await w.run(w.ottla.admin().listTransactions())).toEqual([]);
 

@@ -24,7 +24,7 @@ function problemsOf(controller: Controller): string[] {
   if (controller.inspect() === null) return ["the controller is rebuilding its state, or shutting down"];
   const { clusterId, leader, waitingFor } = controller.status;
   if (waitingFor.length > 0) return [...waitingFor];
-  // A restarted controller may learn its cluster's id only from a leader, so this does not mean that its directory is empty.
+  // A missing cluster id does not mean that the data directory is empty: a restarted controller may learn the id only from a leader.
   if (clusterId === null)
     return [
       leader === -1

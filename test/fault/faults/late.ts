@@ -14,7 +14,7 @@ function detourOf({ rig, victim, random }: Scene, leastMs: number, latestMs: num
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-/** Between nodes everything arrives, but late, or on a connection that one end has closed. */
+/** Faults that lose no message between nodes. The messages arrive late, or on a connection that one of the two nodes has closed. */
 export const lateFaults: readonly Fault[] = [
   {
     name: "delay",

@@ -130,7 +130,7 @@ function overtaken(sent: readonly SentJob[], runs: ReadonlyMap<string, readonly 
   const last = new Map<string, { readonly job: SentJob; readonly endMs: number }>();
   for (const job of sent.filter(({ job }) => kindOf(job) !== "later").sort((one, other) => one.offset - other.offset)) {
     const ofJob = runs.get(placeOf({ group, ...job })) ?? [];
-    // A job whose workers were killed too often is dead without another run.
+    // A job may have no recorded run: if its workers were killed too often, it has reached the delivery limit and is not delivered again.
     if (ofJob.length === 0) continue;
     const beginMs = Math.min(...ofJob.map(({ begunMs }) => begunMs));
     const ends = ofJob.map(({ doneMs, failedMs, attempt }) => (attempt >= ATTEMPTS ? Math.min(doneMs, failedMs) : doneMs));

@@ -127,7 +127,7 @@ async function locksOtherMappings(url: string, ottla: Ottla): Promise<void> {
 }
 
 async function removesWithoutUpdatePrivilege(url: string, ottla: Ottla): Promise<void> {
-  // MySQL lets such a user lock rows.
+  // Only Postgres needs this check, because MySQL lets a user without the UPDATE privilege lock rows.
   if (!isPostgres(url)) return;
   await using shop = await mikroOrmShop(url, ottla);
   const role = `${new URL(url).pathname.slice(1)}_remover`;

@@ -236,7 +236,10 @@ async function losesDeadlock(application: Application): Promise<void> {
   assert.deepEqual([calls, await count("accounts")], [4, 3]);
 }
 
-/** A write is waiting on the connection when a deadlock ends the transaction. If it were committed, the retry would double it. */
+/**
+ * A write is queued on the connection when a deadlock ends the transaction. That write must not be committed, because the consumer retries
+ * the record and would then store the row twice.
+ */
 async function writesBehindDeadlock(application: Application): Promise<void> {
   const { consume, query, count } = application;
   let calls = 0;
@@ -247,7 +250,7 @@ async function writesBehindDeadlock(application: Application): Promise<void> {
   assert.deepEqual([calls, await count("accounts")], [4, 3]);
 }
 
-/** The callback catches the error of a deadlock and writes on. The record is retried, and its write is stored once. */
+/** The callback catches a deadlock error and continues to write. The consumer must retry the record, and store its row only once. */
 async function swallowsDeadlock(application: Application): Promise<void> {
   const { consume, query, count } = application;
   let calls = 0;
@@ -258,7 +261,10 @@ async function swallowsDeadlock(application: Application): Promise<void> {
   assert.equal(await count("accounts"), 3);
 }
 
-/** A query runs far beyond our timeout. Prisma's own timeout must not return the connection before its session is restored. */
+/**
+ * A query takes 4 s in a transaction to which Ottla gives a timeout of 300 ms. Prisma has a transaction timeout of its own, which must not
+ * return the connection to the pool before Ottla has restored the settings of the database session.
+ */
 async function outlastsPrismasTimeout({ driver, database, query, ottla }: Application): Promise<void> {
   if (!driver.endsWith("prisma")) return;
   const { executor } = database;

@@ -195,7 +195,7 @@ test("a denied AlterPartitionReassignments request gets the error for each parti
 test("AddPartitionsToTxn 5, which @platformatic/kafka sends, needs the producer's permissions and none on the cluster", async () => {
   const rig = await guarded();
   const add = async (): Promise<number | undefined> => {
-    // The topic has no such partition, so an authorized request ends without the controllers.
+    // The topic has no partition 99, so the broker rejects even an authorized request by itself, without asking the controllers.
     const topics = [{ name: "orders", partitions: [99] }];
     const transactions = [{ transactionalId: "tx", producerId: 7, producerEpoch: 0, verifyOnly: false, topics }];
     const { resultsByTransaction } = await rig.kafkaClient.ask(kafka.apis.addPartitionsToTxn, 5, { transactions });

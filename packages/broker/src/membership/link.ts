@@ -232,7 +232,10 @@ export class ControllerLink {
     }
   }
 
-  /** Warns once when the controllers have had no leader for longer than an election takes. A starting node logs its own reasons. */
+  /**
+   * Warns once when the controllers have had no leader for longer than an election takes. A broker that has not registered yet does not
+   * warn here, because a starting node logs separately what it is waiting for.
+   */
   #logIfLeaderIsOverdue(): void {
     if (this.#hasLoggedNoLeader || this.brokerEpoch === null || !this.contact.lost) return;
     this.#hasLoggedNoLeader = true;

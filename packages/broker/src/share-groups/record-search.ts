@@ -97,7 +97,8 @@ export class RecordSearch {
       requireOpen();
       this.#takeDueBacklog(() => this.#isFull);
       const { availableCount, firstUnseenOffset } = this.#deliveries;
-      // Warn even if records are available, because records that no worker can read become available again and again.
+      // The limit of unfinished records stops the scan. The broker warns of that even if some records are available for delivery: records
+      // that no worker can read are released and become available again and again, so the group may still be blocked.
       if (this.#isFull) return this.#warnOfLimit();
       if (availableCount === 0 && this.#source.isolation === "read_committed")
         this.#source.partition.leader?.requireBeforeInDoubt(firstUnseenOffset);

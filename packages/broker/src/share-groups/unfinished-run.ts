@@ -5,7 +5,7 @@
 export interface UnfinishedRun {
   readonly offset: number;
   readonly length: number;
-  /** Their delivery count, and whether they are dead: see {@link encodeDeliveries}. */
+  /** The delivery count of the run's records, and whether those records are dead: see {@link encodeDeliveries}. */
   readonly deliveries: number;
   /** The earliest time of delivery, on the wall clock; 0 if there is none. `SHARE_BACKLOG_MARK_MS` instead marks a run of the `Backlog`. */
   readonly notBeforeMs: number;

@@ -4,7 +4,10 @@ const FETCH_MIN_BYTES = 64 << 10;
 const GROWTH_MAX = 4;
 /** A response should leave the process within this time, because it holds memory until then. */
 const WRITE_TARGET_MS = 2500;
-/** The client should be back with its next fetch within this time. That is far below the 30 s after which Kafka's clients time out. */
+/**
+ * The broker sizes a response so that the client's next fetch should arrive within this time. That is far below the 30 s after which
+ * Kafka's clients time out.
+ */
 const RETURN_TARGET_MS = 5000;
 
 interface MeasuredResponse {

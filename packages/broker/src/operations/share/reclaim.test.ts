@@ -51,7 +51,8 @@ test("a member gets back the lock of a record that is stored as the backlog of a
 
 test("a member gets its lock back although the new leader's first write was stored and then timed out", async () => {
   const { controller, topicId, host, client, kafkaClient } = await kafkaRig({ batches: 3 });
-  // The stored progress ends below the start of the log, so the new leader writes as soon as it has loaded it.
+  // Deleting a record moves the log start past the group's stored progress. The new leader therefore writes updated progress to the
+  // controllers as soon as it has loaded the stored progress.
   const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 1 }] }];
   await kafkaClient.ask(kafka.apis.deleteRecords, 1, { topics, timeoutMs: 1000 });
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };

@@ -4,7 +4,10 @@ import type { Leader } from "../leader/leader.ts";
 import { logNotWritable } from "../errors.ts";
 import { isMirror } from "../mirror.ts";
 
-/** A smaller active segment is not closed for a partial deletion, so that frequent deletions do not create a file each. */
+/**
+ * A deletion of only some records of the active segment rolls that segment only if it has at least this size. Otherwise frequent
+ * DeleteRecords requests would each create a new segment file.
+ */
 const WORTH_CLOSING_BYTES = 1 << 20;
 
 /**
