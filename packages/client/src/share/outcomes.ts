@@ -3,6 +3,7 @@ import { pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { errorOfResponse } from "../response-error.ts";
 import { type HeldRecordId, partitionKey } from "./held-record.ts";
+import { UnnamedReleases } from "./unnamed-releases.ts";
 
 /** How long one ShareAcknowledge request may wait while no bytes move. */
 const TIMEOUT_MS = 10_000;
@@ -36,6 +37,7 @@ interface PendingAck {
  * meanwhile go into the next.
  */
 export class Acknowledger {
+  readonly unnamedReleases = new UnnamedReleases();
   readonly #cluster: Cluster;
   readonly #group: string;
   readonly #memberId: string;
@@ -43,8 +45,6 @@ export class Acknowledger {
   readonly #waiting = new Map<number, PendingAck[]>();
   /** The running send loops, by broker id. */
   readonly #sending = new Map<number, Promise<void>>();
-  /** By broker id, the newest release that names no lock id. */
-  readonly #unnamedReleases = new Map<number, Promise<unknown>>();
   /** By broker id, the retriable error of the last request, if it had one. */
   readonly #lastErrors = new Map<number, ProtocolError>();
   /** No request is retried after this time, because the consumer is closing. */
@@ -67,22 +67,13 @@ export class Acknowledger {
       getOrCreate(this.#waiting, node, () => []).push({ held, node, outcome, untilMs, settle });
       if (!this.#sending.has(node)) this.#sending.set(node, this.#send(node));
     });
-    if (outcome.kind === pb.ShareOutcome_Kind.RELEASE && outcome.lockId === undefined) this.#unnamedReleases.set(node, settled);
+    if (isUnnamedRelease(outcome)) this.unnamedReleases.add(node, settled);
     return settled;
   }
 
   /** Why the acknowledgements for the broker are being retried, if they are. */
   lastError(node: number): ProtocolError | undefined {
     return this.#lastErrors.get(node);
-  }
-
-  /**
-   * Returns the promise of the latest release without a lock id, which the caller must await before it fetches from this broker. An older
-   * broker gives its locks no ids, so a late release would unlock a record that the fetch has acquired again. Returns undefined for a
-   * broker that has always given ids.
-   */
-  unnamedReleases(node: number): Promise<unknown> | undefined {
-    return this.#unnamedReleases.get(node);
   }
 
   /**
@@ -132,6 +123,7 @@ export class Acknowledger {
       } catch (error) {
         const why = error instanceof ProtocolError ? error : new ProtocolError("UNKNOWN_SERVER_ERROR", messageOf(error));
         if (why.retriable) this.#lastErrors.set(node, why);
+        if (remaining.some(({ outcome }) => isUnnamedRelease(outcome))) this.unnamedReleases.onRequestFailed(node);
         const toRetry: PendingAck[] = [];
         for (const one of remaining) {
           if (why.retriable && this.#isWorthRetrying(one)) toRetry.push(one);
@@ -186,6 +178,10 @@ export class Acknowledger {
       { node, ...untilSilentFor(leaves ? RETRY_MS * 10 : TIMEOUT_MS), once: true },
     );
   }
+}
+
+function isUnnamedRelease({ kind, lockId }: Outcome): boolean {
+  return kind === pb.ShareOutcome_Kind.RELEASE && lockId === undefined;
 }
 
 function isRenewal({ outcome }: PendingAck): boolean {

@@ -107,6 +107,7 @@ export class ShareRun {
       freeCapacity: () => this.#room(),
       onFetch: () => this.#beforeFetch(),
       onRecords: (records, lockMs, epoch) => this.#received(records, lockMs, epoch),
+      release: (held) => void this.#release(held),
     });
   }
 
