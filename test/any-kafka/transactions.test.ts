@@ -169,3 +169,42 @@ test.concurrent.for(["commit", "send"])("a producer continues after a timeout th
   await vi.waitFor(() => commit(producer, topic, "next"), { timeout: 30_000 });
   await expectValues(topic, ["next", "plain"]);
 });
+
+test("a fenced process that was about to renew its offset does not undo the commit of its successor", async () => {
+  const topic = await createTopic("renewal", 1);
+  const [group, transactionalId] = [uniqueName("group"), uniqueName("txn")];
+  await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+  const takeOver = async (client: Ottla) => {
+    const producer = client.producer({ transactionalId });
+    const consumer = client.consumer({ assign: [topic], group, autoCommit: false });
+    await producer.transaction((tx) => tx.commitOffsets(consumer, []));
+    return { producer, consumer };
+  };
+  await using oldClient = new Ottla({ bootstrap, protocol: "kafka", logger: false });
+  const old = await takeOver(oldClient);
+  await old.consumer.lag();
+  const { cluster } = oldClient.context;
+  const call = cluster.call.bind(cluster);
+  let thaw: (() => void) | undefined;
+  // The old process freezes when its renewal has fetched the offset.
+  vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
+    const answer = await call(name, request, limits);
+    if (name === "fetchOffsets" && thaw === undefined) await new Promise<void>((resolve) => (thaw = resolve));
+    return answer;
+  });
+  const running = old.consumer.run({ eachRecord() {} });
+  await expect.poll(() => thaw).toBeDefined();
+
+  await ottla.producer().send(topic, { value: "a" });
+  const { producer, consumer } = await takeOver(ottla);
+  await consumer[Symbol.asyncIterator]().next();
+  await producer.transaction((tx) => tx.commitOffsets(consumer));
+  await Promise.all([consumer.close(), producer.close()]);
+  const offsets = () => ottla.admin().fetchGroupOffsets(group);
+  await expect.poll(offsets).toMatchObject([{ offset: 1 }]);
+
+  thaw?.();
+  await expect(commit(old.producer, topic, "late")).rejects.toMatchObject({ error: "PRODUCER_FENCED" });
+  await Promise.all([old.consumer.close(), running]);
+  expect(await offsets()).toMatchObject([{ offset: 1 }]);
+});

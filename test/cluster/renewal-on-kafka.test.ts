@@ -38,28 +38,6 @@ test("runExactlyOnce with assign repeats its commit if the renewal of a process 
   expect(await offsets()).toEqual([1]);
 });
 
-test.each(["kafka-3.9", "kafka-4"] as const)(
-  "on %s, runExactlyOnce renews a quiet partition's offset in a transaction, so that a late renewal cannot undo a commit",
-  async (imitate) => {
-    await using kafka = await ImitatedKafka.start(imitate);
-    const { cluster } = kafka.client.context;
-    vi.spyOn(cluster, "isOttla", "get").mockReturnValue(false);
-    const topic = await kafka.createTopic();
-    const { ottla } = kafka.cluster;
-    await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0, metadata: "kept" }]);
-    const stored = async () => {
-      const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
-      return offsets[0]!;
-    };
-    const before = await stored();
-    // The broker rejects plain OffsetCommit requests, so the consumer can renew the offset only in a transaction.
-    kafka.inject("OffsetCommit", { kind: "error", error: "GROUP_AUTHORIZATION_FAILED" }, 100);
-    await kafka.client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
-    await expect.poll(async () => (await stored()).commitTimeMs).toBeGreaterThan(before.commitTimeMs);
-    expect(await stored()).toMatchObject({ offset: 0, metadata: "kept" });
-  },
-);
-
 test("a consumer that commits in its own transactions logs an error if a renewal has got no response", async () => {
   await using kafka = await ImitatedKafka.start("kafka-3.9");
   const topic = await kafka.createTopic();
@@ -77,3 +55,70 @@ test("a consumer that commits in its own transactions logs an error if a renewal
   await Promise.all([consumer.close(), running]);
   expect(logged.mock.calls.map(([, text]) => text)).toEqual([expect.stringContaining("a renewal of the offsets")]);
 });
+
+test.each([
+  { first: "tx.commitOffsets(consumer, [])", imitate: "kafka-3.9", isLogged: false },
+  { first: "an empty transaction", imitate: "kafka-3.9", isLogged: true },
+  { first: "an empty transaction", imitate: "kafka-4", isLogged: false }, // this imitation still identifies itself as Ottla
+  { first: "no transaction", imitate: "kafka-3.9", isLogged: false },
+] as const)(
+  "on $imitate, a consumer that reads after $first warns of its unfenced renewals: $isLogged",
+  async ({ first, imitate, isLogged }) => {
+    await using kafka = await ImitatedKafka.start(imitate);
+    const topic = await kafka.createTopic();
+    await kafka.client.producer().send(topic, { value: "a" });
+    const logged = vi.spyOn(kafka.client.context.cluster, "warnOnce");
+    const consumer = kafka.client.consumer({ assign: [topic], group, offsetReset: "earliest", autoCommit: false, until: "end" });
+    await using producer = kafka.client.producer({ transactionalId: "by-hand" });
+    if (first !== "no transaction")
+      await producer.transaction((tx) => (first === "an empty transaction" ? null : tx.commitOffsets(consumer, [])));
+    await consumer.run({ eachRecord: () => producer.transaction((tx) => tx.commitOffsets(consumer)) });
+    await expect.poll(() => kafka.cluster.ottla.admin().fetchGroupOffsets(group)).toMatchObject([{ offset: 1 }]);
+    expect(logged.mock.calls.map(([, text]) => text)).toEqual(isLogged ? [expect.stringContaining("began to read before")] : []);
+  },
+);
+
+test.each(["kafka-3.9", "kafka-4"] as const)(
+  "on %s, runExactlyOnce renews a quiet partition's offset in a transaction",
+  async (imitate) => {
+    await using kafka = await ImitatedKafka.start(imitate);
+    const topic = await kafka.createTopic();
+    const { ottla } = kafka.cluster;
+    await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0, metadata: "kept" }]);
+    const stored = async () => {
+      const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
+      return offsets[0]!;
+    };
+    const before = await stored();
+    // The broker rejects plain OffsetCommit requests, so the consumer can renew the offset only in a transaction.
+    kafka.inject("OffsetCommit", { kind: "error", error: "GROUP_AUTHORIZATION_FAILED" }, 100);
+    await kafka.client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
+    await expect.poll(async () => (await stored()).commitTimeMs).toBeGreaterThan(before.commitTimeMs);
+    expect(await stored()).toMatchObject({ offset: 0, metadata: "kept" });
+  },
+);
+
+test.each(["grpc", "kafka"] as const)(
+  "over %s, Ottla ignores a renewal in a transaction if the offset was reset meanwhile",
+  async (protocol) => {
+    await using kafka = await ImitatedKafka.start("kafka-4");
+    const topic = await kafka.createTopic();
+    const admin = kafka.cluster.ottla.admin();
+    await kafka.client.producer().send(topic, { value: "a" });
+    await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 1 }]);
+    const client = protocol === "kafka" ? kafka.client : kafka.cluster.ottla;
+    const consumer = client.consumer({ assign: [topic], group, until: "end" });
+    await consumer.lag();
+    const { cluster } = client.context;
+    const call = cluster.call.bind(cluster);
+    const spy = vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
+      const answer = await call(name, request, limits);
+      if (name !== "fetchOffsets") return answer;
+      spy.mockRestore();
+      await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+      return answer;
+    });
+    await consumer.runExactlyOnce({ eachRecord() {} });
+    expect(await admin.fetchGroupOffsets(group)).toMatchObject([{ offset: 0 }]);
+  },
+);

@@ -265,7 +265,7 @@ export class StandInController {
           },
         };
       case "fetchOffsets":
-        return { case: "fetchOffsets", value: { offsets: this.#committed(command.value) } };
+        return { case: "fetchOffsets", value: { offsets: this.#committed(command.value), knowsRenewals: true } };
       case "commitTopicOffsets":
         return { case: "commitTopicOffsets", value: { refused: [], lease: 0, isStale: false } };
       case "consumerHeartbeat": {

@@ -4,6 +4,7 @@ import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, GroupError, type Failure } from "../errors.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../records.ts";
 import type { LateCommits } from "./group/classic/late-commits.ts";
+import type { TransactionRunner } from "../producer/api.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { OffsetRenewal, type StoredOffset } from "./offset-renewal.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
@@ -88,6 +89,7 @@ export class Commits {
       partitions: () => this.#partitionsThatCanExpire(),
       fetch: (partitions, limits) => this.#fetch(partitions, limits),
       commit: (offsets, kind, limits) => this.#commitOnce(offsets, kind, limits),
+      renewWithin: (transaction, offsets) => this.#renewWithin(transaction, offsets),
       staleRenewals: this.#staleRenewals,
     });
   }
@@ -112,15 +114,32 @@ export class Commits {
 
   /** Makes a single attempt, because the group may have other offsets by the time of a second one. */
   async #commitOnce(stored: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits): Promise<void> {
-    const offsets = stored.map(([partition, { offset, leaderEpoch, metadata }]) =>
-      toOffsetCommit({ partition, offset, leaderEpoch, metadata }),
-    );
+    const offsets = toUnchangedCommits(stored);
     const member = this.#committer?.identity();
     const renewal = kind === "renewal" ? {} : undefined;
     const value = { group: this.#group, retentionMs: this.retentionMs, offsets, member, transaction: undefined, renewal };
-    const answer = await this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { ...limits, once: true });
-    const refused = answer.offsets.find(({ errorCode }) => errorCode !== 0);
-    if (refused !== undefined) throw new ProtocolError(errorName(refused.errorCode), refused.errorMessage, { notAppended: true });
+    throwIfRefused(await this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { ...limits, once: true }));
+  }
+
+  async #renewWithin(transaction: OffsetTransaction, stored: readonly StoredOffset[]): Promise<void> {
+    if (transaction.followsExpiry && this.#committer === null) await this.#requireNoSuccessor();
+    const nextCommit = () => {
+      // A member retries in its next epoch, in which the partition may have had another owner.
+      const offsets = stored.map(([partition, { offset }]) => ({ partition, offset }));
+      if (offsets.some(({ partition }) => this.#released.has(partition))) throw this.#releasedError(offsets);
+      return { group: this.#group, retentionMs: this.retentionMs, offsets: toUnchangedCommits(stored), renewal: {} };
+    };
+    throwIfRefused(await this.#commit(nextCommit, {}, transaction));
+  }
+
+  /** Called by `tx.commitOffsets(consumer)`, even if there is nothing to commit. */
+  onUsedWith(producer: TransactionRunner): void {
+    if (this.#committer === null && this.#staleRenewals.arePossible && this.renewal.hasReadWithout(producer))
+      this.#cluster.warnOnce(
+        { group: this.#group },
+        `a consumer of group "${this.#group}" began to read before its first tx.commitOffsets(consumer). Until that call, fencing does not stop it from renewing its offsets, which on this cluster can undo a commit of a process that takes over, so that records are processed twice. Before you read, run producer.transaction((tx) => tx.commitOffsets(consumer, []))`,
+      );
+    this.renewal.useProducer(producer, { mayOutlast: true });
   }
 
   /**
@@ -129,7 +148,7 @@ export class Commits {
    */
   onReaderBegun(): void {
     this.metadataOf = null;
-    this.renewal.renewInTransaction = null;
+    this.renewal.onReaderBegun();
   }
 
   get group(): string {
@@ -175,7 +194,7 @@ export class Commits {
     const withEpochs = offsets.map(withEpoch);
     if (transaction.followsExpiry && this.#committer === null) await this.#requireNoSuccessor();
     await this.#store(withEpochs, {}, transaction);
-    if (!this.#cluster.isOttla) this.#watchForStaleRenewals(offsets);
+    if (this.#staleRenewals.arePossible) this.#watchForStaleRenewals(offsets);
     for (const { partition, offset } of offsets) partition.inTransaction = { offset, beganAt: transaction.beganAt };
     if (this.#committer === null) this.#offsetsIn(transaction).add(withEpochs);
     return () => {
@@ -183,12 +202,12 @@ export class Commits {
     };
   }
 
-  /** Watches for renewals that may undo this commit (see {@link StaleRenewals}). Only Kafka needs that: Ottla ignores outdated renewals. */
+  /** Watches for renewals that may undo this commit (see {@link StaleRenewals}). */
   #watchForStaleRenewals(offsets: readonly OffsetToStore[]): void {
     if (offsets.some(({ partition }) => this.#staleRenewals.hasUnanswered(partition)))
       this.#cluster.warnOnce(
         { group: this.#group },
-        `a renewal of the offsets of group "${this.#group}" got no response. If it still arrives, Kafka moves the offsets back. They are then committed again, but if this process ends first, records are processed twice. To rule that out, use runExactlyOnce`,
+        `a renewal of the offsets of group "${this.#group}" got no response. If it still arrives, it moves the offsets back. They are then committed again, but if this process ends first, records are processed twice. To rule that out, run producer.transaction((tx) => tx.commitOffsets(consumer, [])) before you read`,
       );
     // Only a consumer with `assign` is at risk from the process that it has replaced. A group rejects the renewals of a replaced member.
     if (this.#committer === null) for (const { partition } of offsets) this.#staleRenewals.onPossibleTakeover(partition);
@@ -325,6 +344,7 @@ export class Commits {
       },
       limits,
     );
+    this.#staleRenewals.arePossible ||= !answer.knowsRenewals;
     const byKey = new Map(partitions.map((partition) => [keyOf(partition.topic.id, partition.partition), partition]));
     const found = new Map<Partition, pb.FetchedOffset>();
     for (const fetched of answer.offsets) {
@@ -460,6 +480,15 @@ function withEpoch({ partition, offset, metadata = "" }: OffsetToStore): OffsetW
 
 function toOffsetCommit({ partition, offset, leaderEpoch, metadata }: OffsetWithEpoch): pb.OffsetCommit {
   return { topicId: partition.topic.idBytes, partition: partition.partition, offset, leaderEpoch, metadata };
+}
+
+function toUnchangedCommits(stored: readonly StoredOffset[]): pb.OffsetCommit[] {
+  return stored.map(([partition, { offset, leaderEpoch, metadata }]) => toOffsetCommit({ partition, offset, leaderEpoch, metadata }));
+}
+
+function throwIfRefused({ offsets }: pb.CommitOffsetsAnswer): void {
+  const refused = offsets.find(({ errorCode }) => errorCode !== 0);
+  if (refused !== undefined) throw new ProtocolError(errorName(refused.errorCode), refused.errorMessage, { notAppended: true });
 }
 
 function keyOf(topic: Uuid, partition: number): string {

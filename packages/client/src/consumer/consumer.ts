@@ -3,7 +3,7 @@ import { uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
-import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
+import type { ProducerTransaction } from "../producer/api.ts";
 import { ClosedError, GroupError, OptionError } from "../errors.ts";
 import type { ConsumerBatch, TopicPartition, TopicPartitionOffset } from "../records.ts";
 import type { PartitionValue } from "../telemetry/partition-gauge.ts";
@@ -381,13 +381,16 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** Commits as {@link commit} does, with a transaction.
    * @internal
    * @returns a function to call once the transaction is committed; null if there is nothing to commit */
-  async commitWithin(transaction: OffsetTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null> {
+  async commitWithin(transaction: ProducerTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null> {
     const commits = this.#requireCommits("commit in a transaction");
     if (this.#settings.autoCommit)
       throw new OptionError(
         "autoCommit",
         "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; create it with autoCommit: false",
       );
+    commits.onUsedWith(transaction.producer);
+    // A program makes this call before it reads, when its topics may not exist yet, or its predecessor's offsets may still be pending.
+    if (offsets?.length === 0 && this.#groupPartitions === null) return null;
     if (offsets === undefined && this.#reader.isConcurrent)
       this.#cluster.warnOnce(
         { group: this.#settings.group },

@@ -110,3 +110,51 @@ test.each(["runs on", "closes"])("a commit that a late renewal has undone is rep
   else await cluster.clock.advance(MINUTE_MS / 2);
   expect(cluster.groups.get("g")).toMatchObject([{ offset: 5, metadata: "mine" }]);
 });
+
+test("a consumer renews through the producer of its transactions, and without it once that producer is closed", async () => {
+  await using cluster = await FakeCluster.start();
+  const consumer = await startConsumer(cluster);
+  const producer = cluster.client().producer({ transactionalId: "payments" });
+  await cluster.run(producer.transaction((tx) => tx.commitOffsets(consumer)));
+  const calls: string[] = [];
+  cluster.onCall = (name) => void calls.push(name);
+  for (const isOpen of [true, false]) {
+    if (!isOpen) await cluster.run(producer.close());
+    calls.length = 0;
+    await cluster.clock.advance(3 * MINUTE_MS);
+    expect(stored(cluster)).toEqual([{ offset: 5, isFresh: true }]);
+    expect(calls.includes("endTransaction")).toBe(isOpen);
+  }
+});
+
+test.each(["left open", "closed"])("a consumer stops renewing when its producer is fenced and %s", async (next) => {
+  await using cluster = await FakeCluster.start();
+  const consumer = await startConsumer(cluster);
+  const producer = cluster.client().producer({ transactionalId: "payments" });
+  await cluster.run(producer.transaction((tx) => tx.commitOffsets(consumer)));
+  const successor = cluster.client().producer({ transactionalId: "payments" });
+  await cluster.run(successor.transaction(() => {}));
+  await cluster.clock.advance(MINUTE_MS);
+  if (next === "closed") await cluster.run(producer.close());
+  await cluster.clock.advance(2 * MINUTE_MS);
+  expect(stored(cluster)).toEqual([{ offset: 5, isFresh: false }]);
+});
+
+test("on an older node, runExactlyOnce renews only in transactions, and no longer when it has ended", async () => {
+  await using cluster = await FakeCluster.start();
+  await cluster.run((await startConsumer(cluster)).close());
+  const consumer = cluster.client().consumer({ assign: ["t"], group: "g" });
+  const stop = new AbortController();
+  const running = consumer.runExactlyOnce({ eachRecord() {}, signal: stop.signal });
+  await cluster.clock.advance(1_000);
+  const calls: string[] = [];
+  cluster.onCall = (name) => void calls.push(name);
+  await cluster.clock.advance(3 * MINUTE_MS);
+  expect(stored(cluster)).toEqual([{ offset: 5, isFresh: true }]);
+  const count = (name: string): number => calls.filter((each) => each === name).length;
+  expect(count("commitOffsets")).toBe(count("endTransaction"));
+  stop.abort();
+  await cluster.run(running);
+  await cluster.clock.advance(2 * MINUTE_MS);
+  expect(stored(cluster)).toEqual([{ offset: 5, isFresh: false }]);
+});

@@ -1,6 +1,9 @@
 import { abortable, deadline, messageOf, type Timer } from "@ottla/runtime";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
+import type { TransactionRunner } from "../producer/api.ts";
+import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
+import { transactionClock } from "../producer/transactions/transaction-clock.ts";
 import { OffsetRetention } from "./offset-retention.ts";
 import type { Partition } from "./partition.ts";
 import type { CommittedOffset, StaleRenewals } from "./stale-renewals.ts";
@@ -35,8 +38,10 @@ export interface OffsetRenewalOptions {
   /** The partitions whose offsets can expire. */
   readonly partitions: () => readonly Partition[];
   readonly fetch: (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
-  /** Commits the offsets without retries. Ottla ignores a renewal if the stored offset has changed meanwhile, but Kafka applies it. */
+  /** Commits the offsets without retries. See {@link StaleRenewals} for what a late renewal does. */
   readonly commit: (offsets: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits) => Promise<void>;
+  /** Adds a renewal of the offsets to a transaction. */
+  readonly renewWithin: (transaction: OffsetTransaction, offsets: readonly StoredOffset[]) => Promise<void>;
   readonly staleRenewals: StaleRenewals;
 }
 
@@ -50,6 +55,9 @@ interface Round {
  * Keeps the committed offsets of a running consumer from expiring on quiet partitions. It commits again what the group has stored, and never
  * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set. It also repairs
  * a commit that a renewal has undone.
+ *
+ * A consumer that commits in transactions also renews in them, with the same producer. Kafka and older Ottla nodes would apply a plain
+ * renewal even if it came late or from a fenced process. That would move the offset back, and records would be processed twice.
  */
 export class OffsetRenewal {
   readonly #options: OffsetRenewalOptions;
@@ -68,12 +76,10 @@ export class OffsetRenewal {
   /** The commit of a round, while it is in flight. */
   #inFlight: Promise<unknown> | null = null;
   #timer: Timer | null = null;
-  /**
-   * If set, this commits the renewals in a transaction. `runExactlyOnce` sets it on Kafka, which would apply a plain renewal even if it came
-   * late or from a fenced process. That would move the offset back, and the records after it would be processed twice.
-   * @param select to be called in the transaction; it leaves out the partitions that an earlier transaction has committed meanwhile
-   */
-  renewInTransaction: ((select: () => readonly StoredOffset[]) => Promise<void>) | null = null;
+  /** The producer in whose transactions the consumer commits, see {@link useProducer}. */
+  #transactional: { readonly producer: TransactionRunner; readonly mayOutlast: boolean } | null = null;
+  /** The time of `transactionClock` when the consumer began to read; null before that. */
+  #readingBeganAt: number | null = null;
 
   constructor(options: OffsetRenewalOptions) {
     this.#options = options;
@@ -89,7 +95,26 @@ export class OffsetRenewal {
 
   /** Renews the offsets in the background, because a short job may end before the first periodic renewal. */
   onReadingBegun(): void {
+    this.#readingBeganAt ??= ++transactionClock.now;
     void this.#runBriefly(() => this.#quietPartitions());
+  }
+
+  /**
+   * Renews in transactions of this producer from now on.
+   * @param mayOutlast whether the consumer may go on reading when the producer is closed. It then needs plain renewals again
+   */
+  useProducer(producer: TransactionRunner, { mayOutlast }: { readonly mayOutlast: boolean }): void {
+    this.#transactional = { producer, mayOutlast };
+  }
+
+  /** Called when a loop or a run begins. The producer of an earlier `runExactlyOnce` has no part in it. */
+  onReaderBegun(): void {
+    if (this.#transactional?.mayOutlast === false) this.#transactional = null;
+  }
+
+  /** Whether the consumer has been renewing plainly so far, although this producer had fenced its predecessor before the reading began. */
+  hasReadWithout({ firstBeganAt }: TransactionRunner): boolean {
+    return this.#transactional === null && firstBeganAt !== null && firstBeganAt < (this.#readingBeganAt ?? 0);
   }
 
   /** Called before the consumer revokes partitions. Waits for the round in progress, and repairs undone commits. Never rejects. */
@@ -153,18 +178,13 @@ export class OffsetRenewal {
    * @returns whether there were quiet partitions, and nothing has failed */
   async #runRound(quiet: readonly Partition[], round: Round): Promise<boolean> {
     const { signal } = round;
-    const { cluster, group, partitions, staleRenewals, fetch } = this.#options;
+    const { cluster, group, partitions, staleRenewals } = this.#options;
     const atRisk = partitions().filter((partition) => staleRenewals.isAtRisk(partition));
     this.#recent = new WeakSet();
     if (quiet.length === 0 && atRisk.length === 0) return false;
     try {
-      const fetched = [...(await fetch([...new Set([...quiet, ...atRisk])], { signal }))];
-      // A plain commit would discard the pending offset of a transaction, and would end the copying of a mirrored offset.
-      const settled = fetched.filter(([, { pending, copied }]) => !pending && !copied);
-      await this.#repair(settled, round);
-      const isQuiet = new Set(quiet);
-      const ofQuiet = settled.filter(([partition]) => isQuiet.has(partition));
-      await this.#renew(ofQuiet, round);
+      if (atRisk.length > 0) await this.#repair(await this.#fetchSettled(atRisk, { signal }), round);
+      if (quiet.length > 0) await this.#renew(quiet, round);
     } catch (error) {
       const text = `cannot renew the committed offsets of group "${group}"; if this lasts for offsets.retention.minutes, they expire`;
       if (!signal.aborted && ++this.#failures === FAILURES_BEFORE_WARNING) cluster.logger.warn({ group, error: messageOf(error) }, text);
@@ -188,27 +208,25 @@ export class OffsetRenewal {
       const commit = this.#options.staleRenewals.undoneCommit(partition, offset);
       return commit !== undefined && held.has(partition) && this.#isQuiet(partition) ? [[partition, commit]] : [];
     });
-    // The offsets that were fetched for these partitions are outdated now, and must not be renewed.
-    for (const [partition] of undone) this.#recent.add(partition);
-    await this.#commit(undone, "repair", commitLimits);
+    if (undone.length > 0) await this.#holdBackCommits(this.#options.commit(undone, "repair", commitLimits));
   }
 
-  async #renew(stored: readonly StoredOffset[], { signal, commitLimits }: Round): Promise<void> {
-    const stillQuiet = new Set(signal.aborted ? [] : this.#quietPartitions());
-    const due: StoredOffset[] = [];
-    for (const [partition, commit] of stored) {
-      const { offset } = commit;
-      const lastSeen = this.#lastSeen.get(partition) ?? partition.committed;
-      this.#lastSeen.set(partition, offset);
-      if (offset < 0 && lastSeen >= 0) this.#warnOfMissingOffset(partition);
-      // An offset that somebody else has just committed needs no renewal, and may be about to change again.
-      const isUnchanged = offset === lastSeen || offset === partition.committed;
-      if (offset >= 0 && isUnchanged && stillQuiet.has(partition)) due.push([partition, commit]);
-    }
+  async #renew(quiet: readonly Partition[], round: Round): Promise<void> {
+    if (this.#transactional === null) return await this.#renewPlainly(quiet, round);
+    const { producer, mayOutlast } = this.#transactional;
+    if (!producer.isClosed) return await this.#renewInTransaction(quiet, producer);
+    const mayHaveSuccessor = producer.isFenced || !mayOutlast;
+    if (!mayHaveSuccessor || !this.#options.staleRenewals.arePossible) await this.#renewPlainly(quiet, round);
+  }
+
+  async #renewPlainly(quiet: readonly Partition[], { signal, commitLimits }: Round): Promise<void> {
+    const stored = await this.#fetchSettled(quiet, { signal });
+    // The producer may have become known during the fetch.
+    if (this.#transactional?.producer.isClosed === false) return await this.#renewInTransaction(quiet, this.#transactional.producer);
+    const due = signal.aborted ? [] : this.#selectDue(stored);
     if (due.length === 0) return;
-    if (this.renewInTransaction !== null) return await this.renewInTransaction(() => due.filter(([partition]) => this.#isQuiet(partition)));
     try {
-      await this.#commit(due, "renewal", commitLimits);
+      await this.#holdBackCommits(this.#options.commit(due, "renewal", commitLimits));
     } catch (error) {
       const mayStillArrive = !(error instanceof ProtocolError && error.notAppended);
       if (mayStillArrive) for (const [partition, { offset }] of due) this.#options.staleRenewals.onUnanswered(partition, offset);
@@ -216,9 +234,43 @@ export class OffsetRenewal {
     }
   }
 
-  async #commit(offsets: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits): Promise<void> {
-    if (offsets.length === 0) return;
-    const sent = this.#options.commit(offsets, kind, limits);
+  /**
+   * The offsets are fetched within the transaction, when the producer's earlier transactions have ended and its predecessor is fenced. The
+   * round's signal does not apply, because the first transaction may take longer than a brief round. The producer's timeouts do.
+   */
+  async #renewInTransaction(quiet: readonly Partition[], producer: TransactionRunner): Promise<void> {
+    await producer.run(async (tx) => {
+      const due = this.#selectDue(await this.#fetchSettled(quiet, {}));
+      if (due.length === 0) return;
+      await tx.commitOffsets({
+        commitWithin: async (transaction) => {
+          await this.#holdBackCommits(this.#options.renewWithin(transaction, due));
+          return () => {};
+        },
+      });
+    });
+  }
+
+  async #fetchSettled(partitions: readonly Partition[], limits: CallLimits): Promise<StoredOffset[]> {
+    // A commit would discard the pending offset of a transaction, and would end the copying of a mirrored offset.
+    return [...(await this.#options.fetch(partitions, limits))].filter(([, { pending, copied }]) => !pending && !copied);
+  }
+
+  /** Chooses the fetched offsets that need a renewal. Send it at once, before a commit of the consumer can begin. */
+  #selectDue(stored: readonly StoredOffset[]): StoredOffset[] {
+    const stillQuiet = new Set(this.#quietPartitions());
+    return stored.filter(([partition, { offset }]) => {
+      const lastSeen = this.#lastSeen.get(partition) ?? partition.committed;
+      this.#lastSeen.set(partition, offset);
+      if (offset < 0 && lastSeen >= 0) this.#warnOfMissingOffset(partition);
+      // An offset that somebody else has just committed needs no renewal, and may be about to change again.
+      const isUnchanged = offset === lastSeen || offset === partition.committed;
+      return offset >= 0 && isUnchanged && stillQuiet.has(partition);
+    });
+  }
+
+  /** Makes the consumer's commits wait until a commit of the round has ended. */
+  async #holdBackCommits(sent: Promise<void>): Promise<void> {
     this.#inFlight = sent.catch(() => {}).then(() => (this.#inFlight = null)); // the error is thrown below
     await this.#inFlight;
     await sent;

@@ -5,10 +5,12 @@ export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | 
 
 /**
  * Detects that a renewal has undone a commit of this consumer. A renewal fetches a stored offset and commits it again, so that it does not
- * expire. Kafka applies a late renewal like any commit, which moves the offset back. This class suspects only the exact offset that such a
+ * expire. Kafka and older Ottla nodes apply a late renewal like any commit, which moves the offset back. This class suspects only the exact offset that such a
  * renewal would write, so that the consumer respects other changes, such as an operator's reset.
  */
 export class StaleRenewals {
+  /** Whether a broker has responded that would apply a late renewal. */
+  arePossible = false;
   /** The consumer's last commit for each partition, or else the offset that it has found at its start. */
   readonly #latest = new WeakMap<Partition, CommittedOffset>();
   /** The offset that a renewal may still write. */
@@ -31,7 +33,7 @@ export class StaleRenewals {
 
   /**
    * Called before a commit in a transaction. This process may have fenced another one, which notices that only at its next transaction.
-   * Until then that process renews the offset at which this one has started.
+   * If that process has not used its producer for offsets yet, it renews the offset at which this one has started with plain commits.
    */
   onPossibleTakeover(partition: Partition): void {
     if (partition.committed >= 0 && !this.#suspect.has(partition)) this.#suspect.set(partition, partition.committed);

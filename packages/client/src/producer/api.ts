@@ -97,12 +97,29 @@ export interface ProducerOptions {
   readonly transactionTimeoutMs?: number;
 }
 
+/** A transactional producer, as a consumer that renews its offsets in transactions of that producer sees it.
+ * @internal */
+export interface TransactionRunner {
+  /** The time of `transactionClock` when its first transaction began, which has fenced the earlier producers; null before that. */
+  readonly firstBeganAt: number | null;
+  readonly isClosed: boolean;
+  /** Whether it has noticed that another instance has fenced it. */
+  readonly isFenced: boolean;
+  /** Like `Producer.transaction`. */
+  run(callback: (transaction: Transaction) => Promise<void>): Promise<void>;
+}
+
+/** @internal */
+export interface ProducerTransaction extends OffsetTransaction {
+  readonly producer: TransactionRunner;
+}
+
 /** The part of a consumer that {@link Transaction.commitOffsets} needs. */
 export interface OffsetSource {
   commit(offsets?: readonly TopicPartitionOffset[]): Promise<void>;
   /** @internal
    * @returns a function to call once the transaction is committed; null if there is nothing to commit */
-  commitWithin(transaction: OffsetTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null>;
+  commitWithin(transaction: ProducerTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null>;
 }
 
 /**

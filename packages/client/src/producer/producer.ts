@@ -7,7 +7,15 @@ import { ClosedError, OptionError } from "../errors.ts";
 import { wholeNumberOption } from "../options.ts";
 import type { SendSpan } from "../telemetry/send-span.ts";
 import { topicName, type Topic, type TopicAccepting } from "../topic/topic.ts";
-import type { OutgoingRecord, OutgoingRecordFor, ProducerOptions, SendOptions, Transaction, TransactionOptions } from "./api.ts";
+import type {
+  OutgoingRecord,
+  OutgoingRecordFor,
+  ProducerOptions,
+  SendOptions,
+  Transaction,
+  TransactionOptions,
+  TransactionRunner,
+} from "./api.ts";
 import { checkSendArguments, type SerializedRecord, serializeRecord, serializeRecords, withHeaders } from "./outgoing.ts";
 import { Pipeline } from "./pipeline.ts";
 import { warnOfQueueOptions } from "./queue-options.ts";
@@ -187,6 +195,12 @@ export class Producer implements AsyncDisposable {
     if (this.#transactions !== null) return this.#transactions.run(callback, options.signal);
     const fix = 'set one: producer({ transactionalId: "payments-1" })';
     return Promise.reject(new OptionError("transactionalId", `Cannot begin a transaction: this producer has no transactionalId; ${fix}`));
+  }
+
+  /** null without a transactional id.
+   * @internal */
+  get transactionRunner(): TransactionRunner | null {
+    return this.#transactions;
   }
 
   /** The leader's response to the last batch that the partition has stored.

@@ -190,6 +190,7 @@ function fetchOffsets(cluster: FakeState, { group, partitions }: pb.FetchOffsets
       ? partitions
       : stored.flatMap(({ topic, partition }) => ({ topicId: idOf.get(topic) ?? new Uint8Array(16), partition }));
   return {
+    knowsRenewals: false,
     offsets: requested.map(({ topicId, partition }) => {
       const found = stored.find((each) => each.topic === uuidFromBytes(topicId) && each.partition === partition);
       return {

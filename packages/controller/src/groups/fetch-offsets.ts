@@ -33,12 +33,13 @@ export function fetchOffsets({ entry, allowEmptyGroup, member }: Context, call: 
       copied: isCopied(record),
     };
   };
-  if (call.partitions.length === 0) return { offsets: [...(offsets.ofGroup(call.group) ?? [])].map(fetched) };
+  if (call.partitions.length === 0) return { offsets: [...(offsets.ofGroup(call.group) ?? [])].map(fetched), knowsRenewals: true };
   return {
     offsets: call.partitions.map(({ topicId, partition }) => {
       const found = offsets.get(call.group, uuidFromBytes(topicId), partition);
       return found ? fetched(found) : noOffset(topicId, partition, isPending(topicId, partition));
     }),
+    knowsRenewals: true,
   };
 }
 

@@ -138,7 +138,7 @@ export async function fetchOffsets(
     const name = components.image.topic(uuidFromBytes(topicId))?.name;
     return name !== undefined && mayList(components, context, requiredRights.fetchOffsets, "topic", name);
   };
-  return { offsets: answer.offsets.filter(maySee) };
+  return { ...answer, offsets: answer.offsets.filter(maySee) };
 }
 
 export async function deleteOffsets(

@@ -8,7 +8,6 @@ import { OpenTransaction } from "../../producer/transactions/open-transaction.ts
 import type { ConsumerBatch } from "../../records.ts";
 import type { Commits } from "../commits.ts";
 import type { DeliveryTracker } from "../delivery-tracker.ts";
-import type { StoredOffset } from "../offset-renewal.ts";
 import type { Partition } from "../partition.ts";
 import type { PartitionSource } from "../partition-source.ts";
 import type { ExactlyOnceSettings } from "./settings.ts";
@@ -54,7 +53,6 @@ export class ExactlyOnceRun {
   #failures = 0;
   /** How many of these failures were transaction timeouts. */
   #timeouts = 0;
-  #hasEnded = false;
 
   constructor(options: ExactlyOnceRunOptions) {
     this.#options = options;
@@ -75,12 +73,14 @@ export class ExactlyOnceRun {
     };
     const stopListening = signals.map((signal) => onAbort(signal, end));
     if (signals.some(({ aborted }) => aborted)) end();
+    const { transactionRunner } = this.#producer;
+    assert(transactionRunner !== null, "the producer of runExactlyOnce has no transactional id");
+    commits.renewal.useProducer(transactionRunner, { mayOutlast: false });
     try {
       // Only the start has a timeout: later the run waits for brokers without limit.
       await client.cluster.connect({ signal }).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
-      if (!client.cluster.isOttla) commits.renewal.renewInTransaction = (select) => this.#renew(select);
       // A former process with this id may have left a transaction open, whose offsets are still pending. An empty transaction fences that
       // process and aborts its transaction.
       await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
@@ -95,23 +95,9 @@ export class ExactlyOnceRun {
     } finally {
       for (const stop of stopListening) stop();
       // A short job may end while its first renewal still needs the producer.
-      if (commits.renewal.renewInTransaction !== null) await commits.renewal.finish();
-      this.#hasEnded = true;
+      await commits.renewal.finish();
       await this.#producer.close();
     }
-  }
-
-  /** Commits the stored offsets of quiet partitions again, so that they do not expire. After the run, nothing is renewed. */
-  async #renew(select: () => readonly StoredOffset[]): Promise<void> {
-    if (this.#hasEnded) return;
-    await this.#producer.transaction(async (tx) => {
-      assert(tx instanceof OpenTransaction, "a transaction is not from this client");
-      const offsets = select()
-        .filter(([partition, { offset }]) => offset === partition.committed && !partition.revokedSignal.aborted)
-        .map(([partition, { offset, metadata }]) => ({ partition, offset, metadata }));
-      if (offsets.length === 0) return;
-      await tx.commitOffsets({ commitWithin: (transaction) => this.#options.commits.storeInTransaction(transaction, offsets) });
-    });
   }
 
   /** @param batch null for a record that cannot be decoded: only its offset is committed */

@@ -1,8 +1,7 @@
 import { ClosedError } from "../../errors.ts";
 import type { RecordMetadata, TopicPartitionOffset } from "../../records.ts";
 import type { Topic } from "../../topic/topic.ts";
-import type { OffsetSource, OutgoingRecord, SendOptions, Transaction } from "../api.ts";
-import type { OffsetTransaction } from "./coordinator.ts";
+import type { OffsetSource, OutgoingRecord, ProducerTransaction, SendOptions, Transaction } from "../api.ts";
 import { transactionClock } from "./transaction-clock.ts";
 
 type AnyTopic = string | Topic<unknown, unknown>;
@@ -21,7 +20,7 @@ export interface RecordSender {
 }
 
 export interface OpenTransactionOptions {
-  readonly offsets: OffsetTransaction;
+  readonly offsets: ProducerTransaction;
   readonly recordSender: RecordSender;
 }
 
@@ -51,7 +50,7 @@ export class OpenTransaction implements Transaction {
     return this.#operations > 0;
   }
 
-  /** See {@link OffsetTransaction.followsExpiry}. If it is true, another instance may have run without fencing this producer. */
+  /** See {@link ProducerTransaction.followsExpiry}. If it is true, another instance may have run without fencing this producer. */
   get followsExpiry(): boolean {
     return this.#options.offsets.followsExpiry;
   }

@@ -84,6 +84,10 @@ export class TransactionalId {
     return this.#lastError;
   }
 
+  get isFenced(): boolean {
+    return this.#fenced !== null;
+  }
+
   onRetry(error: ProtocolError): void {
     this.#lastError = error;
   }

@@ -3,7 +3,7 @@ import { ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../../callback-scope.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import { ClosedError } from "../../errors.ts";
-import type { Transaction } from "../api.ts";
+import type { Transaction, TransactionRunner } from "../api.ts";
 import type { ProducerId } from "../partition-queue.ts";
 import { isFencing } from "../produce-response.ts";
 import { confirmOffsets } from "./confirm-offsets.ts";
@@ -25,7 +25,8 @@ export interface TransactionsOptions {
 }
 
 /** Runs the transactions of a producer, one after the other. */
-export class Transactions {
+export class Transactions implements TransactionRunner {
+  firstBeganAt: number | null = null;
   readonly #options: TransactionsOptions;
   /** Settles when all transactions that were requested so far have ended. */
   #last: Promise<unknown> = Promise.resolve();
@@ -46,12 +47,20 @@ export class Transactions {
     return this.#open !== null;
   }
 
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted || this.#options.cluster.closing.aborted;
+  }
+
+  get isFenced(): boolean {
+    return this.#options.id.isFenced;
+  }
+
   /**
    * Waits for the earlier transactions, then runs the callback in a new one. Commits it when the callback returns, and aborts it when the
    * callback throws.
    * @throws the error of the callback, or of a send in it; TransactionError; the reason of the signal
    */
-  async run<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  async run<T>(callback: (transaction: Transaction) => T | Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
     const before = this.#last;
     let end = (): void => {};
@@ -75,7 +84,7 @@ export class Transactions {
   #scheduleKeepAlive(): void {
     const { cluster } = this.#options;
     const { signal } = this.#closing;
-    if (signal.aborted || cluster.closing.aborted) return;
+    if (this.isClosed) return;
     this.#keepAlive = cluster.host.clock.after(IDLE_MS, () => {
       if (this.#open !== null || this.#waiting > 0) return this.#scheduleKeepAlive();
       this.run(() => {}, signal).then(
@@ -119,14 +128,15 @@ export class Transactions {
       this.#waiting--;
       limit.cancel();
     }
-    if (this.#closing.signal.aborted || cluster.closing.aborted) throw new ClosedError("begin a transaction", "this producer");
+    if (this.isClosed) throw new ClosedError("begin a transaction", "this producer");
   }
 
   async #runAndCommit<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const { callbacks, id, recordSender } = this.#options;
     if (this.#lastIdentity !== id.identity) recordSender.resetSequences();
     this.#lastIdentity = id.identity;
-    const offsets = id.offsetTransaction;
+    const offsets = { ...id.offsetTransaction, producer: this };
+    this.firstBeganAt ??= offsets.beganAt;
     const transaction = new OpenTransaction({ offsets, recordSender });
     this.#open = transaction;
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));

@@ -83,7 +83,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   OffsetOutcome: { topicId: "bytes", partition: "uint32", errorCode: "int32", errorMessage: "string", errorDetails: "ErrorDetails?" },
   FetchOffsetsCall: { group: "string", partitions: "TopicPartition[]" },
   TopicPartition: { topicId: "bytes", partition: "uint32" },
-  FetchOffsetsAnswer: { offsets: "FetchedOffset[]" },
+  FetchOffsetsAnswer: { offsets: "FetchedOffset[]", knowsRenewals: "bool" },
   FetchedOffset: { topicId: "bytes", partition: "uint32", offset: "sint64", leaderEpoch: "sint32", metadata: "string", commitTimeMs: "sint64", pending: "bool", copied: "bool" },
   ListGroupsCall: { withEmptyId: "bool" },
   ListGroupsAnswer: { groups: "ListedGroup[]" },

@@ -3651,9 +3651,11 @@ export const TopicPartition: MessageType<TopicPartition> = messageType<TopicPart
 
 export interface FetchOffsetsAnswer {
   offsets: FetchedOffset[];
+  /** True if the nodes that have handled this call know CommitOffsetsCall.renewal, and so ignore a renewal of an offset that has changed. */
+  knowsRenewals: boolean;
 }
 export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<FetchOffsetsAnswer>({
-  empty: () => ({ offsets: [] }),
+  empty: () => ({ offsets: [], knowsRenewals: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FetchOffsetsAnswer");
@@ -3661,12 +3663,16 @@ export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<F
         case 10:
           r.push(m.offsets, r.message(FetchedOffset, "FetchOffsetsAnswer.offsets"), "FetchOffsetsAnswer.offsets");
           break;
+        case 16:
+          m.knowsRenewals = r.bool("FetchOffsetsAnswer.knowsRenewals");
+          break;
         default:
           r.skip(tag, "FetchOffsetsAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.knowsRenewals) w.bool(m.knowsRenewals).tag(16);
     w.messages(m.offsets, FetchedOffset, 10, "FetchOffsetsAnswer.offsets");
   },
 });

@@ -28,7 +28,8 @@ export function supportedVersions(broker: KafkaComponents, version: number, requ
   const apiKeys = rangesOf(apis).filter(({ apiKey }) => isOffered(components, apiKey));
   const features = kafkaFeatures(components);
   // Other clients would only show it to their users.
-  const finalized = request.clientSoftwareName === "ottla" ? [...features, { name: kafka.OTTLA_FEATURE, level: 1 }] : features;
+  const ottlaFeature = { name: kafka.OTTLA_FEATURE, level: kafka.OTTLA_LEVEL_WITH_RENEWALS };
+  const finalized = request.clientSoftwareName === "ottla" ? [...features, ottlaFeature] : features;
   return {
     errorCode: 0,
     apiKeys,
