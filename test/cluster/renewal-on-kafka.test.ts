@@ -111,9 +111,11 @@ test.each(["grpc", "kafka"] as const)(
     await consumer.lag();
     const { cluster } = client.context;
     const call = cluster.call.bind(cluster);
+    let fetchCount = 0;
     const spy = vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
       const answer = await call(name, request, limits);
-      if (name !== "fetchOffsets") return answer;
+      // The renewal fetches the offset before its transaction, and again in it.
+      if (name !== "fetchOffsets" || ++fetchCount < 2) return answer;
       spy.mockRestore();
       await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
       return answer;
@@ -122,3 +124,20 @@ test.each(["grpc", "kafka"] as const)(
     expect(await admin.fetchGroupOffsets(group)).toMatchObject([{ offset: 0 }]);
   },
 );
+
+test("on Ottla, a job that reads inside one transaction renews the offset of a quiet partition", async () => {
+  await using kafka = await ImitatedKafka.start("kafka-4");
+  const topic = await kafka.createTopic();
+  const { ottla } = kafka.cluster;
+  await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+  const commitTimeMs = async (): Promise<number> => {
+    const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
+    return offsets[0]!.commitTimeMs;
+  };
+  const beforeMs = await commitTimeMs();
+  const job = ottla.consumer({ assign: [topic], group, autoCommit: false, until: "end" });
+  await using producer = ottla.producer({ transactionalId: "nightly" });
+  await producer.transaction((tx) => tx.commitOffsets(job, []));
+  await producer.transaction(() => job.run({ eachRecord() {} }));
+  expect(await commitTimeMs()).toBeGreaterThan(beforeMs);
+});

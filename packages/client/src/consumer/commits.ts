@@ -86,6 +86,7 @@ export class Commits {
     this.renewal = new OffsetRenewal({
       cluster,
       group,
+      isMember: () => this.#committer !== null,
       partitions: () => this.#partitionsThatCanExpire(),
       fetch: (partitions, limits) => this.#fetch(partitions, limits),
       commit: (offsets, kind, limits) => this.#commitOnce(offsets, kind, limits),
@@ -137,7 +138,7 @@ export class Commits {
     if (this.#committer === null && this.#staleRenewals.arePossible && this.renewal.hasReadWithout(producer))
       this.#cluster.warnOnce(
         { group: this.#group },
-        `a consumer of group "${this.#group}" began to read before its first tx.commitOffsets(consumer). Until that call, fencing does not stop it from renewing its offsets, which on this cluster can undo a commit of a process that takes over, so that records are processed twice. Before you read, run producer.transaction((tx) => tx.commitOffsets(consumer, []))`,
+        `a consumer of group "${this.#group}" began to read before its first tx.commitOffsets(consumer). Until that call, it renews its offsets even after another process has fenced its producer. On this cluster that can undo a commit of the other process, so that records are processed twice. Before you read, run producer.transaction((tx) => tx.commitOffsets(consumer, []))`,
       );
     this.renewal.useProducer(producer, { mayOutlast: true });
   }

@@ -158,3 +158,56 @@ test("on an older node, runExactlyOnce renews only in transactions, and no longe
   await cluster.clock.advance(2 * MINUTE_MS);
   expect(stored(cluster)).toEqual([{ offset: 5, isFresh: false }]);
 });
+
+test("a renewal that gets no response from the group's coordinator does not make the program's transaction fail", async () => {
+  await using cluster = await FakeCluster.start();
+  const consumer = await startConsumer(cluster);
+  const producer = cluster.client().producer({ transactionalId: "payments", deliveryTimeoutMs: 5_000 });
+  await cluster.run(producer.transaction((tx) => tx.commitOffsets(consumer, [])));
+  let isRenewing = false;
+  cluster.onCall = (name) => {
+    if (name !== "fetchOffsets") return undefined;
+    isRenewing = true;
+    return "silent";
+  };
+  await cluster.clock.runUntil(() => isRenewing);
+  expect(await cluster.run(producer.transaction((tx) => tx.send("t", { value: "a" })))).toMatchObject({ offset: 5 });
+});
+
+test.each([
+  { commits: "nothing", offsets: [], isFresh: false },
+  { commits: "its position", offsets: undefined, isFresh: true },
+])(
+  "on an older node, a job that runs in one transaction and commits $commits warns if its offset stays old",
+  async ({ offsets, isFresh }) => {
+    await using cluster = await FakeCluster.start();
+    const earlier = await startConsumer(cluster);
+    await cluster.run(earlier.commit().then(() => earlier.close()));
+    await cluster.clock.advance(2 * MINUTE_MS);
+    const logged: string[] = [];
+    const log = (_: object, text: string): void => void logged.push(text);
+    const client = cluster.client({ logger: { ...silentLogger, warn: log, error: log } });
+    const job = client.consumer({ assign: ["t"], group: "g", autoCommit: false, until: "end" });
+    const producer = client.producer({ transactionalId: "nightly" });
+    await cluster.run(producer.transaction((tx) => tx.commitOffsets(job, [])));
+    const running = producer.transaction((tx) => job.run({ eachRecord() {} }).then(() => tx.commitOffsets(job, offsets)));
+    await cluster.run(running.then(() => client.close()));
+    expect(stored(cluster)).toEqual([{ offset: 5, isFresh }]);
+    expect(logged).toEqual(isFresh ? [] : [expect.stringContaining("were not renewed")]);
+  },
+);
+
+test("a renewal that still waits for the producer when its consumer is closed is never sent, so it cannot undo a reset", async () => {
+  await using cluster = await FakeCluster.start();
+  const consumer = await startConsumer(cluster);
+  const producer = cluster.client().producer({ transactionalId: "payments" });
+  const running = producer.transaction(async (tx) => {
+    await tx.commitOffsets(consumer, []);
+    await delay(cluster.clock, MINUTE_MS);
+    await consumer.close();
+  });
+  const calls: string[] = [];
+  await cluster.run(running.then(() => (cluster.onCall = (name) => void calls.push(name))));
+  await cluster.clock.advance(MINUTE_MS);
+  expect(calls).not.toContain("commitOffsets");
+});

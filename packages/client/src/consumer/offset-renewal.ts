@@ -29,12 +29,15 @@ const FAILURES_BEFORE_WARNING = 3;
  * may wait for the round too, and must have most of its own 5 s left afterwards.
  */
 const BRIEF_ROUND_MS = 2_000;
+/** How long a renewal waits for a busy producer if a plain commit would do as well. It leaves time for that commit in a brief round. */
+const PRODUCER_WAIT_MS = BRIEF_ROUND_MS / 2;
 
 export type StoredOffset = readonly [Partition, CommittedOffset];
 
 export interface OffsetRenewalOptions {
   readonly cluster: Cluster;
   readonly group: string;
+  readonly isMember: () => boolean;
   /** The partitions whose offsets can expire. */
   readonly partitions: () => readonly Partition[];
   readonly fetch: (partitions: readonly Partition[], limits: CallLimits) => Promise<ReadonlyMap<Partition, pb.FetchedOffset>>;
@@ -80,6 +83,10 @@ export class OffsetRenewal {
   #transactional: { readonly producer: TransactionRunner; readonly mayOutlast: boolean } | null = null;
   /** The time of `transactionClock` when the consumer began to read; null before that. */
   #readingBeganAt: number | null = null;
+  /** The signal that was passed to {@link start}. */
+  #lifetime: AbortSignal | null = null;
+  /** Whether the consumer has stopped or closed. The program may now reset the offsets, which a renewal could undo. */
+  #hasStopped = false;
 
   constructor(options: OffsetRenewalOptions) {
     this.#options = options;
@@ -89,6 +96,8 @@ export class OffsetRenewal {
   /** Renews offsets until the signal aborts. */
   start(signal: AbortSignal): void {
     signal.addEventListener("abort", () => this.#timer?.cancel(), { once: true });
+    this.#lifetime = signal;
+    this.#hasStopped = false;
     this.#dueMs = 0;
     this.#schedule(signal);
   }
@@ -101,25 +110,26 @@ export class OffsetRenewal {
 
   /**
    * Renews in transactions of this producer from now on.
-   * @param mayOutlast whether the consumer may go on reading when the producer is closed. It then needs plain renewals again
+   * @param mayOutlast whether the consumer may go on reading after the producer is closed. It then renews with plain commits again
    */
   useProducer(producer: TransactionRunner, { mayOutlast }: { readonly mayOutlast: boolean }): void {
     this.#transactional = { producer, mayOutlast };
   }
 
-  /** Called when a loop or a run begins. The producer of an earlier `runExactlyOnce` has no part in it. */
+  /** Called when a loop or a run begins. Forgets the producer of an earlier `runExactlyOnce`, which is closed. */
   onReaderBegun(): void {
     if (this.#transactional?.mayOutlast === false) this.#transactional = null;
   }
 
-  /** Whether the consumer has been renewing plainly so far, although this producer had fenced its predecessor before the reading began. */
+  /** Whether the consumer began to read after the first transaction of this producer, and has renewed with plain commits so far. */
   hasReadWithout({ firstBeganAt }: TransactionRunner): boolean {
     return this.#transactional === null && firstBeganAt !== null && firstBeganAt < (this.#readingBeganAt ?? 0);
   }
 
   /** Called before the consumer revokes partitions. Waits for the round in progress, and repairs undone commits. Never rejects. */
-  finish(): Promise<void> {
-    return this.#runBriefly(() => []);
+  async finish(): Promise<void> {
+    await this.#runBriefly(() => []);
+    this.#hasStopped = this.#lifetime?.aborted === true;
   }
 
   /** Runs a commit of the consumer. Its partitions are not renewed meanwhile, because a renewal could overwrite it with older offsets. */
@@ -212,19 +222,25 @@ export class OffsetRenewal {
   }
 
   async #renew(quiet: readonly Partition[], round: Round): Promise<void> {
-    if (this.#transactional === null) return await this.#renewPlainly(quiet, round);
+    const { staleRenewals } = this.#options;
+    // This comes before any transaction, so that the producer stays free for the program while the group's coordinator is unreachable.
+    const due = this.#selectDue(await this.#fetchSettled(quiet, { signal: round.signal }));
+    if (due.length === 0) return;
+    if (this.#transactional === null) return await this.#renewPlainly(due, round);
     const { producer, mayOutlast } = this.#transactional;
-    if (!producer.isClosed) return await this.#renewInTransaction(quiet, producer);
-    const mayHaveSuccessor = producer.isFenced || !mayOutlast;
-    if (!mayHaveSuccessor || !this.#options.staleRenewals.arePossible) await this.#renewPlainly(quiet, round);
+    if (producer.isClosed) {
+      const mayHaveSuccessor = producer.isFenced || !mayOutlast;
+      if (!mayHaveSuccessor || !staleRenewals.arePossible) await this.#renewPlainly(due, round);
+    } else if (staleRenewals.arePossible || (await producer.isFreeWithin(PRODUCER_WAIT_MS))) {
+      await this.#renewInTransaction(due, producer);
+    } else {
+      // The program may keep a transaction open for as long as it reads. These nodes ignore an outdated renewal, so it need not wait.
+      await this.#renewPlainly(this.#selectDue(due), round);
+    }
   }
 
-  async #renewPlainly(quiet: readonly Partition[], { signal, commitLimits }: Round): Promise<void> {
-    const stored = await this.#fetchSettled(quiet, { signal });
-    // The producer may have become known during the fetch.
-    if (this.#transactional?.producer.isClosed === false) return await this.#renewInTransaction(quiet, this.#transactional.producer);
-    const due = signal.aborted ? [] : this.#selectDue(stored);
-    if (due.length === 0) return;
+  async #renewPlainly(due: readonly StoredOffset[], { signal, commitLimits }: Round): Promise<void> {
+    if (due.length === 0 || signal.aborted) return;
     try {
       await this.#holdBackCommits(this.#options.commit(due, "renewal", commitLimits));
     } catch (error) {
@@ -235,20 +251,39 @@ export class OffsetRenewal {
   }
 
   /**
-   * The offsets are fetched within the transaction, when the producer's earlier transactions have ended and its predecessor is fenced. The
-   * round's signal does not apply, because the first transaction may take longer than a brief round. The producer's timeouts do.
+   * Fetches the offsets again in the transaction, because only then have the producer's earlier transactions ended, and its predecessor is
+   * fenced. The producer's timeouts apply instead of the round's signal, because a transaction may take longer than a brief round.
    */
-  async #renewInTransaction(quiet: readonly Partition[], producer: TransactionRunner): Promise<void> {
-    await producer.run(async (tx) => {
-      const due = this.#selectDue(await this.#fetchSettled(quiet, {}));
-      if (due.length === 0) return;
-      await tx.commitOffsets({
-        commitWithin: async (transaction) => {
-          await this.#holdBackCommits(this.#options.renewWithin(transaction, due));
-          return () => {};
-        },
+  async #renewInTransaction(candidates: readonly StoredOffset[], producer: TransactionRunner): Promise<void> {
+    const partitions = candidates.map(([partition]) => partition);
+    let hasSent = false;
+    try {
+      await producer.run(async (tx) => {
+        if (this.#hasStopped) return;
+        const due = this.#selectDue(await this.#fetchSettled(partitions, {}));
+        if (due.length === 0) return;
+        hasSent = true;
+        await tx.commitOffsets({
+          commitWithin: async (transaction) => {
+            await this.#holdBackCommits(this.#options.renewWithin(transaction, due));
+            return () => {};
+          },
+        });
       });
-    });
+    } finally {
+      if (!hasSent && this.#hasStopped) this.#warnOfSkippedRenewal(partitions);
+    }
+  }
+
+  /** No later round renews the offsets of a consumer that has stopped. A job that always ends like this would let them expire. */
+  #warnOfSkippedRenewal(partitions: readonly Partition[]): void {
+    const { cluster, group, isMember } = this.#options;
+    // The next owner of a member's partitions renews their offsets.
+    if (isMember() || !partitions.some((partition) => this.#isQuiet(partition))) return;
+    cluster.logger.warn(
+      { group },
+      `the offsets of group "${group}" were not renewed, because the consumer stopped while the renewal was waiting for its producer. If that happens in every run, the offsets of quiet partitions expire. If you read inside a transaction, end it with tx.commitOffsets(consumer), which commits every partition`,
+    );
   }
 
   async #fetchSettled(partitions: readonly Partition[], limits: CallLimits): Promise<StoredOffset[]> {
@@ -256,7 +291,7 @@ export class OffsetRenewal {
     return [...(await this.#options.fetch(partitions, limits))].filter(([, { pending, copied }]) => !pending && !copied);
   }
 
-  /** Chooses the fetched offsets that need a renewal. Send it at once, before a commit of the consumer can begin. */
+  /** Chooses the fetched offsets that need a renewal. Send the renewal at once, before a commit of the consumer can begin. */
   #selectDue(stored: readonly StoredOffset[]): StoredOffset[] {
     const stillQuiet = new Set(this.#quietPartitions());
     return stored.filter(([partition, { offset }]) => {

@@ -5,11 +5,11 @@ export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | 
 
 /**
  * Detects that a renewal has undone a commit of this consumer. A renewal fetches a stored offset and commits it again, so that it does not
- * expire. Kafka and older Ottla nodes apply a late renewal like any commit, which moves the offset back. This class suspects only the exact offset that such a
- * renewal would write, so that the consumer respects other changes, such as an operator's reset.
+ * expire. Kafka and older Ottla nodes apply a late renewal like any commit, which moves the offset back. This class suspects only the exact
+ * offset that such a renewal would write, so that the consumer respects other changes, such as an operator's reset.
  */
 export class StaleRenewals {
-  /** Whether a broker has responded that would apply a late renewal. */
+  /** Whether any response so far has come from Kafka or from an older Ottla node. */
   arePossible = false;
   /** The consumer's last commit for each partition, or else the offset that it has found at its start. */
   readonly #latest = new WeakMap<Partition, CommittedOffset>();

@@ -97,7 +97,7 @@ export interface ProducerOptions {
   readonly transactionTimeoutMs?: number;
 }
 
-/** A transactional producer, as a consumer that renews its offsets in transactions of that producer sees it.
+/** The part of a transactional producer that a consumer needs to renew its offsets in transactions.
  * @internal */
 export interface TransactionRunner {
   /** The time of `transactionClock` when its first transaction began, which has fenced the earlier producers; null before that. */
@@ -105,6 +105,8 @@ export interface TransactionRunner {
   readonly isClosed: boolean;
   /** Whether it has noticed that another instance has fenced it. */
   readonly isFenced: boolean;
+  /** Waits at most this long for the transactions that were requested so far, and returns whether they have ended. */
+  isFreeWithin(waitMs: number): Promise<boolean>;
   /** Like `Producer.transaction`. */
   run(callback: (transaction: Transaction) => Promise<void>): Promise<void>;
 }
