@@ -185,11 +185,12 @@ test("a fenced process that was about to renew its offset does not undo the comm
   await old.consumer.lag();
   const { cluster } = oldClient.context;
   const call = cluster.call.bind(cluster);
+  let fetchCount = 0;
   let thaw: (() => void) | undefined;
-  // The old process freezes when its renewal has fetched the offset.
+  // The old process freezes when its renewal has fetched the offset for the second time, which is in its transaction.
   vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
     const answer = await call(name, request, limits);
-    if (name === "fetchOffsets" && thaw === undefined) await new Promise<void>((resolve) => (thaw = resolve));
+    if (name === "fetchOffsets" && ++fetchCount === 2) await new Promise<void>((resolve) => (thaw = resolve));
     return answer;
   });
   const running = old.consumer.run({ eachRecord() {} });

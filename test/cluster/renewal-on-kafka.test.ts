@@ -78,7 +78,7 @@ test.each([
   },
 );
 
-test.each(["kafka-3.9", "kafka-4"] as const)(
+test.each(["kafka-3.6", "kafka-3.9"] as const)(
   "on %s, runExactlyOnce renews a quiet partition's offset in a transaction",
   async (imitate) => {
     await using kafka = await ImitatedKafka.start(imitate);
@@ -98,46 +98,48 @@ test.each(["kafka-3.9", "kafka-4"] as const)(
   },
 );
 
-test.each(["grpc", "kafka"] as const)(
-  "over %s, Ottla ignores a renewal in a transaction if the offset was reset meanwhile",
+test.each([
+  { protocol: "grpc", node: "a new node" },
+  { protocol: "kafka", node: "a new node" },
+  { protocol: "grpc", node: "an older node among new ones" },
+] as const)("a renewal that reaches $node over $protocol does not undo a reset", async ({ protocol, node }) => {
+  await using kafka = await ImitatedKafka.start("kafka-4");
+  const topic = await kafka.createTopic();
+  const admin = kafka.cluster.ottla.admin();
+  await kafka.client.producer().send(topic, { value: "a" });
+  await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 1 }]);
+  const client = protocol === "kafka" ? kafka.client : kafka.cluster.ottla;
+  const { cluster } = client.context;
+  const call = cluster.call.bind(cluster);
+  const spy = vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
+    if (request.case !== "commitOffsets") return await call(name, request, limits);
+    spy.mockRestore();
+    await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+    // An older node drops the field that it does not know.
+    if (node !== "a new node") request.value.renewal = undefined;
+    return await call(name, request, limits);
+  });
+  await client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
+  expect(await admin.fetchGroupOffsets(group)).toMatchObject([{ offset: 0 }]);
+});
+
+test.each(["grpc", "kafka"])(
+  "on Ottla over %s, a job that reads inside one transaction renews a quiet partition's offset",
   async (protocol) => {
     await using kafka = await ImitatedKafka.start("kafka-4");
     const topic = await kafka.createTopic();
-    const admin = kafka.cluster.ottla.admin();
-    await kafka.client.producer().send(topic, { value: "a" });
-    await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 1 }]);
-    const client = protocol === "kafka" ? kafka.client : kafka.cluster.ottla;
-    const consumer = client.consumer({ assign: [topic], group, until: "end" });
-    await consumer.lag();
-    const { cluster } = client.context;
-    const call = cluster.call.bind(cluster);
-    let fetchCount = 0;
-    const spy = vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
-      const answer = await call(name, request, limits);
-      // The renewal fetches the offset before its transaction, and again in it.
-      if (name !== "fetchOffsets" || ++fetchCount < 2) return answer;
-      spy.mockRestore();
-      await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
-      return answer;
-    });
-    await consumer.runExactlyOnce({ eachRecord() {} });
-    expect(await admin.fetchGroupOffsets(group)).toMatchObject([{ offset: 0 }]);
+    const { ottla } = kafka.cluster;
+    await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+    const commitTimeMs = async (): Promise<number> => {
+      const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
+      return offsets[0]!.commitTimeMs;
+    };
+    const beforeMs = await commitTimeMs();
+    const client = protocol === "kafka" ? kafka.client : ottla;
+    const job = client.consumer({ assign: [topic], group, autoCommit: false, until: "end" });
+    await using producer = client.producer({ transactionalId: "nightly" });
+    await producer.transaction((tx) => tx.commitOffsets(job, []));
+    await producer.transaction(() => job.run({ eachRecord() {} }));
+    expect(await commitTimeMs()).toBeGreaterThan(beforeMs);
   },
 );
-
-test("on Ottla, a job that reads inside one transaction renews the offset of a quiet partition", async () => {
-  await using kafka = await ImitatedKafka.start("kafka-4");
-  const topic = await kafka.createTopic();
-  const { ottla } = kafka.cluster;
-  await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
-  const commitTimeMs = async (): Promise<number> => {
-    const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
-    return offsets[0]!.commitTimeMs;
-  };
-  const beforeMs = await commitTimeMs();
-  const job = ottla.consumer({ assign: [topic], group, autoCommit: false, until: "end" });
-  await using producer = ottla.producer({ transactionalId: "nightly" });
-  await producer.transaction((tx) => tx.commitOffsets(job, []));
-  await producer.transaction(() => job.run({ eachRecord() {} }));
-  expect(await commitTimeMs()).toBeGreaterThan(beforeMs);
-});

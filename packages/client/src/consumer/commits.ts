@@ -1,5 +1,5 @@
 import { abortable, deadline, explainTimeout, type Timer } from "@ottla/runtime";
-import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
+import { errorName, ProtocolError, uuidFromBytes, kafka, pb, type ErrorName, type Uuid } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../connection/cluster.ts";
 import { AdminError, GroupError, type Failure } from "../errors.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../records.ts";
@@ -17,6 +17,8 @@ import { detailsOf } from "../response-error.ts";
  * `transaction.max.timeout.ms` was raised. */
 const MAX_UNSTABLE_MS = 1_200_000;
 const LOG_INTERVAL_MS = 60_000;
+/** No group has this member, so an older node rejects its renewal instead of applying it like a commit. */
+const RENEWING_MEMBER = pb.GroupMember.create({ memberId: kafka.RENEWAL_MEMBER_ID, generation: 0 });
 
 export interface OffsetToStore {
   readonly partition: Partition;
@@ -116,10 +118,18 @@ export class Commits {
   /** Makes a single attempt, because the group may have other offsets by the time of a second one. */
   async #commitOnce(stored: readonly StoredOffset[], kind: "renewal" | "repair", limits: CallLimits): Promise<void> {
     const offsets = toUnchangedCommits(stored);
-    const member = this.#committer?.identity();
     const renewal = kind === "renewal" ? {} : undefined;
+    // During an upgrade, this request may reach an older node although all responses so far came from new ones.
+    const needsNewNodes = renewal !== undefined && !this.#staleRenewals.arePossible;
+    const member = this.#committer?.identity() ?? (needsNewNodes ? RENEWING_MEMBER : undefined);
     const value = { group: this.#group, retentionMs: this.retentionMs, offsets, member, transaction: undefined, renewal };
-    throwIfRefused(await this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { ...limits, once: true }));
+    try {
+      throwIfRefused(await this.#cluster.call("commitOffsets", { case: "commitOffsets", value }, { ...limits, once: true }));
+    } catch (error) {
+      if (member === RENEWING_MEMBER && error instanceof ProtocolError && error.error === "UNKNOWN_MEMBER_ID")
+        this.#staleRenewals.arePossible = true;
+      throw error;
+    }
   }
 
   async #renewWithin(transaction: OffsetTransaction, stored: readonly StoredOffset[]): Promise<void> {
@@ -128,7 +138,7 @@ export class Commits {
       // A member retries in its next epoch, in which the partition may have had another owner.
       const offsets = stored.map(([partition, { offset }]) => ({ partition, offset }));
       if (offsets.some(({ partition }) => this.#released.has(partition))) throw this.#releasedError(offsets);
-      return { group: this.#group, retentionMs: this.retentionMs, offsets: toUnchangedCommits(stored), renewal: {} };
+      return { group: this.#group, retentionMs: this.retentionMs, offsets: toUnchangedCommits(stored) };
     };
     throwIfRefused(await this.#commit(nextCommit, {}, transaction));
   }

@@ -29,8 +29,6 @@ const FAILURES_BEFORE_WARNING = 3;
  * may wait for the round too, and must have most of its own 5 s left afterwards.
  */
 const BRIEF_ROUND_MS = 2_000;
-/** How long a renewal waits for a busy producer if a plain commit would do as well. It leaves time for that commit in a brief round. */
-const PRODUCER_WAIT_MS = BRIEF_ROUND_MS / 2;
 
 export type StoredOffset = readonly [Partition, CommittedOffset];
 
@@ -59,8 +57,8 @@ interface Round {
  * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set. It also repairs
  * a commit that a renewal has undone.
  *
- * A consumer that commits in transactions also renews in them, with the same producer. Kafka and older Ottla nodes would apply a plain
- * renewal even if it came late or from a fenced process. That would move the offset back, and records would be processed twice.
+ * Kafka and older Ottla nodes apply a plain renewal even if it comes late or from a fenced process. That would move the offset back, and
+ * records would be processed twice. So on those clusters, a consumer that commits in transactions also renews in them.
  */
 export class OffsetRenewal {
   readonly #options: OffsetRenewalOptions;
@@ -109,7 +107,7 @@ export class OffsetRenewal {
   }
 
   /**
-   * Renews in transactions of this producer from now on.
+   * Names the producer in whose transactions the consumer renews from now on, if the cluster needs that.
    * @param mayOutlast whether the consumer may go on reading after the producer is closed. It then renews with plain commits again
    */
   useProducer(producer: TransactionRunner, { mayOutlast }: { readonly mayOutlast: boolean }): void {
@@ -226,21 +224,15 @@ export class OffsetRenewal {
     // This comes before any transaction, so that the producer stays free for the program while the group's coordinator is unreachable.
     const due = this.#selectDue(await this.#fetchSettled(quiet, { signal: round.signal }));
     if (due.length === 0) return;
-    if (this.#transactional === null) return await this.#renewPlainly(due, round);
+    if (this.#transactional === null || !staleRenewals.arePossible) return await this.#renewPlainly(due, round);
     const { producer, mayOutlast } = this.#transactional;
-    if (producer.isClosed) {
-      const mayHaveSuccessor = producer.isFenced || !mayOutlast;
-      if (!mayHaveSuccessor || !staleRenewals.arePossible) await this.#renewPlainly(due, round);
-    } else if (staleRenewals.arePossible || (await producer.isFreeWithin(PRODUCER_WAIT_MS))) {
-      await this.#renewInTransaction(due, producer);
-    } else {
-      // The program may keep a transaction open for as long as it reads. These nodes ignore an outdated renewal, so it need not wait.
-      await this.#renewPlainly(this.#selectDue(due), round);
-    }
+    if (!producer.isClosed) return await this.#renewInTransaction(due, producer);
+    // Otherwise another process may have taken over.
+    if (mayOutlast && !producer.isFenced) await this.#renewPlainly(due, round);
   }
 
   async #renewPlainly(due: readonly StoredOffset[], { signal, commitLimits }: Round): Promise<void> {
-    if (due.length === 0 || signal.aborted) return;
+    if (signal.aborted) return;
     try {
       await this.#holdBackCommits(this.#options.commit(due, "renewal", commitLimits));
     } catch (error) {

@@ -9,7 +9,7 @@ export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | 
  * offset that such a renewal would write, so that the consumer respects other changes, such as an operator's reset.
  */
 export class StaleRenewals {
-  /** Whether any response so far has come from Kafka or from an older Ottla node. */
+  /** Whether any response so far has come from Kafka, or may have come from an older Ottla node. */
   arePossible = false;
   /** The consumer's last commit for each partition, or else the offset that it has found at its start. */
   readonly #latest = new WeakMap<Partition, CommittedOffset>();

@@ -105,8 +105,6 @@ export interface TransactionRunner {
   readonly isClosed: boolean;
   /** Whether it has noticed that another instance has fenced it. */
   readonly isFenced: boolean;
-  /** Waits at most this long for the transactions that were requested so far, and returns whether they have ended. */
-  isFreeWithin(waitMs: number): Promise<boolean>;
   /** Like `Producer.transaction`. */
   run(callback: (transaction: Transaction) => Promise<void>): Promise<void>;
 }

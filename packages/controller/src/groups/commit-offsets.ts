@@ -1,5 +1,5 @@
 import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_MIRRORS, type Topic } from "@ottla/metadata";
-import { NO_OFFSET, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { kafka, NO_OFFSET, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
 import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -19,7 +19,9 @@ import { asCopied, isCopied } from "./copied-offsets.ts";
  * ProtocolError into that offset's error code. The offsets are written to the pending entry.
  */
 export function commitOffsets(context: Context, call: pb.CommitOffsetsCall): pb.CommitOffsetsAnswer {
-  const commit = new Commit(context, call, call.offsets.length);
+  // A renewal names this member only so that older nodes reject it.
+  const hasDummyMember = call.renewal !== undefined && context.member?.memberId === kafka.RENEWAL_MEMBER_ID;
+  const commit = new Commit(hasDummyMember ? { ...context, member: undefined } : context, call, call.offsets.length);
   const offsets = call.offsets.map((offset) => {
     const { topicId, partition } = offset;
     return { topicId, partition, ...outcomeOf(() => commit.add(offset)) };

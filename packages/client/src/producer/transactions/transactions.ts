@@ -55,13 +55,6 @@ export class Transactions implements TransactionRunner {
     return this.#options.id.isFenced;
   }
 
-  async isFreeWithin(waitMs: number): Promise<boolean> {
-    const limit = deadline(this.#options.cluster.host.clock, waitMs, "Waiting for another transaction");
-    await abortable(this.#last, limit.signal).catch(() => {}); // rejects only at the deadline
-    limit.cancel();
-    return !limit.signal.aborted;
-  }
-
   /**
    * Waits for the earlier transactions, then runs the callback in a new one. Commits it when the callback returns, and aborts it when the
    * callback throws.

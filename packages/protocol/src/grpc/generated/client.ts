@@ -3369,7 +3369,8 @@ export interface CommitOffsetsCall {
   transaction: TransactionalProducer | undefined;
   /** A mirror copies the offsets from another cluster. Since metadata.version 14. */
   copy?: OffsetCopy | undefined;
-  /** Only restarts the retention time of offsets that the group has stored. Older nodes ignore this field, and commit the offsets. */
+  /** Only restarts the retention time of offsets that the group has stored. Older nodes ignore this field, and commit the offsets. To make
+   * them reject the call instead, name the member "ottla.renewal" with generation 0, which a node that reports knows_renewals treats as no member. */
   renewal?: OffsetRenewal | undefined;
 }
 export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<CommitOffsetsCall>({

@@ -41,7 +41,7 @@ export type OffsetCommitRequest = Infer<typeof request>;
 export type OffsetCommitResponse = Input<typeof response>;
 
 /**
- * With this member id and no generation, Ottla's client asks Ottla's brokers only to restart the retention time of the stored offsets (see
- * `OffsetRenewal` in client.proto). Older brokers ignore the member id of a non-member, and commit the offsets.
+ * With this member id, Ottla's client asks Ottla's brokers only to restart the retention time of the stored offsets (see `OffsetRenewal` in
+ * client.proto). Without a generation, older brokers ignore the member id and commit the offsets. With one, they reject the unknown member.
  */
 export const RENEWAL_MEMBER_ID = "ottla.renewal";

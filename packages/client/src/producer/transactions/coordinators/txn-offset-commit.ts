@@ -22,7 +22,7 @@ interface TxnOffsetCommitOptions {
 export function txnOffsetCommit(
   { calls, producer, versions, onUnanswered }: TxnOffsetCommitOptions,
   consumerCluster: Cluster,
-  { group, member, offsets, renewal }: OffsetsToCommit,
+  { group, member, offsets }: OffsetsToCommit,
   limits: CallLimits,
 ): Promise<pb.CommitOffsetsAnswer> {
   const { topics, unknown } = byTopic(consumerCluster.topicIds, offsets);
@@ -30,7 +30,7 @@ export function txnOffsetCommit(
     ...producer,
     groupId: group,
     generationId: member?.generation ?? -1,
-    memberId: member?.memberId ?? (renewal !== undefined && consumerCluster.isOttla ? kafka.RENEWAL_MEMBER_ID : ""),
+    memberId: member?.memberId ?? "",
     groupInstanceId: member?.instanceId ?? null,
     topics: Array.from(topics.values(), ({ name, partitions }) => ({
       name,

@@ -43,7 +43,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Offse
     transaction: undefined,
     // A consumer that assigns its partitions itself is not a member and has no generation, although newer clients still send a member id.
     member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
-    renewal: generationId < 0 && memberId === kafka.RENEWAL_MEMBER_ID ? {} : undefined,
+    renewal: memberId === kafka.RENEWAL_MEMBER_ID ? {} : undefined,
     // The client sends -1 to ask for the cluster's retention time. The controllers expect 0 for that.
     retentionMs: Math.max(0, body.retentionTimeMs),
   });

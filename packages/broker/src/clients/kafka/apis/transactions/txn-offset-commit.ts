@@ -27,7 +27,6 @@ export const txnOffsetCommit = defineApi({
       // Clients of Kafka before 2.5, and those without a group, do not name the member.
       member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
       transaction: producer,
-      renewal: generationId < 0 && memberId === kafka.RENEWAL_MEMBER_ID ? {} : undefined,
       lease: addsGroup ? undefined : broker.lateRequests.leaseOf(pending.connection, producerId, group),
       // In older versions the producer has already added the group with AddOffsetsToTxn. If the group is in no open transaction, this
       // request has arrived after its transaction has ended. It must not begin a new transaction, because the producer would never end it.
