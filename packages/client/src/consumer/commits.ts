@@ -60,7 +60,7 @@ export class Commits {
   #committer: Committer | null = null;
   readonly #rollback: OffsetRollback;
   readonly renewal: OffsetRenewal;
-  readonly #staleRenewals = new StaleRenewals();
+  readonly #staleRenewals: StaleRenewals;
   /** The partitions that the consumer reads. */
   #partitions: () => readonly Partition[] = () => [];
   /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
@@ -85,6 +85,7 @@ export class Commits {
     this.#cluster = cluster;
     this.#group = group;
     this.#rollback = new OffsetRollback(cluster, group, (partitions, limits) => this.#fetch(partitions, limits));
+    this.#staleRenewals = new StaleRenewals(cluster, group);
     this.renewal = new OffsetRenewal({
       cluster,
       group,
@@ -145,11 +146,7 @@ export class Commits {
 
   /** Called by `tx.commitOffsets(consumer)`, even if there is nothing to commit. */
   onUsedWith(producer: TransactionRunner): void {
-    if (this.#committer === null && this.#staleRenewals.arePossible && this.renewal.hasReadWithout(producer))
-      this.#cluster.warnOnce(
-        { group: this.#group },
-        `a consumer of group "${this.#group}" began to read before its first tx.commitOffsets(consumer). Until that call, it renews its offsets even after another process has fenced its producer. On this cluster that can undo a commit of the other process, so that records are processed twice. Before you read, run producer.transaction((tx) => tx.commitOffsets(consumer, []))`,
-      );
+    if (this.#committer === null && this.renewal.hasReadWithout(producer)) this.#staleRenewals.onReadWithoutFencing();
     this.renewal.useProducer(producer, { mayOutlast: true });
   }
 
@@ -205,23 +202,12 @@ export class Commits {
     const withEpochs = offsets.map(withEpoch);
     if (transaction.followsExpiry && this.#committer === null) await this.#requireNoSuccessor();
     await this.#store(withEpochs, {}, transaction);
-    if (this.#staleRenewals.arePossible) this.#watchForStaleRenewals(offsets);
+    for (const { partition } of offsets) this.#staleRenewals.onStoredInTransaction(partition, { isMember: this.#committer !== null });
     for (const { partition, offset } of offsets) partition.inTransaction = { offset, beganAt: transaction.beganAt };
     if (this.#committer === null) this.#offsetsIn(transaction).add(withEpochs);
     return () => {
       for (const each of withEpochs) this.#noteCommitted(each.partition, each);
     };
-  }
-
-  /** Watches for renewals that may undo this commit (see {@link StaleRenewals}). */
-  #watchForStaleRenewals(offsets: readonly OffsetToStore[]): void {
-    if (offsets.some(({ partition }) => this.#staleRenewals.hasUnanswered(partition)))
-      this.#cluster.warnOnce(
-        { group: this.#group },
-        `a renewal of the offsets of group "${this.#group}" got no response. If it still arrives, it moves the offsets back. They are then committed again, but if this process ends first, records are processed twice. To rule that out, run producer.transaction((tx) => tx.commitOffsets(consumer, [])) before you read`,
-      );
-    // Only a consumer with `assign` is at risk from the process that it has replaced. A group rejects the renewals of a replaced member.
-    if (this.#committer === null) for (const { partition } of offsets) this.#staleRenewals.onPossibleTakeover(partition);
   }
 
   /**

@@ -227,7 +227,7 @@ export class OffsetRenewal {
     if (this.#transactional === null || !staleRenewals.arePossible) return await this.#renewPlainly(due, round);
     const { producer, mayOutlast } = this.#transactional;
     if (!producer.isClosed) return await this.#renewInTransaction(due, producer);
-    // Otherwise another process may have taken over.
+    // After a fenced producer, or after `runExactlyOnce`, another process may have taken over.
     if (mayOutlast && !producer.isFenced) await this.#renewPlainly(due, round);
   }
 
@@ -251,9 +251,8 @@ export class OffsetRenewal {
     let hasSent = false;
     try {
       await producer.run(async (tx) => {
-        if (this.#hasStopped) return;
         const due = this.#selectDue(await this.#fetchSettled(partitions, {}));
-        if (due.length === 0) return;
+        if (due.length === 0 || this.#hasStopped) return;
         hasSent = true;
         await tx.commitOffsets({
           commitWithin: async (transaction) => {

@@ -1,4 +1,5 @@
 import type { pb } from "@ottla/protocol";
+import type { Cluster } from "../connection/cluster.ts";
 import type { Partition } from "./partition.ts";
 
 export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | "metadata">;
@@ -11,11 +12,18 @@ export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | 
 export class StaleRenewals {
   /** Whether any response so far has come from Kafka, or may have come from an older Ottla node. */
   arePossible = false;
+  readonly #cluster: Cluster;
+  readonly #group: string;
   /** The consumer's last commit for each partition, or else the offset that it has found at its start. */
   readonly #latest = new WeakMap<Partition, CommittedOffset>();
   /** The offset that a renewal may still write. */
   readonly #suspect = new WeakMap<Partition, number>();
   readonly #unanswered = new WeakSet<Partition>();
+
+  constructor(cluster: Cluster, group: string) {
+    this.#cluster = cluster;
+    this.#group = group;
+  }
 
   onCommitted(partition: Partition, committed: CommittedOffset): void {
     this.#latest.set(partition, committed);
@@ -27,16 +35,26 @@ export class StaleRenewals {
     this.#unanswered.add(partition);
   }
 
-  hasUnanswered(partition: Partition): boolean {
-    return this.#unanswered.has(partition);
+  /** Called if the program had fenced its predecessor before it read, but tells the consumer of its producer only now. */
+  onReadWithoutFencing(): void {
+    if (!this.arePossible) return;
+    this.#cluster.warnOnce(
+      { group: this.#group },
+      `a consumer of group "${this.#group}" began to read before its first tx.commitOffsets(consumer). Until that call, it renews its offsets even after another process has fenced its producer. On this cluster that can undo a commit of the other process, so that records are processed twice. Before you read, run producer.transaction((tx) => tx.commitOffsets(consumer, []))`,
+    );
   }
 
-  /**
-   * Called before a commit in a transaction. This process may have fenced another one, which notices that only at its next transaction.
-   * If that process has not used its producer for offsets yet, it renews the offset at which this one has started with plain commits.
-   */
-  onPossibleTakeover(partition: Partition): void {
-    if (partition.committed >= 0 && !this.#suspect.has(partition)) this.#suspect.set(partition, partition.committed);
+  /** Called when the consumer has added an offset to a transaction. */
+  onStoredInTransaction(partition: Partition, { isMember }: { readonly isMember: boolean }): void {
+    if (!this.arePossible) return;
+    if (this.#unanswered.has(partition))
+      this.#cluster.warnOnce(
+        { group: this.#group },
+        `a renewal of the offsets of group "${this.#group}" got no response. If it still arrives, it moves the offsets back. They are then committed again, but if this process ends first, records are processed twice. To rule that out, run producer.transaction((tx) => tx.commitOffsets(consumer, [])) before you read`,
+      );
+    // This process may have fenced another one that renews with plain commits, and so may write the offset at which this one has started.
+    // A group rejects the renewals of a replaced member.
+    if (!isMember && partition.committed >= 0 && !this.#suspect.has(partition)) this.#suspect.set(partition, partition.committed);
   }
 
   /** Whether the consumer has made a commit that a renewal can undo. */
