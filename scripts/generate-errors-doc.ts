@@ -31,7 +31,7 @@ Some errors also have \`error.details\` (\`error_details\` in gRPC responses):
 | Field | With | Holds |
 |---|---|---|
 | \`missingPermission\` | \`*_AUTHORIZATION_FAILED\` | \`principal\`, \`operation\`, \`resourceType\` and \`resource\`. The last is empty if the client may not learn the name, or if any resource would do. |
-| \`damagedOffsets\` | \`KAFKA_STORAGE_ERROR\` | \`fromOffset\` and \`untilOffset\` (exclusive) of the records that cannot be read. For a \`read_committed\` consumer, they may include intact records of a transaction that may end in the damaged offsets. A seek to \`untilOffset\` skips all of them. |
+| \`damagedOffsets\` | \`KAFKA_STORAGE_ERROR\` | \`fromOffset\` and \`untilOffset\` (exclusive) of the records that cannot be read. For a \`read_committed\` consumer, the range may begin with the intact records of a transaction whose end marker may be damaged. A seek to \`untilOffset\` skips the whole range. |
 | \`unsupportedLevel\` | \`FEATURE_UPDATE_FAILED\` | The requested \`level\`, if no node supports it. |
 | \`invalidRecords\` | \`INVALID_RECORD\` | The \`indexes\` in the batch of the records without a registered schema id. |
 

@@ -16,7 +16,7 @@ jobs:
     permissions:
       contents: read
       # For npm's trusted publishing, which needs no token. npm then adds provenance by itself if the repository is public.
-      # Do not ask for provenance: the registry rejects it from a private repository.
+      # Do not set NPM_CONFIG_PROVENANCE: the registry rejects a package with provenance from a private repository.
       id-token: write
     steps:
       - uses: actions/checkout@v5
@@ -25,7 +25,7 @@ jobs:
           node-version: "24"
           package-manager-cache: false
       - run: npm ci
-      # The command chooses the dist-tag: scripts/release/tags.ts.
+      # This needs no --tag, because scripts/release/tags.ts chooses the dist-tag.
       - run: npm run release -- "${GITHUB_REF_NAME#v}" --registry https://registry.npmjs.org
 
   # Each architecture is built on a runner of its own, because Node.js can crash under QEMU.

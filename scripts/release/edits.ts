@@ -13,7 +13,7 @@ export interface Release {
   readonly commandPackage: string;
 }
 
-/** The parts of a package.json that are edited. The lock file repeats the first four for each workspace. */
+/** The parts of a package.json that are edited. The lock file repeats all of them except `config` for each workspace. */
 interface Manifest {
   version?: string;
   dependencies?: Record<string, string>;

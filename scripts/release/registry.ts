@@ -59,9 +59,9 @@ export class Registry {
   }
 
   /**
-   * Whether the registry remembers a version that it no longer offers. `npm view` hides the versions of a package that was unpublished
+   * Whether this version was published and later unpublished. `npm view` hides the versions of a package that was unpublished
    * as a whole, so this method sends its own request, without the user's login and proxy.
-   * @returns false also if that request fails. The registry then rejects such a version when it is published.
+   * @returns false also if that request fails. An unpublished version is then noticed only when the registry rejects our publish.
    */
   async wasUnpublished(name: string, version: string): Promise<boolean> {
     const url = `${this.url.replace(/\/$/, "")}/${name.replace("/", "%2f")}`;

@@ -5,7 +5,7 @@ test.for([
   { version: "0.1.0", latest: null, tag: "latest" },
   { version: "0.2.1", latest: "0.2.0", tag: "latest" },
   { version: "0.10.0", latest: "0.9.3", tag: "latest" },
-  // A repeated release finds its own version.
+  // When an interrupted release is run again, its own version is `latest` already.
   { version: "0.2.0", latest: "0.2.0", tag: "latest" },
   { version: "0.2.0", latest: "0.2.0-rc.1", tag: "latest" },
   { version: "0.1.5", latest: "0.2.0", tag: "release-0.1" },
@@ -15,7 +15,7 @@ test.for([
   { version: "0.3.0-rc.1", latest: "0.2.0", tag: "next" },
   { version: "0.1.5-rc.1", latest: "0.2.0", tag: "next-0.1" },
 ])(
-  "when $latest is latest, $version gets the dist-tag $tag, and its image is latest only if its packages are",
+  "when $latest is latest, $version gets the dist-tag $tag, and the image gets latest only if the packages do",
   ({ version, latest, tag }) => {
     expect(distTag(version, latest)).toBe(tag);
     expect(imageTags(version, latest)).toEqual(tag === "latest" ? [version, "latest"] : [version]);

@@ -22,7 +22,7 @@ export function imageTags(version: string, latest: string | null): string[] {
 }
 
 function defaultDistTag(version: string, latest: string | null): string {
-  // npm rejects a dist-tag that could be a range of versions, such as v0.1.
+  // A version below `latest` gets a dist-tag such as release-0.1. npm would reject the shorter v0.1, which is also a range of versions.
   if (latest !== null && isBelow(version, latest)) return `${isPrerelease(version) ? "next" : "release"}-${lineOf(version)}`;
   return isPrerelease(version) ? "next" : "latest";
 }

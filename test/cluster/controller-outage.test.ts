@@ -26,7 +26,7 @@ function cutLinks(nodes: SimulatedNodes, one: number, others: readonly number[])
   }
 }
 
-test("right after two of three nodes have died, the health names the lost majority instead of outdated partitions", async () => {
+test("right after two of three nodes have died, describeHealth reports the lost majority instead of outdated partition states", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS);
   const admin = nodes.client().admin();
@@ -46,7 +46,7 @@ test("right after two of three nodes have died, the health names the lost majori
   expect(await nodes.clock.run(admin.describeHealth())).not.toHaveProperty("controllerOutage");
 });
 
-test("over Kafka's protocol, which does not name the voters then, the health still reports the outage", async () => {
+test("describeHealth reports an outage over Kafka's protocol too, although the voters are then unknown", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS);
   for (const nodeId of [2, 3]) nodes.kill(nodeId);
@@ -72,7 +72,7 @@ test.each(["node-1:9093", "node-1:9092"])(
   },
 );
 
-test("with controllers that are not brokers, a read fails within seconds, and the health says which nodes to check", async () => {
+test("with controllers that are not brokers, a read fails within seconds, and describeHealth says which nodes to check", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS, VOTERS, { "process.roles": "controller" });
   await nodes.start([4], VOTERS, { "process.roles": "broker" });
@@ -85,7 +85,7 @@ test("with controllers that are not brokers, a read fails within seconds, and th
   expect(controllerOutage?.nextSteps[0]).toContain("Check the controllers on nodes 1, 2, 3");
 });
 
-test("a broker that is cut off from a working majority is reported as that, with the address of another broker", async () => {
+test("if a broker is cut off from a working majority, describeHealth says so and gives another broker's address", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS);
   cutLinks(nodes, 1, [2, 3]);
@@ -94,7 +94,7 @@ test("a broker that is cut off from a working majority is reported as that, with
   expect(controllerOutage).toMatchObject({ cause: "cut-off", nextSteps: [expect.stringContaining("-b node-2:9093"), expect.anything()] });
 });
 
-test("while all controllers run but cannot elect a leader, a read keeps its whole timeout", async () => {
+test("while all controllers run but cannot elect a leader, a read retries until its timeout", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS);
   cutLinks(nodes, 1, [2, 3]);
@@ -105,7 +105,7 @@ test("while all controllers run but cannot elect a leader, a read keeps its whol
   expect(tookMs).toBeGreaterThanOrEqual(30_000);
 });
 
-test("a read that keeps its timeout reports the outage, and succeeds once the controllers are back", async () => {
+test("with keepsTimeouts, a read reports the outage, keeps waiting, and succeeds once the controllers are back", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS);
   for (const nodeId of [2, 3]) nodes.kill(nodeId);
@@ -124,7 +124,7 @@ test("a read that keeps its timeout reports the outage, and succeeds once the co
 
 const links = [["a nearby network", { roundTripMs: 0, bytesPerSecond: 1e9 }] as const, ...Object.entries(linkProfiles)];
 
-test.each(links)("an ordinary election is no outage, and a read waits for it, on %s", async (_, { roundTripMs, bytesPerSecond }) => {
+test.each(links)("a read waits for an ordinary election, and reports no outage, on %s", async (_, { roundTripMs, bytesPerSecond }) => {
   await using nodes = new SimulatedNodes();
   const fault = { delayMs: roundTripMs / 2, bytesPerSecond };
   for (const one of VOTERS) {

@@ -1,7 +1,7 @@
 import type { Host, MemoryHost } from "@ottla/host";
 import { Gate, heldDialledConnection, heldSession, MessageFlow, ProcessClock } from "@ottla/testbed";
 
-/** Returns a host that a test can freeze: while `gate` is closed, the host's timers do not fire and its network messages wait. */
+/** Returns a host that a test can freeze: while `gate` is held, the host's timers do not fire and its network messages wait. */
 export function freezable(host: MemoryHost, gate: Gate): Host {
   const { network } = host;
   const [dial, dialFramed] = [network.dial.bind(network), network.dialFramed.bind(network)];

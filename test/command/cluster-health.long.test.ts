@@ -179,7 +179,7 @@ test("without a majority of the controllers a command names that as the reason",
   await expect.poll(() => cluster.run("topic delete nosuch --timeout 3000")).toMatchObject({ code: 1, stderr });
 });
 
-test("without a majority of the controllers the status shows which nodes answer and what to do, and no leaders", async () => {
+test("without a majority of the controllers the status shows which nodes answer and what to do, but no leaders", async () => {
   const { stdout } = await cluster.run("cluster status");
   expect(stdout).toMatch(/^Unhealthy: the controllers have lost their majority\n.*out of date.*Start nodes 2, 3 again/s);
   expect(stdout).toMatch(/^ +1 .* {2}answering/m);

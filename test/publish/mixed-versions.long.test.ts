@@ -1,4 +1,4 @@
-// What a user gets who upgrades only some of Ottla's packages.
+// Tests what happens when a user upgrades only some of Ottla's packages.
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -101,7 +101,7 @@ describe.concurrent.for(packageManagers)("with $name", ({ name, add }) => {
     expect(await project.linesOf(LOAD_EACH)).toEqual(["loaded", "loaded", "loaded"]);
   });
 
-  test("two versions of the client load in one process without a warning, and sql rejects the one that does not match it", async () => {
+  test("two versions of the client load in one process without a warning, and @ottla/sql rejects the client of the other version", async () => {
     const project = await newProject();
     await project.install([...inVersion(NEW, ["client", "sql"]), `other-client@npm:@ottla/client@${OLD}`]);
     expect(await project.linesOf(PASS_OTHER_CLIENT)).toEqual([mismatch("sql"), mismatch("sql"), mismatch("sql")]);

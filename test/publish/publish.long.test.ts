@@ -138,7 +138,7 @@ describe.concurrent("from the registry", () => {
     }
   });
 
-  test("ottla alone installs nothing that only its bundle needs, and its commands and its library work", async () => {
+  test("installing only ottla downloads none of the packages that its command bundles, and the command and the library work", async () => {
     const project = await emptyProject("module");
     // Without hoisting, a package finds only the dependencies that it declares.
     await run([...tools.pnpm, "add", "--config.hoist=false", "ottla"], project);
@@ -159,7 +159,8 @@ describe.concurrent("from the registry", () => {
     expect(await run([process.execPath, "embedded.js"], project)).toBe("connected\n");
   });
 
-  // Yarn 4 lets a package load a peer only if the package that depends on it provides that peer.
+  // The schema registry uses @ottla/schemas, which has the client as a peer dependency. Yarn 4 lets @ottla/schemas load the client only if
+  // the package that depends on @ottla/schemas depends on the client too.
   test.for([
     { name: "ottla", start: START_NODE },
     { name: "@ottla/node", start: START_NODE },

@@ -1,6 +1,6 @@
 // A registry that rejects one package as already published, and accepts all others. `GET /accepted` lists the accepted packages.
-// Until the rejection, a GET for that package returns the document `before`. After it, each GET returns the next of `afterRejection`.
-// With `holdsAccepted`, it never lists an accepted package, as npm does while it scans a package for malware.
+// Until the rejection, a GET for the rejected package returns the document `before`. Later GETs return the documents in `afterRejection`,
+// one after the other. With `holdsAccepted`, the registry never lists an accepted package, like npm during its scan for malware.
 import { createServer } from "node:http";
 
 const [usedName, documents] = process.argv.slice(2);

@@ -13,8 +13,10 @@ const base = { name: "@ottla/base", version: "1.0.0" };
 const dependent = { name: "@ottla/dependent", version: "1.0.0", dependencies: { [base.name]: base.version } };
 const PUBLISHED_AT = "2020-01-01T00:00:00.000Z";
 
-/** Starts a registry that has used the version of `base`.
- * @param documents its successive responses to requests for `base`; see used-version-registry.mjs */
+/**
+ * Starts a registry that rejects the package `base` as already published.
+ * @param documents the registry's successive responses to requests for `base`; see used-version-registry.mjs
+ */
 async function registryWith(documents: { before: object; afterRejection?: object[]; holdsAccepted?: boolean }) {
   const scratch = await mkdtemp(join(tmpdir(), "ottla-used-version-"));
   onTestFinished(() => rm(scratch, { recursive: true, force: true }));

@@ -5,12 +5,18 @@ import type { Load } from "../load.ts";
 import type { Fault } from "./fault.ts";
 import { firstLeader } from "./processes.ts";
 
-/** Shorter than it takes the controllers to fence a broker. */
+/**
+ * How long we wait for an acknowledgement from a leader that is cut off from the other nodes. This is less than the default of
+ * `broker.session.timeout.ms`, after which the controllers would fence that broker and elect another leader.
+ */
 const unheardMs = 2_000;
-/** On a busy machine a leader may have no time for anything meanwhile. */
+/**
+ * How often we cut the leader off before we kill it without having seen an acknowledgement. On a busy machine, even a broken leader may
+ * acknowledge nothing within `unheardMs`, so a single attempt could miss the bug.
+ */
 const attempts = 3;
 
-/** Whether anything is acknowledged in partition 0, within so long, that is sent from now on. */
+/** Whether a record that is sent to partition 0 from now on is acknowledged within `withinMs`. */
 async function acknowledges({ events }: Load, withinMs: number): Promise<boolean> {
   const sinceMs = performance.now();
   while (performance.now() < sinceMs + withinMs) {
@@ -21,7 +27,10 @@ async function acknowledges({ events }: Load, withinMs: number): Promise<boolean
   return false;
 }
 
-/** A leader dies with records that none of its followers has: nobody may have been told that they are safe. */
+/**
+ * Cuts a partition's leader off from the other nodes while producers still reach it, and then kills it. The records that only this leader
+ * has are lost, so it must not have acknowledged any of them.
+ */
 export const unheardLeaderFault: Fault = {
   name: "kill-unheard-leader",
   needs: "network",
@@ -31,9 +40,10 @@ export const unheardLeaderFault: Fault = {
     const { cluster, network } = rig;
     if (!network) throw new Error("This machine gives no network of its own");
     for (let attempt = 1; ; attempt += 1) {
-      // Until its followers have come even a leader that will not wait for them acknowledges nothing.
+      // Wait until writes succeed. Before its followers have connected, even a broken leader acknowledges nothing.
       await acknowledges(load, 10_000);
-      // Those that it finds behind when they come it leaves out, and then nobody else may lead.
+      // The leader removes a follower from the ISR if that follower is behind when it connects. Wait until the ISR is complete again, or no
+      // other replica could be elected after the kill.
       await allInSync(load.ottla, founders, 30_000);
       const leader = await firstLeader(scene);
       const others = cluster.nodeIds.filter((nodeId) => nodeId !== leader);
@@ -45,7 +55,7 @@ export const unheardLeaderFault: Fault = {
       }
       await cluster.killNode(leader);
       await network.bury(leader, others);
-      // As the next leader it would still have what nobody else has.
+      // Restart the node only after another node leads. If it became the leader again, its records would survive and hide the bug.
       await until(30_000, "No other node leads", async () => {
         const next = await firstLeader(scene);
         return others.includes(next) ? null : `node ${next} does`;
