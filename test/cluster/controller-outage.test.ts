@@ -21,12 +21,12 @@ async function guardedEvents(nodes: SimulatedNodes, ottla: Ottla): Promise<{ has
 
 function cutLinks(nodes: SimulatedNodes, one: number, others: readonly number[]): void {
   for (const other of others) {
-    nodes.host(one).network.setFault({ delayMs: 3_600_000 }, `node-${other}`);
-    nodes.host(other).network.setFault({ delayMs: 3_600_000 }, `node-${one}`);
+    nodes.host(one).network.setFault({ stalled: true }, `node-${other}`);
+    nodes.host(other).network.setFault({ stalled: true }, `node-${one}`);
   }
 }
 
-test("right after two of three nodes have died, describeHealth reports the lost majority instead of outdated partition states", async () => {
+test("right after two of three nodes have died, describeHealth reports the lost majority, not outdated partitions", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS);
   const admin = nodes.client().admin();

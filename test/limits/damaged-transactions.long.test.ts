@@ -113,7 +113,7 @@ test("a consumer stops before the transaction with an error, until the file is r
   const { restore } = await damageMarker(directory.path);
   await withNode(directory.path, async (node) => {
     const consumed = await ottla(["consume", "orders", "--format", "%v\\n", "--bootstrap", node.bootstrap.join()]);
-    expect.soft(consumed).toMatchObject({ code: 1, stdout: "before\n", stderr: expect.stringMatching(/ottla (cluster status|recover)/) });
+    expect.soft(consumed).toMatchObject({ code: 1, stdout: "before\n", stderr: expect.stringContaining("ottla cluster status") });
     await using client = new Ottla({ bootstrap: node.bootstrap });
     const producer = client.producer();
     for (let count = 0; count < BATCHES_FOR_SNAPSHOT; count++) await producer.send("orders", { value: "filler" });

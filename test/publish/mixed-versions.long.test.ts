@@ -1,11 +1,11 @@
 // Tests what happens when a user upgrades only some of Ottla's packages.
-import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import type { Manifest } from "../../scripts/support/public-packages.ts";
 import { newUser, packageManagers } from "./package-managers.ts";
 import { startRegistry } from "./registry.ts";
-import { publishAs } from "./two-versions.ts";
 import { installTools, root, run } from "./tools.ts";
 
 /** The two versions have different majors, because npm upgrades the client by itself if the project's range allows the new version. */
@@ -14,6 +14,22 @@ const USERS_OF_INTERNALS = ["sql", "schemas", "streams"];
 const cleanups: (() => PromiseLike<void>)[] = [];
 let scratch: string;
 let registryUrl: string;
+
+/** Publishes the build of a package as if it belonged to a release with another version. */
+async function publishAs(version: string, directory: string, user: { cwd: string; env: NodeJS.ProcessEnv }): Promise<void> {
+  const copy = await mkdtemp(join(user.cwd, "package-"));
+  await cp(join(directory, "dist"), join(copy, "dist"), { recursive: true, filter: (path) => !path.endsWith("compiled") });
+  const text = await readFile(join(directory, "package.json"), "utf8");
+  const { name, version: built }: Manifest = JSON.parse(text);
+  const manifest: Manifest = JSON.parse(text.replaceAll(/(?<="(?:version|@ottla\/\w+)": ")[^"]+/g, version));
+  // Yarn 1 would download the optional addons for every platform.
+  await writeFile(join(copy, "package.json"), JSON.stringify({ ...manifest, optionalDependencies: {} }));
+  if (name === "@ottla/protocol") {
+    const file = join(copy, "dist/index.cjs");
+    await writeFile(file, (await readFile(file, "utf8")).replace(`version = "${built}"`, `version = "${version}"`));
+  }
+  await run(["npm", "publish", "--ignore-scripts", "--tag=latest", copy], user);
+}
 
 beforeAll(async () => {
   scratch = await mkdtemp(join(tmpdir(), "ottla-mixed-"));
@@ -101,7 +117,7 @@ describe.concurrent.for(packageManagers)("with $name", ({ name, add }) => {
     expect(await project.linesOf(LOAD_EACH)).toEqual(["loaded", "loaded", "loaded"]);
   });
 
-  test("two versions of the client load in one process without a warning, and @ottla/sql rejects the client of the other version", async () => {
+  test("two versions of the client load in one process without a warning, and sql rejects a client of another version", async () => {
     const project = await newProject();
     await project.install([...inVersion(NEW, ["client", "sql"]), `other-client@npm:@ottla/client@${OLD}`]);
     expect(await project.linesOf(PASS_OTHER_CLIENT)).toEqual([mismatch("sql"), mismatch("sql"), mismatch("sql")]);
