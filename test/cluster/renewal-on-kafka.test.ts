@@ -3,6 +3,12 @@ import { ImitatedKafka } from "./kafka-transport.test.kit.ts";
 
 const group = "billing";
 
+/** The group's only offset, with the time of its last commit or renewal. */
+async function stored({ cluster: { ottla } }: ImitatedKafka) {
+  const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
+  return offsets[0]!;
+}
+
 test("a member under Kafka's consumer protocol renews the offset of a quiet partition in a short job", async () => {
   await using kafka = await ImitatedKafka.start("kafka-4");
   // The imitated Kafka 4 still identifies itself as Ottla. A group member does not renew (commit again) its offsets on Ottla, so the test
@@ -11,13 +17,9 @@ test("a member under Kafka's consumer protocol renews the offset of a quiet part
   const topic = await kafka.createTopic();
   const { ottla } = kafka.cluster;
   await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
-  const commitTimeMs = async (): Promise<number> => {
-    const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
-    return Math.max(...offsets.map((each) => each.commitTimeMs));
-  };
-  const beforeMs = await commitTimeMs();
+  const beforeMs = (await stored(kafka)).commitTimeMs;
   await kafka.client.consumer({ group, topics: [topic], groupProtocol: "consumer", until: "end" }).run({ eachRecord() {} });
-  expect(await commitTimeMs()).toBeGreaterThan(beforeMs);
+  expect((await stored(kafka)).commitTimeMs).toBeGreaterThan(beforeMs);
 });
 
 test("runExactlyOnce with assign repeats its commit if the renewal of a process that it has fenced undoes it", async () => {
@@ -78,23 +80,23 @@ test.each([
   },
 );
 
-test.each(["kafka-3.6", "kafka-3.9"] as const)(
+test.each(["kafka-3.6", "kafka-3.9", "kafka-4"] as const)(
   "on %s, runExactlyOnce renews a quiet partition's offset in a transaction",
   async (imitate) => {
     await using kafka = await ImitatedKafka.start(imitate);
+    // The imitated Kafka 4 would identify itself as Ottla, where a consumer needs no transaction to renew its offsets.
+    const { kafka: brokers } = kafka.client.context.cluster;
+    const featureLevel = brokers.featureLevel.bind(brokers);
+    vi.spyOn(brokers, "featureLevel").mockImplementation((name) => (name === "ottla.version" ? 0 : featureLevel(name)));
     const topic = await kafka.createTopic();
     const { ottla } = kafka.cluster;
     await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0, metadata: "kept" }]);
-    const stored = async () => {
-      const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
-      return offsets[0]!;
-    };
-    const before = await stored();
+    const before = await stored(kafka);
     // The broker rejects plain OffsetCommit requests, so the consumer can renew the offset only in a transaction.
     kafka.inject("OffsetCommit", { kind: "error", error: "GROUP_AUTHORIZATION_FAILED" }, 100);
     await kafka.client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
-    await expect.poll(async () => (await stored()).commitTimeMs).toBeGreaterThan(before.commitTimeMs);
-    expect(await stored()).toMatchObject({ offset: 0, metadata: "kept" });
+    await expect.poll(async () => (await stored(kafka)).commitTimeMs).toBeGreaterThan(before.commitTimeMs);
+    expect(await stored(kafka)).toMatchObject({ offset: 0, metadata: "kept" });
   },
 );
 
@@ -130,16 +132,12 @@ test.each(["grpc", "kafka"])(
     const topic = await kafka.createTopic();
     const { ottla } = kafka.cluster;
     await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
-    const commitTimeMs = async (): Promise<number> => {
-      const { offsets } = await ottla.context.cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } });
-      return offsets[0]!.commitTimeMs;
-    };
-    const beforeMs = await commitTimeMs();
+    const beforeMs = (await stored(kafka)).commitTimeMs;
     const client = protocol === "kafka" ? kafka.client : ottla;
     const job = client.consumer({ assign: [topic], group, autoCommit: false, until: "end" });
     await using producer = client.producer({ transactionalId: "nightly" });
     await producer.transaction((tx) => tx.commitOffsets(job, []));
     await producer.transaction(() => job.run({ eachRecord() {} }));
-    expect(await commitTimeMs()).toBeGreaterThan(beforeMs);
+    expect((await stored(kafka)).commitTimeMs).toBeGreaterThan(beforeMs);
   },
 );
