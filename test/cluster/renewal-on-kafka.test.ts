@@ -64,7 +64,7 @@ test.each([
   { first: "an empty transaction", imitate: "kafka-4", isLogged: false }, // this imitation still identifies itself as Ottla
   { first: "no transaction", imitate: "kafka-3.9", isLogged: false },
 ] as const)(
-  "on $imitate, a consumer that reads after $first warns of its unfenced renewals: $isLogged",
+  "on $imitate, if the producer runs $first before its consumer reads, the error about unfenced offset renewals is logged: $isLogged",
   async ({ first, imitate, isLogged }) => {
     await using kafka = await ImitatedKafka.start(imitate);
     const topic = await kafka.createTopic();
@@ -104,26 +104,29 @@ test.each([
   { protocol: "grpc", node: "a new node" },
   { protocol: "kafka", node: "a new node" },
   { protocol: "grpc", node: "an older node among new ones" },
-] as const)("a renewal that reaches $node over $protocol does not undo a reset", async ({ protocol, node }) => {
-  await using kafka = await ImitatedKafka.start("kafka-4");
-  const topic = await kafka.createTopic();
-  const admin = kafka.cluster.ottla.admin();
-  await kafka.client.producer().send(topic, { value: "a" });
-  await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 1 }]);
-  const client = protocol === "kafka" ? kafka.client : kafka.cluster.ottla;
-  const { cluster } = client.context;
-  const call = cluster.call.bind(cluster);
-  const spy = vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
-    if (request.case !== "commitOffsets") return await call(name, request, limits);
-    spy.mockRestore();
-    await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
-    // An older node drops the field that it does not know.
-    if (node !== "a new node") request.value.renewal = undefined;
-    return await call(name, request, limits);
-  });
-  await client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
-  expect(await admin.fetchGroupOffsets(group)).toMatchObject([{ offset: 0 }]);
-});
+] as const)(
+  "an offset renewal that reaches $node over $protocol does not undo an administrator's offset reset",
+  async ({ protocol, node }) => {
+    await using kafka = await ImitatedKafka.start("kafka-4");
+    const topic = await kafka.createTopic();
+    const admin = kafka.cluster.ottla.admin();
+    await kafka.client.producer().send(topic, { value: "a" });
+    await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 1 }]);
+    const client = protocol === "kafka" ? kafka.client : kafka.cluster.ottla;
+    const { cluster } = client.context;
+    const call = cluster.call.bind(cluster);
+    const spy = vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
+      if (request.case !== "commitOffsets") return await call(name, request, limits);
+      spy.mockRestore();
+      await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+      // An older node drops the field that it does not know.
+      if (node !== "a new node") request.value.renewal = undefined;
+      return await call(name, request, limits);
+    });
+    await client.consumer({ assign: [topic], group, until: "end" }).runExactlyOnce({ eachRecord() {} });
+    expect(await admin.fetchGroupOffsets(group)).toMatchObject([{ offset: 0 }]);
+  },
+);
 
 test.each(["grpc", "kafka"])(
   "on Ottla over %s, a job that reads inside one transaction renews a quiet partition's offset",

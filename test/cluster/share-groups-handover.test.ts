@@ -248,7 +248,7 @@ test.each([75, 100, 125, 150])(
 test.each([
   { when: "after the worker has got the job again", fetchDelayMs: 0 },
   { when: "while the job is on its way to the worker again", fetchDelayMs: 4_000 },
-])("on a broker without lock ids, a release that is retried $when does not give it to two workers", async ({ fetchDelayMs }) => {
+])("on a broker without lock ids, two workers never run a job whose release is retried $when", async ({ fetchDelayMs }) => {
   await using cluster = await withJobs();
   const { clock } = cluster;
   const connection = (await cluster.startWorker("first", { concurrency: 2 })).client.context.cluster;
@@ -268,7 +268,7 @@ test.each([
     await delay(clock, 3_000);
     throw new ProtocolError("REQUEST_TIMED_OUT", "no response");
   });
-  // The fetch that was sent before the spy was in place ends.
+  // The worker's first fetch was sent before the spy was in place, so let its long poll end.
   await clock.advance(11_000);
   await cluster.send({ value: "a" });
   await clock.advance(100);

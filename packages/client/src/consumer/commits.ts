@@ -17,7 +17,10 @@ import { detailsOf } from "../response-error.ts";
  * `transaction.max.timeout.ms` was raised. */
 const MAX_UNSTABLE_MS = 1_200_000;
 const LOG_INTERVAL_MS = 60_000;
-/** No group has this member, so an older node rejects its renewal instead of applying it like a commit. */
+/**
+ * A made-up group member in whose name a consumer with `assign` renews its offsets. Current Ottla nodes recognize it. An older node, which
+ * would apply the renewal like any commit, rejects the request because the member is unknown.
+ */
 const RENEWING_MEMBER = pb.GroupMember.create({ memberId: kafka.RENEWAL_MEMBER_ID, generation: 0 });
 
 export interface OffsetToStore {
@@ -136,7 +139,7 @@ export class Commits {
   async #renewWithin(transaction: OffsetTransaction, stored: readonly StoredOffset[]): Promise<void> {
     if (transaction.followsExpiry && this.#committer === null) await this.#requireNoSuccessor();
     const nextCommit = () => {
-      // A member retries in its next epoch, in which the partition may have had another owner.
+      // After a rebalance the request is sent again. By then another member may own the partition, and may have committed a newer offset.
       const offsets = stored.map(([partition, { offset }]) => ({ partition, offset }));
       if (offsets.some(({ partition }) => this.#released.has(partition))) throw this.#releasedError(offsets);
       return { group: this.#group, retentionMs: this.retentionMs, offsets: toUnchangedCommits(stored) };
@@ -144,15 +147,15 @@ export class Commits {
     throwIfRefused(await this.#commit(nextCommit, {}, transaction));
   }
 
-  /** Called by `tx.commitOffsets(consumer)`, even if there is nothing to commit. */
+  /** Notes the producer of a `tx.commitOffsets(consumer)` call, so that offsets can be renewed in its transactions. */
   onUsedWith(producer: TransactionRunner): void {
     if (this.#committer === null && this.renewal.hasReadWithout(producer)) this.#staleRenewals.onReadWithoutFencing();
     this.renewal.useProducer(producer, { mayOutlast: true });
   }
 
   /**
-   * Clears the hooks for commit metadata and for renewals that the previous run has set. They are cleared when the next loop or run begins,
-   * and no earlier, because commits and renewals continue after a run has ended.
+   * Clears the commit metadata and the producer for renewals that the previous run has set. They are cleared when the next loop or run
+   * begins, and no earlier, because commits and renewals continue after a run has ended.
    */
   onReaderBegun(): void {
     this.metadataOf = null;

@@ -389,7 +389,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
         "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; create it with autoCommit: false",
       );
     commits.onUsedWith(transaction.producer);
-    // A program makes this call before it reads, when its topics may not exist yet, or its predecessor's offsets may still be pending.
+    // With `assign`, an application passes no offsets just to name its producer before it reads. That call must not start the consumer,
+    // which would fail if a topic does not exist yet, or if the transaction of a fenced process still has pending offsets.
     if (offsets?.length === 0 && this.#groupPartitions === null) return null;
     if (offsets === undefined && this.#reader.isConcurrent)
       this.#cluster.warnOnce(

@@ -178,7 +178,7 @@ test.each([
   { commits: "nothing", offsets: [], isFresh: false },
   { commits: "its position", offsets: undefined, isFresh: true },
 ])(
-  "on an older node, a job that runs in one transaction and commits $commits warns if its offset stays old",
+  "on an older node, a job that reads inside one transaction and commits $commits logs a warning only if its offset was not renewed",
   async ({ offsets, isFresh }) => {
     await using cluster = await FakeCluster.start();
     const earlier = await startConsumer(cluster);

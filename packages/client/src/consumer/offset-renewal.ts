@@ -35,6 +35,7 @@ export type StoredOffset = readonly [Partition, CommittedOffset];
 export interface OffsetRenewalOptions {
   readonly cluster: Cluster;
   readonly group: string;
+  /** Whether the consumer is a member of the group, and does not use `assign`. */
   readonly isMember: () => boolean;
   /** The partitions whose offsets can expire. */
   readonly partitions: () => readonly Partition[];
@@ -57,8 +58,9 @@ interface Round {
  * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set. It also repairs
  * a commit that a renewal has undone.
  *
- * Kafka and older Ottla nodes apply a plain renewal even if it comes late or from a fenced process. That would move the offset back, and
- * records would be processed twice. So on those clusters, a consumer that commits in transactions also renews in them.
+ * A "plain" renewal is an OffsetCommit outside any transaction. Kafka and older Ottla nodes apply it even if it comes late, or from a
+ * process whose producer is fenced. That would move the offset back, and records would be processed twice. So on those clusters, a consumer
+ * that commits its offsets in transactions also renews them in transactions, with the same producer.
  */
 export class OffsetRenewal {
   readonly #options: OffsetRenewalOptions;
@@ -81,9 +83,9 @@ export class OffsetRenewal {
   #transactional: { readonly producer: TransactionRunner; readonly mayOutlast: boolean } | null = null;
   /** The time of `transactionClock` when the consumer began to read; null before that. */
   #readingBeganAt: number | null = null;
-  /** The signal that was passed to {@link start}. */
+  /** Aborts when the consumer begins to stop or close. */
   #lifetime: AbortSignal | null = null;
-  /** Whether the consumer has stopped or closed. The program may now reset the offsets, which a renewal could undo. */
+  /** Whether the consumer has finished stopping. The application may now reset the offsets, so no more renewals may be sent. */
   #hasStopped = false;
 
   constructor(options: OffsetRenewalOptions) {
@@ -107,19 +109,19 @@ export class OffsetRenewal {
   }
 
   /**
-   * Names the producer in whose transactions the consumer renews from now on, if the cluster needs that.
+   * Sets the transactional producer through which the consumer renews its offsets on Kafka and older Ottla nodes.
    * @param mayOutlast whether the consumer may go on reading after the producer is closed. It then renews with plain commits again
    */
   useProducer(producer: TransactionRunner, { mayOutlast }: { readonly mayOutlast: boolean }): void {
     this.#transactional = { producer, mayOutlast };
   }
 
-  /** Called when a loop or a run begins. Forgets the producer of an earlier `runExactlyOnce`, which is closed. */
+  /** Called when the application begins a loop or a run. Forgets the producer of an earlier `runExactlyOnce`, which is closed. */
   onReaderBegun(): void {
     if (this.#transactional?.mayOutlast === false) this.#transactional = null;
   }
 
-  /** Whether the consumer began to read after the first transaction of this producer, and has renewed with plain commits so far. */
+  /** Whether this producer had already run a transaction when the consumer began to read, but {@link useProducer} was never called. */
   hasReadWithout({ firstBeganAt }: TransactionRunner): boolean {
     return this.#transactional === null && firstBeganAt !== null && firstBeganAt < (this.#readingBeganAt ?? 0);
   }
@@ -221,13 +223,15 @@ export class OffsetRenewal {
 
   async #renew(quiet: readonly Partition[], round: Round): Promise<void> {
     const { staleRenewals } = this.#options;
-    // This comes before any transaction, so that the producer stays free for the program while the group's coordinator is unreachable.
+    // The offsets are fetched before any transaction begins. Otherwise an unreachable group coordinator would keep that transaction open,
+    // and the application could not use its producer.
     const due = this.#selectDue(await this.#fetchSettled(quiet, { signal: round.signal }));
     if (due.length === 0) return;
     if (this.#transactional === null || !staleRenewals.arePossible) return await this.#renewPlainly(due, round);
     const { producer, mayOutlast } = this.#transactional;
     if (!producer.isClosed) return await this.#renewInTransaction(due, producer);
-    // After a fenced producer, or after `runExactlyOnce`, another process may have taken over.
+    // The producer is closed. If it was fenced, or belonged to a `runExactlyOnce` that has ended, another process may be committing these
+    // offsets now, and a plain renewal could undo its commits.
     if (mayOutlast && !producer.isFenced) await this.#renewPlainly(due, round);
   }
 
@@ -243,8 +247,8 @@ export class OffsetRenewal {
   }
 
   /**
-   * Fetches the offsets again in the transaction, because only then have the producer's earlier transactions ended, and its predecessor is
-   * fenced. The producer's timeouts apply instead of the round's signal, because a transaction may take longer than a brief round.
+   * Renews offsets in a transaction of their own. They are fetched again in it, because an earlier transaction of this producer, or of the
+   * process that it fences, may have changed them. Only the producer's timeouts apply, because `BRIEF_ROUND_MS` may be too short for this.
    */
   async #renewInTransaction(candidates: readonly StoredOffset[], producer: TransactionRunner): Promise<void> {
     const partitions = candidates.map(([partition]) => partition);
@@ -266,7 +270,7 @@ export class OffsetRenewal {
     }
   }
 
-  /** No later round renews the offsets of a consumer that has stopped. A job that always ends like this would let them expire. */
+  /** Warns that the consumer has stopped before it could renew. If every run of a short job ends that way, its offsets expire. */
   #warnOfSkippedRenewal(partitions: readonly Partition[]): void {
     const { cluster, group, isMember } = this.#options;
     // The next owner of a member's partitions renews their offsets.
@@ -277,12 +281,13 @@ export class OffsetRenewal {
     );
   }
 
+  /** Fetches the stored offsets, without those that must not be committed again. */
   async #fetchSettled(partitions: readonly Partition[], limits: CallLimits): Promise<StoredOffset[]> {
     // A commit would discard the pending offset of a transaction, and would end the copying of a mirrored offset.
     return [...(await this.#options.fetch(partitions, limits))].filter(([, { pending, copied }]) => !pending && !copied);
   }
 
-  /** Chooses the fetched offsets that need a renewal. Send the renewal at once, before a commit of the consumer can begin. */
+  /** Chooses the fetched offsets that need a renewal. The choice is outdated after any `await`, in which the consumer may commit. */
   #selectDue(stored: readonly StoredOffset[]): StoredOffset[] {
     const stillQuiet = new Set(this.#quietPartitions());
     return stored.filter(([partition, { offset }]) => {
@@ -295,7 +300,7 @@ export class OffsetRenewal {
     });
   }
 
-  /** Makes the consumer's commits wait until a commit of the round has ended. */
+  /** Awaits the request of a renewal or repair. The consumer's own commits wait for it too, so that it cannot overwrite them. */
   async #holdBackCommits(sent: Promise<void>): Promise<void> {
     this.#inFlight = sent.catch(() => {}).then(() => (this.#inFlight = null)); // the error is thrown below
     await this.#inFlight;

@@ -10,7 +10,7 @@ export type CommittedOffset = Pick<pb.FetchedOffset, "offset" | "leaderEpoch" | 
  * offset that such a renewal would write, so that the consumer respects other changes, such as an operator's reset.
  */
 export class StaleRenewals {
-  /** Whether any response so far has come from Kafka, or may have come from an older Ottla node. */
+  /** Whether the cluster may apply a late renewal. It is set for good at the first sign that a broker is Kafka or an older Ottla node. */
   arePossible = false;
   readonly #cluster: Cluster;
   readonly #group: string;
@@ -35,7 +35,7 @@ export class StaleRenewals {
     this.#unanswered.add(partition);
   }
 
-  /** Called if the program had fenced its predecessor before it read, but tells the consumer of its producer only now. */
+  /** Warns an application that relies on fencing, but has let its consumer read and renew offsets without the transactional producer. */
   onReadWithoutFencing(): void {
     if (!this.arePossible) return;
     this.#cluster.warnOnce(
@@ -52,8 +52,8 @@ export class StaleRenewals {
         { group: this.#group },
         `a renewal of the offsets of group "${this.#group}" got no response. If it still arrives, it moves the offsets back. They are then committed again, but if this process ends first, records are processed twice. To rule that out, run producer.transaction((tx) => tx.commitOffsets(consumer, [])) before you read`,
       );
-    // This process may have fenced another one that renews with plain commits, and so may write the offset at which this one has started.
-    // A group rejects the renewals of a replaced member.
+    // This process may have taken over from another process, which still renews outside transactions. Such a renewal would write the offset
+    // at which this consumer has started. That cannot happen to a group member, because the group rejects commits of a replaced member.
     if (!isMember && partition.committed >= 0 && !this.#suspect.has(partition)) this.#suspect.set(partition, partition.committed);
   }
 

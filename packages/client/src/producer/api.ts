@@ -100,16 +100,17 @@ export interface ProducerOptions {
 /** The part of a transactional producer that a consumer needs to renew its offsets in transactions.
  * @internal */
 export interface TransactionRunner {
-  /** The time of `transactionClock` when its first transaction began, which has fenced the earlier producers; null before that. */
+  /** When the producer's first transaction began and fenced earlier producers, on the logical `transactionClock`; null before that. */
   readonly firstBeganAt: number | null;
   readonly isClosed: boolean;
-  /** Whether it has noticed that another instance has fenced it. */
+  /** Whether the producer has learned that another instance with its transactional id has fenced it. */
   readonly isFenced: boolean;
   /** Like `Producer.transaction`. */
   run(callback: (transaction: Transaction) => Promise<void>): Promise<void>;
 }
 
-/** @internal */
+/** An open transaction, with the producer that runs it.
+ * @internal */
 export interface ProducerTransaction extends OffsetTransaction {
   readonly producer: TransactionRunner;
 }

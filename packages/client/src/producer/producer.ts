@@ -197,7 +197,7 @@ export class Producer implements AsyncDisposable {
     return Promise.reject(new OptionError("transactionalId", `Cannot begin a transaction: this producer has no transactionalId; ${fix}`));
   }
 
-  /** null without a transactional id.
+  /** Lets a consumer renew its offsets in transactions of this producer; null without a transactional id.
    * @internal */
   get transactionRunner(): TransactionRunner | null {
     return this.#transactions;

@@ -1,11 +1,12 @@
 /**
- * Tracks the releases that name no lock, because their broker is older and gives its locks no ids. If such a release reaches the broker
- * after a fetch has acquired the record again, it ends the new lock, and another member gets the record while this one processes it.
+ * A share consumer's RELEASE acknowledgement normally names the id of the record lock that it ends. Older brokers give their locks no ids,
+ * so a release to them is "unnamed". If it reaches the broker after this consumer has acquired the record again, it ends the new lock, and
+ * another member gets the record while this consumer processes it. This class lets a fetch find out whether that may have happened.
  */
 export class UnnamedReleases {
-  /** By broker id, resolves when all such releases so far have succeeded or failed. */
+  /** By broker id, a promise that resolves when all unnamed releases so far have succeeded or finally failed. */
   readonly #settled = new Map<number, Promise<void>>();
-  /** By broker id, how many requests with such a release have failed. The broker may have applied them anyway. */
+  /** By broker id, how many requests with an unnamed release have failed. They are retried, although the broker may have applied them. */
   readonly #failures = new Map<number, number>();
 
   add(node: number, settled: Promise<unknown>): void {
@@ -18,8 +19,8 @@ export class UnnamedReleases {
   }
 
   /**
-   * Waits until no earlier release can be sent to the broker again, and returns the number of its failed requests. Call this before and
-   * after a fetch. If the numbers differ, a retry may have ended locks that the fetch has taken.
+   * Waits until the unnamed releases for this broker need no more retries, and returns how many of their requests have failed so far. Call
+   * this before and after a fetch. If the two numbers differ, a retried release may have unlocked records that the fetch has acquired.
    */
   async failuresWhenSettled(node: number): Promise<number> {
     await this.#settled.get(node);

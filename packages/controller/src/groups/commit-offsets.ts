@@ -19,7 +19,8 @@ import { asCopied, isCopied } from "./copied-offsets.ts";
  * ProtocolError into that offset's error code. The offsets are written to the pending entry.
  */
 export function commitOffsets(context: Context, call: pb.CommitOffsetsCall): pb.CommitOffsetsAnswer {
-  // A renewal names this member only so that older nodes reject it.
+  // A renewal may come in the name of a made-up member, so that older nodes reject it instead of committing its offsets. Here it counts as
+  // the request of a non-member.
   const hasDummyMember = call.renewal !== undefined && context.member?.memberId === kafka.RENEWAL_MEMBER_ID;
   const commit = new Commit(hasDummyMember ? { ...context, member: undefined } : context, call, call.offsets.length);
   const offsets = call.offsets.map((offset) => {

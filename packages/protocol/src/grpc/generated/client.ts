@@ -3370,7 +3370,8 @@ export interface CommitOffsetsCall {
   /** A mirror copies the offsets from another cluster. Since metadata.version 14. */
   copy?: OffsetCopy | undefined;
   /** Only restarts the retention time of offsets that the group has stored. Older nodes ignore this field, and commit the offsets. To make
-   * them reject the call instead, name the member "ottla.renewal" with generation 0, which a node that reports knows_renewals treats as no member. */
+   * them reject the call instead, set `member` to the id "ottla.renewal" with generation 0. Nodes that report FetchOffsetsAnswer.knows_renewals
+   * treat that as the call of a non-member. */
   renewal?: OffsetRenewal | undefined;
 }
 export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<CommitOffsetsCall>({
@@ -3652,7 +3653,8 @@ export const TopicPartition: MessageType<TopicPartition> = messageType<TopicPart
 
 export interface FetchOffsetsAnswer {
   offsets: FetchedOffset[];
-  /** True if the nodes that have handled this call know CommitOffsetsCall.renewal, and so ignore a renewal of an offset that has changed. */
+  /** True if the broker and the controller that have handled this call support CommitOffsetsCall.renewal with the member "ottla.renewal". If it is
+   * false, assume that they apply a renewal like any commit. */
   knowsRenewals: boolean;
 }
 export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<FetchOffsetsAnswer>({

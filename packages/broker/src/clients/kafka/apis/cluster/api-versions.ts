@@ -27,8 +27,8 @@ export function supportedVersions(broker: KafkaComponents, version: number, requ
   if (error !== "NONE") return { errorCode: countErrorAndGetCode(metrics, kafka.apis.apiVersions.name, version, error), apiKeys: [] };
   const apiKeys = rangesOf(apis).filter(({ apiKey }) => isOffered(components, apiKey));
   const features = kafkaFeatures(components);
-  // Other clients would only show it to their users.
   const ottlaFeature = { name: kafka.OTTLA_FEATURE, level: kafka.OTTLA_LEVEL_WITH_RENEWALS };
+  // Only Ottla's client gets that feature. Other clients would just show it to their users.
   const finalized = request.clientSoftwareName === "ottla" ? [...features, ottlaFeature] : features;
   return {
     errorCode: 0,
