@@ -7,7 +7,10 @@ import type { TopicCodecs } from "./topic/topic-codecs.ts";
 
 /** What the producers and consumers of one client share. Their parts that only send requests get the cluster alone. */
 export interface ClientContext {
-  /** The version of `@ottla/client`, which `@ottla/sql` checks before it uses any other member. This name must never change. */
+  /**
+   * The version of `@ottla/client`, which `@ottla/sql` checks before it uses any other member of this object. Other versions of
+   * `@ottla/sql` read this field too, so it must never be renamed.
+   */
   readonly version: string;
   readonly cluster: Cluster;
   readonly topicCodecs: TopicCodecs;

@@ -154,8 +154,10 @@ export class Ottla implements AsyncDisposable {
     return this.#client;
   }
 
-  /** For commands that only read: see {@link guardAgainstOutage}.
-   * @internal */
+  /**
+   * Runs `work`, which must only read, and makes its calls fail quickly while the controllers are down. See {@link guardAgainstOutage}.
+   * @internal
+   */
   guardAgainstOutage<T>(options: OutageGuardOptions, work: () => Promise<T>): Promise<T> {
     return guardAgainstOutage(this.#cluster, this.admin(), options, work);
   }

@@ -2,7 +2,7 @@
 // another version when it installs them, but the other package managers at most warn, so these packages also check when they run.
 import { version } from "@ottla/protocol";
 
-/** The client depends on exactly its own version of `@ottla/protocol`. */
+/** The version of `@ottla/client`. It can be read from `@ottla/protocol`, because the client pins that package to its own version. */
 export const clientVersion: string = version;
 
 /**

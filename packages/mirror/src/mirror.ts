@@ -60,8 +60,8 @@ export class Mirror {
   }
 
   /**
-   * The subjects of {@link attempt} whose last round has failed. `run` uses "topics", "groups", "schemas" and "access" (ACLs and quotas),
-   * and the finish also uses "topics and groups".
+   * The kinds of work whose last round has failed, by the `subject` that was passed to {@link attempt}. `run` uses "topics", "groups",
+   * "schemas" and "access" (ACLs and quotas), and `ottla mirror finish` also uses "topics and groups".
    */
   get failing(): ReadonlySet<string> {
     return this.#failing;

@@ -23,7 +23,7 @@ interface ColumnContent {
   areTextsFormattedNumbers: boolean;
   /** The first cell that is not a number, already quoted for a message, and its place in the input. */
   firstText: { readonly quoted: string; readonly place: string } | null;
-  /** The JSON of the cells that are not numbers, as long as they are all the same short text; otherwise null. */
+  /** If all cells that are not numbers hold the same short text, such as `n/a`, this is that text as JSON. Otherwise it is null. */
   placeholder: string | null;
 }
 

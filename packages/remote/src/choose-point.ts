@@ -55,7 +55,8 @@ function lastUntil(points: readonly ListedPoint[], untilMs: number): ListedPoint
   let firstLater: ListedPoint | undefined;
   /** Of the points so far that are not after `untilMs`, the one with the latest time. */
   let latest: { readonly point: ListedPoint; readonly ms: number } | undefined;
-  // Copying a store gives its objects new times. So the store's times are ignored until we reach a point whose two times agree.
+  // Each point has two times: `timeMs` from the controller's clock, and `modifiedMs` from the store. Copying a store gives its objects new
+  // times, so the store's times are ignored until we reach a point whose two times agree.
   let hasOriginalTimes = false;
   for (const point of points) {
     const { timeMs, modifiedMs = Infinity } = point;

@@ -21,7 +21,10 @@ type Range = Pick<Fault, "baseOffset" | "endOffset">;
 
 export interface PartitionVerifierOptions {
   readonly read: BlobReader;
-  /** Limits how many extents are in memory at once. All partitions share it. */
+  /**
+   * Limits how many downloaded extents (ranges of record batches) are held in memory at once. The verifiers of all partitions get the same
+   * limiter, so the limit applies to the whole verification.
+   */
   readonly downloads: Limiter;
   readonly onRead: (records: number, bytes: number) => void;
 }

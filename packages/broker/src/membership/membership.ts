@@ -162,7 +162,7 @@ export class Membership {
     return unreachable;
   }
 
-  /** What a client is told while this broker is not ready. It completes the sentence "Node 3 …". */
+  /** The reason that clients get while this broker is not ready. The text follows the name of the node, as in "Node 3 is starting". */
   get startingState(): string {
     return this.controllerLink.contact.lost
       ? "is starting, and cannot finish until it reaches an active controller (a majority of the controllers must run, so start those that are down)"

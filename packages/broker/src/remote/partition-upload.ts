@@ -18,15 +18,17 @@ import { type KnownManifest, repair, suspectsOf } from "./repair.ts";
 import { rewrittenTo } from "../partition/mirror.ts";
 
 /**
- * A round of uploads appends at most this many extents to a partition's chain, and as many to its replacement (see {@link catchUp}), so
- * that one partition does not hold up the others.
+ * A round of uploads appends at most this many extents to a partition's chain (its list of uploaded extents), so that one partition does
+ * not hold up the others. The same limit applies to the second chain that is built while a compacted log is uploaded again (see
+ * {@link catchUp}).
  */
 const EXTENTS_PER_ROUND = 16;
 /** A compacted log may keep this many "stranded" extents: small extents that cannot be merged, because the log was compacted there. */
 const MAX_STRANDED_EXTENTS = 2;
 /**
- * Uploading a compacted log again to remove its stranded extents must remove this many of them for each full object that is uploaded. The
- * shared objects that those extents keep in the store may be small, so removing only a few extents would not be worth the upload.
+ * A compacted log is uploaded again to remove its stranded extents only if, for each full object that this uploads, at least this many
+ * stranded extents are removed. The shared objects that stranded extents keep in the store may be small, so removing only a few extents
+ * would not be worth the upload.
  */
 const EXTENTS_PER_UPLOADED_OBJECT = 64;
 
@@ -143,8 +145,8 @@ export async function uploadPartition(
   if (chain.hasMissedTombstones) startAgain(chain, goal);
   if (isMatched && goal.isExact && chain.endOffset === goal.endOffset && goal.open !== undefined) chain.keepOpen(goal.open);
 
-  // If the page that contains the start offset is lost, the size includes that page's deleted extents. A size that is too large is better
-  // than an error, which would stop the uploads of new records.
+  // A page is a stored list of older extents. If the page that contains the start offset is lost, the size also counts the extents of that
+  // page that are below the start offset. A size that is too large is better than an error, which would stop the uploads of new records.
   let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
   if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {

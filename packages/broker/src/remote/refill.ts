@@ -139,8 +139,8 @@ class Refill implements PartitionRefill {
     const { signal } = this.#stop;
     const replica = this.#replica;
     const { log } = replica;
-    // `store` may be the view of a {@link Salvage}, which adds objects that exist only in memory. The shared downloads read from the real
-    // store, so such a view needs its own.
+    // `store` may be the read-only view that a `Salvage` offers of a damaged backup. That view has additional objects, which exist only in
+    // memory. `#shared.paced` downloads from the real store, so the view needs a separate `PacedDownloads`.
     const paced = store === this.#shared.store ? this.#shared.paced : store && new PacedDownloads(store, this.#shared.host.clock);
     const read = paced?.reader(signal) ?? (() => Promise.reject(new Error(NO_STORE)));
     await refillLog(replica, remoteLog, { upload, read, downloads: this.#shared.downloads, signal });
@@ -232,8 +232,8 @@ class Refill implements PartitionRefill {
 }
 
 /**
- * Marks the offsets that were reported as lost as suspect, which makes the new leader try again to repair them. The new leader's log may
- * have the records, or the objects may be back in the store.
+ * Asks the new leader to try again to repair the offsets that were reported as lost, by marking those offsets as suspect. The new leader's
+ * log may have the records, or the objects may be back in the store.
  */
 function examineLost(replica: Replica, leaderEpoch: number, shared: Shared): void {
   const suspect = replica.remoteLog?.damage?.lost ?? [];

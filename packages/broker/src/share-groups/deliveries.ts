@@ -284,9 +284,9 @@ export class Deliveries {
   /**
    * Gives a member back the locks that it got from an earlier leader. The same delivery continues, so its count does not rise. The limit of
    * locked records does not apply, because newer records may have used it up before the member reached this leader.
-   * @param mayDisplace whether a claim with a higher delivery count takes the lock from another member. Pass true during the
-   *   `LockHandover`. The other member can then only have reclaimed the lock too, and its lower count shows that its lock had already
-   *   expired at the earlier leader.
+   * @param mayDisplace whether a claim with a higher delivery count takes the lock from another member. Pass true while the new leader
+   *   waits for members to reclaim their locks (see `LockHandover`). In that time, the other member can only hold the lock because it has
+   *   reclaimed the lock too, and its lower delivery count shows that its lock had already expired at the earlier leader.
    * @returns the deliveries whose lock the member holds now
    */
   reclaim<Claim extends AcquiredRecord>(

@@ -229,8 +229,9 @@ export class ShareGroups {
     if (this.#closed) opened.close(shuttingDown());
     try {
       // The controllers must have stored the group's start offset before the first record is delivered, so we wait for the write. If an
-      // earlier leader has stored progress, the start offset is stored already, and we must not wait: a write that seems to fail would
-      // close the share partition, and if that write was stored after all, the next load would skip the lock handover.
+      // earlier leader has stored progress, the start offset is stored already, and we must not wait. A write that times out would then
+      // close the share partition. If the controllers had stored that write after all, the next load would find this leader's epoch in the
+      // progress, and would not wait for members to reclaim their locks (see `LockHandover`).
       if (opened.continuesEarlierLeader) this.writeSoon(opened);
       else await this.#writer.write(opened);
     } catch (error) {

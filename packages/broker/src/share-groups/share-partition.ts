@@ -306,7 +306,7 @@ export class SharePartition implements WaitingFetch {
   async reclaim(member: string, locks: readonly pb.ReclaimedLock[]): Promise<Pick<pb.ReclaimedPartition, "lost" | "finished">> {
     const { record, startOffset: epochStartOffset } = this.partition.requireLeader();
     // After an unclean election, an offset may belong to another record than the one that the member has. So a lock can be reclaimed only
-    // if it was given in `completeSinceEpoch` or later.
+    // if it was given in `completeSinceEpoch` or later, which is the leader epoch since which all elections of the partition were clean.
     const { completeSinceEpoch = this.leaderEpoch } = record;
     const inheritedEnd = this.#inheritedEnd ?? -1;
     const claims = locks.filter(

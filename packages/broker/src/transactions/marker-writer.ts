@@ -142,8 +142,8 @@ export class MarkerWriter {
       // the lost marker must be written first.
       if (leader?.mayHaveEnded(marker.producerId)) await leader.inheritedTransactions.whenAnswered(COMMIT_WITHIN_MS);
       // The controllers' response has also brought this broker's metadata up to date, so check that the marker is still pending. If it is
-      // not, the open transaction may be the producer's next one, and the marker would end that transaction wrongly. A replica that has
-      // forgotten the producer's previous marker cannot detect this from its log.
+      // not, the open transaction may be the producer's next transaction, which the marker would end wrongly. The log alone does not always
+      // show this, because the replica may have forgotten the producer's previous marker.
       const pending = image.markers.get(marker.producerId);
       if (pending?.producerEpoch !== marker.producerEpoch || pending.number !== marker.number) return new Error("it is no longer pending");
       return await partition.requireLeader().endTransaction(marker, COMMIT_WITHIN_MS, clock.wallMs());

@@ -8,18 +8,23 @@ export interface CallOptions {
   /** For the command line, which reports a broker that is down within seconds but waits for a distant one. See `CallLimits.silenceMs`.
    * @internal */
   readonly silenceMs?: number;
-  /** The broker that must answer a call which any broker could answer. See `CallLimits.node`.
-   * @internal */
+  /**
+   * Sends the call to the broker with this node id, although any broker could answer it. See `CallLimits.node`.
+   * @internal
+   */
   readonly atBroker?: number;
-  /** Makes a single attempt, to learn the state of a broker from its error.
-   * @internal */
+  /**
+   * Turns retries off, for a caller that wants to learn the state of a broker from the broker's error.
+   * @internal
+   */
   readonly once?: boolean;
 }
 
 /** Validates the options of an admin call, and converts them for `Cluster.call`.
  * @throws OptionError when `timeoutMs` is out of range */
 export function callLimits(options: CallOptions): CallLimits {
-  // Destructuring in the signature would put the internal options into the published types, which lack them.
+  // `options` is destructured here and not in the parameter list. The published declaration of this function would otherwise name the
+  // internal options, which are stripped from the published `CallOptions`.
   const { timeoutMs, silenceMs, signal, atBroker, once } = options;
   // The third argument of `wholeNumberOption` is the default value, which is never used here.
   return {

@@ -98,7 +98,10 @@ export class Cluster {
   connectionFailureCount = 0;
   /** While no broker can be reached, calls and records fail at this age, even if their own timeout is longer. */
   outageTimeoutMs = Number.POSITIVE_INFINITY;
-  /** An upper bound on {@link CallLimits.silenceMs} for every call, including those in progress. It is set while retries cannot succeed. */
+  /**
+   * An upper bound on {@link CallLimits.silenceMs} for every call, including calls in progress. `guardAgainstOutage` lowers it while the
+   * controllers are down, because retries cannot succeed then.
+   */
   maxSilenceMs = Number.POSITIVE_INFINITY;
   /** Called, perhaps repeatedly, once another cluster has taken the place of this one. Only a new client can use it. */
   onReplaced: (() => void) | null = null;

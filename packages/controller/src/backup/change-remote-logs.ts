@@ -54,8 +54,8 @@ function changeRemoteLog({ entry, nodeId, backup }: Context, command: pb.ChangeR
     damage: hasChecks ? damageAfter(before?.damage ?? NO_DAMAGE, change.damage, startOffset) : undefined,
   };
   entry.write({ case: "remoteLog", value });
-  // The leader has replaced a lost manifest by the manifest of an earlier restore point, so the partition again needs objects that the
-  // points since then do not refer to. A collection keeps only those older objects that the floor (the oldest point that is kept) refers
-  // to. So only a future point may become the next floor (B10).
+  // `revivedPoint` is set if the leader has replaced a lost manifest by the manifest of an earlier restore point. The partition then again
+  // needs objects that the points since then do not refer to. When expired points are deleted, an older object survives only if the oldest
+  // remaining point, the "floor", refers to it. So only a future point may become the next floor (B10).
   if (change.upload !== undefined && change.revivedPoint > 0) changeBackup(entry, ({ barrier }) => ({ minFloor: barrier + 1 }));
 }

@@ -54,7 +54,11 @@ export class Collector {
     this.#options = options;
   }
 
-  /** @param backup the committed record, right after this controller has completed a barrier */
+  /**
+   * Whether it is time to delete expired restore points. Call this right after a successful attempt to make a restore point, because the
+   * record's `completeToMs`, the time of that attempt, serves as the current time.
+   * @param backup the backup's state, as committed in the controllers' log
+   */
   isDue({ collectedMs, completeToMs }: pb.BackupRecord): boolean {
     const { host, claim } = this.#options;
     // The absolute difference counts, because the wall clock may have been set back.
@@ -82,7 +86,8 @@ export class Collector {
     if (collectedFloor < floor) await this.#collectObjects(backup, signal);
     const next = mayRise ? await findFloor({ store, codecs: host.codecs, storeId }, points, { ...expiry, storeNowMs }, signal) : undefined;
     const after = await this.#change(signal, (present) => {
-      // A repair or a take-over may have raised `minFloor` during this collection, so `next` is compared with the present record.
+      // `minFloor` is the lowest number that the next floor may have. A repair or a take-over may have raised it during this collection, so
+      // `next` is compared with the present record and not with `backup`.
       const rises = next !== undefined && next.barrier > present.floor && next.barrier >= present.minFloor;
       return { collectedMs: nowMs, ...(rises && { floor: next.barrier, oldestPointMs: next.timeMs }) };
     });

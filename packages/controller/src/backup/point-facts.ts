@@ -62,8 +62,8 @@ const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
   subject: "essential",
   subjectVersion: "essential",
   backup: "omitted",
-  // The leaders upload up to their cuts after the barrier, so these facts are outdated at the barrier. A point keeps the newer uploads in
-  // its `partitions` instead.
+  // The leaders upload a restore point's last records only after the point's facts were captured, so the captured remote logs would be
+  // outdated. A point keeps the newer uploads in its `partitions` instead.
   remoteLog: "omitted",
 };
 

@@ -68,8 +68,8 @@ export class StoreClaim {
   #deletesFromMs: number | null = null;
   #hasRival = false;
   /**
-   * The last restore point that was this cluster's newest but was missing from a listing. The store may have been rolled back to a snapshot
-   * and lack other objects too, so `acquire` asks for a check of the store, and then sets `isReported`.
+   * Set when a listing of the store lacks this cluster's newest restore point; `barrier` is the number of that point. The store may have
+   * been rolled back to a snapshot and lack other objects too, so `acquire` asks for a check of the store, and then sets `isReported`.
    */
   #missingPoint = { barrier: 0, isReported: true };
   /** The store's clock minus the monotonic clock; null if the store's clock agreed with the wall clock. */

@@ -24,8 +24,9 @@ export class Upkeep {
   readonly #checker: Checker;
   readonly #collector: Collector;
   /**
-   * The watch is a separate job, so that a long check or collection cannot delay it. A copy of the cluster that has become the store's
-   * owner waits only a few watch periods for our rival object before it starts deleting (see {@link StoreClaim}).
+   * The job that looks in the store for other copies of this cluster. It is a separate job, so that a long check or collection cannot delay
+   * it: a copy that has become the store's owner starts deleting objects unless this cluster announces itself soon (see
+   * {@link StoreClaim}).
    */
   readonly #watch = new BackgroundJob();
   /** The check and the collection never run together, because the check would report the objects that the collection deletes as missing. */

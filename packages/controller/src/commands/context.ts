@@ -28,7 +28,11 @@ export interface Context extends Environment {
   readonly nodeId: number;
   readonly quorum: QuorumView;
   readonly voterCount: number;
-  /** Whether the command may still wait, as for brokers, markers or an assignment; false once it has waited long enough. */
+  /**
+   * Whether the handler may postpone the command by throwing `RetryLaterError`, for example until more brokers are live, a transaction's
+   * markers are written, or a member's assignment changes. It is false once the command has waited long enough, and the handler should then
+   * respond with what it has.
+   */
   readonly mayWait: boolean;
   /** Whether the empty group id is valid, as it is for clients of Kafka's protocol. */
   readonly allowEmptyGroup: boolean;

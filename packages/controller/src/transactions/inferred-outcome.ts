@@ -14,8 +14,8 @@ export function inferenceFromEvents(state: State, topicId: Uint8Array, partition
   if (record === undefined || record.completeSinceEpoch !== undefined || hasUncleanEvent(state, record)) return (unknown) => unknown;
   // The event history has overflowed and dropped an unclean election, which may have been in this partition. A previous leader may have put
   // the transaction in doubt because of that dropped election alone, and so skipped its marker. So the events prove nothing, and the
-  // outcome stays unknown. But this partition may have lost nothing, so the leader must not presume an abort. Wrapping the outcome in
-  // "inferred" tells it so.
+  // outcome stays unknown. But this partition may have lost nothing, so the outcome is wrapped in "inferred", which keeps the leader from
+  // presuming an abort.
   if (hasForgottenElection(state)) return (unknown) => ({ kind: "inferred", withoutGap: unknown });
   return (unknown) => (unknown.isLatestOngoing ? { kind: "inferred", withoutGap: { kind: "proven", state: "ongoing" } } : unknown);
 }

@@ -14,7 +14,7 @@ test.each(["consumerHeartbeat", "shareFetch", "commitOffsets", "initProducerId"]
   expect(isReadingCall(name, {})).toBe(false);
 });
 
-test("the gateway serves no internal method of Admin, except those that a release has served", () => {
+test("the HTTP API exposes no internal method of Admin, except for four that earlier releases already exposed", () => {
   const report = readFileSync(new URL("../../../../api/client.api.md", import.meta.url), "utf8");
   const internal = adminMethods.filter((name) => !report.includes(`\n    ${name}(`));
   expect(internal).toEqual(["knownClusterId", "knownLeaderEpoch", "hasHistory", "batchLimitsOf"]);

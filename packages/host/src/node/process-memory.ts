@@ -21,7 +21,8 @@ function residentBytes(): number | null {
   try {
     return process.memoryUsage.rss();
   } catch {
-    return null; // on Linux this opens a file too, which fails while the process is out of file descriptors
+    // On Linux, `rss()` reads a file in /proc, which fails while the process is out of file descriptors.
+    return null;
   }
 }
 

@@ -10,7 +10,10 @@ import { importBatches, requireImportable } from "./import.ts";
 import { locate } from "./locate.ts";
 import type { Located, PartitionCopy } from "./partition-copy.ts";
 
-/** Three transfers let one import its records while a second fetches, and a third waits for new records of idle partitions. */
+/**
+ * The most transfers (see {@link Copier}) that run at once for one broker of the source. With three, the first can import its records while
+ * the second fetches, and the third waits for new records of idle partitions.
+ */
 const TRANSFERS_PER_BROKER = 3;
 /**
  * The most bytes of records that all transfers hold together, whatever the number of brokers and partitions. A larger batch is still

@@ -12,7 +12,7 @@ export interface Located {
   readonly kind: "located";
   /** The target's committed end, up to which the two sides are known to agree. */
   readonly endOffset: number;
-  /** The offset of the next fetch. It is above `endOffset` if the source's log start offset is. */
+  /** The offset of the next fetch. It is `endOffset`, or the source's log start offset if that is higher. */
   readonly offset: number;
   /** The source's leader epoch just before `offset`. */
   readonly lastEpoch: number | undefined;
@@ -38,7 +38,7 @@ interface SourceView {
   readonly passedOver: number;
 }
 
-/** What a partition needs of its `TopicCopy`, where the members are described. */
+/** The members of `TopicCopy` that a partition uses. They are documented in that class. */
 interface Owner {
   readonly pair: MirroredPair;
   readonly isActive: boolean;

@@ -7,8 +7,8 @@ import type { Range } from "./read.ts";
 
 const FIRST_TAIL_OFFSETS = 32;
 /**
- * A "tail" is the last offsets of a range. If the first tail has more bytes than this, the comparison starts over with only the last
- * offset. Otherwise each check could take minutes on a slow link.
+ * The two logs are compared in a "tail": the last offsets of the range, at first `FIRST_TAIL_OFFSETS` of them. If that first tail has more
+ * bytes than this, the comparison starts over with only the last offset. Otherwise each check could take minutes on a slow link.
  */
 const FIRST_TAIL_BYTES = 64 * 1024;
 const TAIL_GROWTH = 16;

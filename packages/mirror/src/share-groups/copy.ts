@@ -6,8 +6,8 @@ import { keyOfResponse, type Offsets, type Side } from "../side.ts";
 import { cutAt, isSameProgress, type Progress, readProgress, RUNS_PER_REQUEST } from "./progress.ts";
 
 /**
- * Estimated sizes in the metadata log. RECORD_BYTES is one record without its group id and its runs (see RUNS_PER_REQUEST), and RUN_BYTES
- * is the most that one run takes.
+ * Estimated sizes in the metadata log. A progress record lists "runs", which are ranges of consecutive unfinished jobs. RECORD_BYTES is the
+ * size of a record without its group id and its runs, and RUN_BYTES is the most that one run adds.
  */
 const RECORD_BYTES = 60;
 const RUN_BYTES = 20;

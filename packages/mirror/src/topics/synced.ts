@@ -1,5 +1,6 @@
-// The "synced time" is the latest wall time at which the source had no committed record that the copy now lacks. A mirror saves it in the
-// topic setting `mirror.synced.ms`. Its age tells whether a mirror is running, and whether the copy may have missed a tombstone.
+// A copy's "synced time" says how current the copy is: it has every record that was committed in the source at that wall time. A mirror
+// saves this time in the topic setting `mirror.synced.ms`. The age of the saved time tells whether a mirror is running, and whether the
+// copy may have missed a tombstone.
 import { DivergedError } from "../records/plan-import.ts";
 import { tombstoneRetentionMs, type Topic } from "../side.ts";
 import { type MirroredPair, syncedMs } from "./pairs.ts";

@@ -21,8 +21,8 @@ import type { Batch, RunSettings } from "./settings.ts";
 import { type Outcome, transact, type Work } from "./transaction.ts";
 
 /**
- * The interval at which the consumer "aligns": it reads the offsets in the database, and seeks to them where it is elsewhere (see
- * positions.ts). That is how an idle consumer notices that the database was restored.
+ * The interval at which the consumer "aligns": it reads the offsets that are stored in the database, and seeks each partition that is at a
+ * different offset (see positions.ts). That is how an idle consumer notices that the database was restored.
  */
 const ALIGN_EVERY_MS = 5_000;
 /** With `eachRecord`, no further record is added to a transaction after this time, so that the transaction holds its locks briefly. */

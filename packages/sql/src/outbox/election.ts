@@ -59,8 +59,8 @@ function candidateOf<Tx>(
     createMember: (options) => ottla.consumer(options),
     async lead(signal) {
       await new Relay(parts, name, signal).run(() => outage.end());
-      // This process is no longer the elected one. Returning would make it leave the election for good, whereas throwing keeps it a
-      // candidate.
+      // The relay returns when this process is no longer elected. If `lead` returned too, the process would leave the election for good.
+      // Throwing keeps the process a candidate.
       signal.throwIfAborted();
     },
     async watch(standing, signal) {

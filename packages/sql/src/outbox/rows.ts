@@ -14,8 +14,8 @@ export const BATCH_ROWS = 4_000;
  */
 export const FIRST_BATCH_ROWS = 125;
 /**
- * The first query of a poll returns only the size of a row that is larger than this. A second query reads the content of the rows that fit
- * into the batch.
+ * For a row that is larger than this, the first query of a poll returns only the row's size and not its content. A second query then reads
+ * the content of the rows that fit into the batch.
  */
 const SMALL_ROW_BYTES = 2 * 1024;
 const BATCH_BYTES = BATCH_ROWS * SMALL_ROW_BYTES;

@@ -12,7 +12,7 @@ export interface TableOptions {
   readonly schema?: string;
 }
 
-/** `offsets` is the table that consumers need. `outbox` stands for the two tables that the outbox needs, `outbox` and `relay`. */
+/** Which tables to create. "offsets" is the table that consumers need. "outbox" is the outbox table together with the relay table. */
 export type TableSet = "offsets" | "outbox";
 
 /** The statements that `Database.createTables` runs, for a migration tool. They can be run again.

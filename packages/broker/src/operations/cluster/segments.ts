@@ -3,7 +3,7 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { describeLogDirs } from "./log-dirs.ts";
 
-/** Keeps the response within a few megabytes. */
+/** The most segments that one DescribeLogDirs response lists. The limit keeps the response within a few megabytes. */
 const SEGMENTS_MAX = 100_000;
 
 /** DescribeLogDirs. If the call asks for them, the response also lists the segments of the described partitions. */
@@ -31,7 +31,7 @@ function listSegments(
         baseOffset,
         endOffset,
         sizeBytes,
-        // A producer may set any timestamp, and the field holds only safe integers.
+        // A producer may set a timestamp so far in the future that the age is not a safe integer, which `ageMs` must be.
         ageMs: Math.max(Number.MIN_SAFE_INTEGER, Math.floor(nowMs - newestMs)),
         active: at === summaries.length - 1,
       }))

@@ -5,15 +5,17 @@ import { logNotWritable } from "../errors.ts";
 import { isMirror } from "../mirror.ts";
 
 /**
- * A deletion of only some records of the active segment rolls that segment only if it has at least this size. Otherwise frequent
- * DeleteRecords requests would each create a new segment file.
+ * When DeleteRecords deletes only a part of the active segment, that segment is rolled only if it has at least this many bytes. Without
+ * this minimum, frequent DeleteRecords requests would each create a new segment file.
  */
 const WORTH_CLOSING_BYTES = 1 << 20;
 
 /**
- * Deletes the records below `offset` at this replica. The active segment cannot be deleted, so it is closed first if the deletion reaches
- * into it. If all of its records are deleted, its file goes at once. Otherwise the next deletion beyond its end removes the file; while
- * producers keep writing, no deletion would ever reach the end of a segment that stays active.
+ * Deletes the records below `offset` at this replica. The file of the active segment cannot be deleted, so the log first rolls a new
+ * segment in two cases:
+ * - All records of the active segment are deleted. Its file is then removed immediately.
+ * - Some records of a large active segment are deleted. Its file is then removed by a later deletion that passes its end. Without the roll,
+ *   producers would keep extending the segment, and no deletion might ever pass its end.
  */
 export async function deleteUpTo(log: Log, offset: number): Promise<void> {
   const active = log.segmentSummaries().at(-1);

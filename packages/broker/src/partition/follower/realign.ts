@@ -16,8 +16,10 @@ export interface ProducerSnapshotAt {
   readonly bytes: Uint8Array;
 }
 
-/** Truncates a follower's log at `offset`, because from there on it is damaged or differs from the leader's log.
- * @param isRefetch whether the leader has the same history, and sends it again. Nothing is lost by the truncation then */
+/**
+ * Truncates a follower's log at `offset`, because from there on it is damaged or differs from the leader's log.
+ * @param isRefetch true if the leader has the truncated records too, so that the follower fetches them again and nothing is lost
+ */
 export async function truncateLog(
   replica: Replica,
   offset: number,

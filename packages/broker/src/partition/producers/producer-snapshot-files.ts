@@ -63,9 +63,10 @@ export class ProducerSnapshotFiles {
   }
 
   /**
-   * Lets a state skip a gap. A transaction that is open at a given-up gap gets the outcome of its producer's next marker. That is correct
-   * if `GapMarkers` has seen the gap, because it writes a marker wherever the outcome would be wrong. Earlier releases wrote none, and a gap
-   * does not record which release gave it up, so the node can only warn.
+   * Advances the producer state past a gap, which is a range of offsets that the log cannot read. If an operator has given the gap up, a
+   * transaction that is open at the gap gets the outcome of its producer's next marker. `GapMarkers` makes that correct: before a gap is
+   * given up, it writes a marker for each transaction that would otherwise get a wrong outcome. Earlier releases wrote no markers for gaps,
+   * and a gap does not record which release gave it up, so the node can only log a warning.
    */
   passGap(log: Log, producers: Producers, gap: GapOffsets): void {
     producers.passGap(gap);

@@ -13,8 +13,9 @@ interface Permission {
 }
 
 /**
- * Whether the user is known to lack a permission. A broker logs each request that it denies, but not this check, so call it before a
- * request that the user has not asked for. It returns false on Apache Kafka, which would log the check itself.
+ * Whether the user is known to lack a permission. Call this before an optional request that the user has not asked for: a broker logs every
+ * request that it denies, whereas Ottla's brokers do not log this check. On Apache Kafka the function returns false without checking,
+ * because Kafka would log the check as a denial too.
  */
 export async function isDenied(cluster: Cluster, { operation, topic }: Permission, signal: AbortSignal): Promise<boolean> {
   if ((await cluster.protocol({ signal })) === "grpc") {
@@ -40,7 +41,8 @@ async function authorizedOperations(attempt: KafkaAttempt, topic: string | undef
   }
   const request = { topics: [{ name: topic }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
   const [described] = (await attempt.request(kafka.apis.metadata, request)).topics;
-  // The error is not retried, because that would delay the command's own report of an unknown topic.
+  // If the topic has an error, for example because it does not exist, nothing counts as denied. Retrying here would only delay the caller's
+  // own request, which reports that error.
   if (described?.errorCode !== 0) return ALL_OPERATIONS;
   return described.topicAuthorizedOperations;
 }

@@ -73,7 +73,10 @@ export interface LogDirPartition {
   readonly logEndOffset: number;
   /** Damaged offsets, which cannot be read: from `from` up to `until`, exclusive. */
   readonly damaged: readonly { readonly from: number; readonly until: number }[];
-  /** The ranges of `damaged` and those that were given up, with details. Left out by Kafka and by older brokers. */
+  /**
+   * The ranges of offsets that this replica cannot read, with details. It lists the ranges in `damaged`, and also the ranges whose loss an
+   * operator has accepted. Kafka and older brokers leave this field out.
+   */
   readonly gaps?: readonly {
     readonly from: number;
     /** Exclusive. */
@@ -288,20 +291,23 @@ export interface ClusterSummary {
   readonly troubles: readonly string[];
   /** What is changing, such as reassignments. These are no troubles. */
   readonly underWay: readonly string[];
-  /** Present while the broker that answered has lost the controllers. The counts of partitions and leaders are then out of date. */
+  /**
+   * Present while the broker that answered has no contact with the controllers. The counts of partitions and leaders are then out of date.
+   */
   readonly controllerOutage?: ControllerOutage;
 }
 
 /**
- * The broker that has described the cluster has lost contact with the controllers, so its metadata is out of date. Leaders, in-sync
- * replicas and everything that is counted from them are only the last that this broker knew.
+ * The broker that has described the cluster has lost contact with the controllers, so its metadata is out of date. The leaders and in-sync
+ * replicas, and all counts that are based on them, show only the last state that this broker knew.
  */
 export interface ControllerOutage {
   /**
-   * - `no-majority`: so many controllers do not answer that the others are no majority.
+   * - `no-majority`: so many controllers do not answer that the remaining controllers cannot form a majority.
    * - `no-leader`: a majority of the controllers answers, but has not elected an active controller.
    * - `cut-off`: other brokers still have contact with the controllers.
-   * - `unknown`: no broker has contact, and the client cannot check the controllers, because they are not brokers or the protocol is Kafka's.
+   * - `unknown`: no broker has contact, and the client cannot check which controllers run. Either the controllers run on nodes that are not
+   *   brokers, or the client uses Kafka's protocol.
    */
   readonly cause: "no-majority" | "no-leader" | "cut-off" | "unknown";
   /** The brokers that have answered the client. */

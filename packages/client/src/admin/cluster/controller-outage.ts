@@ -1,6 +1,12 @@
 import type { ClusterNode, ClusterSummary, ControllerOutage } from "./api.ts";
 
-/** The result of asking one broker for the quorum. A broker is `waiting` if it answers, but neither has contact nor has declared it lost. */
+/**
+ * The result of sending DescribeQuorum to one broker, which forwards the request to the controllers.
+ * - "in-contact": the controllers have responded.
+ * - "lost": the broker reports that it has lost contact with the controllers.
+ * - "waiting": the broker is running, but the request has failed for another reason, such as a timeout.
+ * - "not-answering": the broker itself does not respond.
+ */
 export type BrokerContact = "in-contact" | "lost" | "waiting" | "not-answering";
 
 const EFFECTS =
@@ -60,7 +66,8 @@ export function diagnoseOutage(nodes: readonly ClusterNode[], contacts: Readonly
       ],
     };
 
-  // Kafka's protocol names the voters only while they have a leader.
+  // Over Kafka's protocol, the client learns which nodes are controllers only while there is an active controller. So `voters` may be
+  // empty, and then any missing broker could be a controller.
   const suspects = voters.length > 0 ? voters.filter((nodeId) => !answering.includes(nodeId)) : missing;
   return {
     ...found,

@@ -4,15 +4,16 @@ import { type CallOptions, withMaxSilence } from "../call-options.ts";
 import type { ClusterDescription, ControllerOutage } from "./api.ts";
 import { type BrokerContact, diagnoseOutage } from "./controller-outage.ts";
 
-/** A broker that is silent for this long counts as not answering. A distant broker gets some round trips more. */
+/** A broker that is silent for this long counts as not answering. The client adds a few round trips to this time, for distant brokers. */
 const PROBE_SILENCE_MS = 3_000;
 
 /**
  * Checks whether the broker that the client uses has lost contact with the controllers, and if so, asks every broker in order to find out
- * why. Only the broker's own statement counts as lost contact, never a timeout. The broker makes that statement only after a silence that
- * is longer than an election, with an allowance for slow links. Kafka's own brokers never make it.
+ * why. Contact counts as lost only if the broker responds with NOT_CONTROLLER, and never because of a timeout. A broker sends that error
+ * only after the controllers have been silent for longer than an election takes, with an allowance for slow links. Apache Kafka's brokers
+ * never report lost contact.
  * @param known the description of the cluster, if the caller has it already
- * @returns null also if the check fails, such as for a user who may not describe the cluster
+ * @returns null if there is no outage, or if the check fails, for example because the user may not describe the cluster
  */
 export async function findControllerOutage(
   admin: Admin,

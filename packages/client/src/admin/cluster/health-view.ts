@@ -36,7 +36,7 @@ export interface ClusterView {
    */
   readonly mayDescribeNodes: boolean;
   readonly isKafka: boolean;
-  /** Left out unless `cluster` and `topics` are known to be out of date. */
+  /** Present if the broker has lost contact with the controllers, so that `cluster` and `topics` are out of date. */
   readonly outage?: ControllerOutage;
 }
 
@@ -56,11 +56,12 @@ export async function fetchClusterView(admin: Admin, options: CallOptions): Prom
   const [cluster, topics] = await Promise.all([admin.describeCluster(options), admin.describeTopics(undefined, options)]);
   const isKafka = cluster.metadataIndex < 0;
   const live = cluster.nodes.filter(({ broker, fenced }) => broker && !fenced).map(({ nodeId }) => nodeId);
-  // Over Kafka's protocol the description of the cluster names a controller only if the quorum has just answered.
+  // Over Kafka's protocol, `controllerId` is set only if the controllers have just responded. There is then no outage to look for.
   const earlyOutage = isKafka && cluster.controllerId >= 0 ? null : await findControllerOutage(admin, options, cluster);
   const limits = withMaxSilence(options, isKafka && earlyOutage === null ? KAFKA_PART_SILENCE_MS : PART_SILENCE_MS);
   const details = await (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, limits);
-  // Brokers notice an outage only after some seconds, which may have passed while the details were awaited.
+  // A broker notices an outage only after some seconds, so the first check misses an outage that has just begun. If the controllers have
+  // not described the quorum in the meantime, we check again.
   const outage =
     earlyOutage ?? (details.quorum === null && details.mayDescribeNodes ? await findControllerOutage(admin, options, cluster) : null);
   return { cluster, isKafka, ...details, ...(outage !== null && { outage }) };

@@ -8,8 +8,8 @@ import { findControllerOutage } from "./find-outage.ts";
 const CHECK_INTERVAL_MS = 1_000;
 
 /**
- * How long a call may fail or stay unanswered during an outage. A broker delays its metadata for up to 2 s when it finds that a leader has
- * died, so this must be well above that.
+ * During an outage of the controllers, a call gives up after it has failed or stayed unanswered for this long. A broker that finds that a
+ * partition's leader has died delays its metadata responses for up to 2 s, so this time must be well above 2 s.
  */
 const OUTAGE_SILENCE_MS = 4_000;
 
@@ -22,8 +22,9 @@ export interface OutageGuardOptions {
 }
 
 /**
- * Runs `work`, which must only read, and checks before and during it whether the controllers are lost. While they are, all calls of the
- * client end within seconds instead of retrying until their timeout, so that a command can show what it has got.
+ * Runs `work`, and checks before and during it whether the brokers have lost contact with the controllers. While the controllers seem to
+ * have no majority, all calls of the client end within seconds instead of retrying until their timeout, so that a command can show the
+ * results that it has. `work` must only read, because a change that is cut short would have an unknown outcome.
  */
 export async function guardAgainstOutage<T>(
   cluster: Cluster,

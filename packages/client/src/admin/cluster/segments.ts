@@ -10,9 +10,9 @@ interface BrokerSegments {
 }
 
 /**
- * For the command line, which tells how much disk space a deletion frees. It needs Ottla's own protocol. It is not a method of `Admin`,
- * because the HTTP API serves all of those.
- * @returns null if the broker does not list the segments: it runs an older version, or has too many
+ * Lists the segment files of a topic on one broker, so that the command line can tell how much disk space a deletion frees. It works only
+ * over Ottla's own protocol. This function is not a method of `Admin`, because the HTTP API exposes every method of `Admin`.
+ * @returns null if the broker does not list the segments, because it runs an older version or the topic has too many segments there
  */
 export function describeSegments(cluster: Cluster, topic: string, nodeId: number, limits: CallLimits): Promise<BrokerSegments | null> {
   return withTopics(cluster, "describe the segments of", [{ topic, partition: null }], limits, async (topics) => {
