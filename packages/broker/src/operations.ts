@@ -27,7 +27,7 @@ import {
 import { resolveTransaction } from "./operations/transactions/resolve-transaction.ts";
 import { importBatches } from "./operations/records/import-batches.ts";
 import { listOffsets } from "./operations/records/list-offsets.ts";
-import { describeLogDirsWithSegments } from "./operations/cluster/segments.ts";
+import { describeLogDirs } from "./operations/cluster/log-dirs.ts";
 import { describeTraffic } from "./operations/cluster/traffic.ts";
 import { metadata } from "./operations/topics/metadata.ts";
 import { produce } from "./operations/records/produce.ts";
@@ -112,7 +112,7 @@ const calls = {
   alterShareOffsets: { needs: requiredRights.alterShareOffsets, answer: alterShareOffsets },
 
   describeCluster: { needs: requiredRights.describeCluster, answer: describeCluster },
-  describeLogDirs: { needs: requiredRights.describeLogDirs, limit: limitRepeatedPartitions, answer: describeLogDirsWithSegments },
+  describeLogDirs: { needs: requiredRights.describeLogDirs, limit: limitRepeatedPartitions, answer: describeLogDirs },
   describeQuorum: { needs: requiredRights.describeQuorum, answer: relayOperation("describeQuorum") },
   describeTraffic: { needs: requiredRights.describeTraffic, answer: describeTraffic },
   describeEvents: { needs: requiredRights.describeEvents, answer: relayOperation("describeEvents") },

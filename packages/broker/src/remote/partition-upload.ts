@@ -1,9 +1,8 @@
-import { assert, type pb, uuidToBytes } from "@ottla/protocol";
+import { assert, formatRange, type pb, uuidToBytes } from "@ottla/protocol";
 import {
   type ChainContext,
   ChainWriter,
   type EarlierManifests,
-  formatRange,
   logPrefix,
   type Manifest,
   sizeFrom,

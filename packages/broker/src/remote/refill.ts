@@ -1,7 +1,7 @@
 import { delay, doublingMs, type Host, Limiter, messageOf, type ObjectStore, ObjectStoreError } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
-import { assert, type pb } from "@ottla/protocol";
-import { abortedText, covers, Downloads, formatRange, isLost, PacedDownloads, type Ranges, Salvage, without } from "@ottla/remote";
+import { assert, formatRange, type pb } from "@ottla/protocol";
+import { abortedText, covers, Downloads, isLost, PacedDownloads, type Ranges, Salvage, without } from "@ottla/remote";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionRefill, PartitionRefills } from "../partition/environment.ts";
 import type { Replica } from "../partition/replica.ts";

@@ -1,13 +1,12 @@
 // Replaces the objects of a remote log that are missing or damaged, from the leader's log (B16). The controller's remote-damage.ts explains
 // the terms "suspect", "examined", "lost" and "given up".
 
-import { type pb, shellQuote } from "@ottla/protocol";
+import { formatRange, type pb, shellQuote } from "@ottla/protocol";
 import {
   abortedText,
   type ChainContext,
   type EarlierManifests,
   emptyChain,
-  formatRange,
   hasGivenUp,
   type LocalCopy,
   type Manifest,

@@ -1,6 +1,6 @@
 import { METADATA_VERSION_WITH_STORE_CHECKS } from "@ottla/metadata";
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { formatRange, unionOf } from "@ottla/remote";
+import { formatRange, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { unionOf } from "@ottla/remote";
 import { writeEvent } from "../cluster/events.ts";
 import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";

@@ -5,8 +5,8 @@
 // A leader reports offsets as "examined" once it has dealt with them. They are then intact, unless the same report lists them as lost.
 
 import { METADATA_VERSION_WITH_STORE_CHECKS } from "@ottla/metadata";
-import { type pb, shellQuote, uuidFromBytes } from "@ottla/protocol";
-import { coarsened, covers, formatRange, type Ranges, unionOf, without } from "@ottla/remote";
+import { formatRange, type pb, shellQuote, uuidFromBytes } from "@ottla/protocol";
+import { coarsened, covers, type Ranges, unionOf, without } from "@ottla/remote";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";

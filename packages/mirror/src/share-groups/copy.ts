@@ -33,7 +33,7 @@ export async function copyShareGroup(
   const copies = changes.partitions.flatMap(({ wanted, present }) => {
     const end = copiedEnds.get(keyOfResponse(wanted));
     if (end === undefined) return [];
-    const cut = cutAt(wanted, Math.max(0, end));
+    const cut = cutAt(wanted, end);
     // Another mirror may have copied later progress, which must not be replaced.
     const isOvertaken =
       cut !== wanted && present !== undefined && present.endOffset > cut.endOffset && present.endOffset <= wanted.endOffset;

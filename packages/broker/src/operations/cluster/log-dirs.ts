@@ -4,10 +4,16 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError } from "../find-partition.ts";
 
-/** Describes the logs on this broker's disk, including those that the cluster does not know.
- * @throws ProtocolError KAFKA_STORAGE_ERROR when the free space cannot be read */
+/** The most segments that one DescribeLogDirs response lists. The limit keeps the response within a few megabytes. */
+const SEGMENTS_MAX = 100_000;
+
+/**
+ * Describes the logs on this broker's disk, including those that the cluster does not know. If the call has `withSegments`, the response
+ * also lists the segments of those logs.
+ * @throws ProtocolError KAFKA_STORAGE_ERROR when the free space cannot be read
+ */
 export async function describeLogDirs(
-  components: Components<"certificateEndsMs" | "directory" | "diskSpace" | "image" | "nearLimits" | "nodeId" | "partitions">,
+  components: Components<"certificateEndsMs" | "clock" | "directory" | "diskSpace" | "image" | "nearLimits" | "nodeId" | "partitions">,
   _: RequestContext,
   call: pb.DescribeLogDirsCall,
 ): Promise<pb.DescribeLogDirsAnswer> {
@@ -17,6 +23,7 @@ export async function describeLogDirs(
   const wanted = call.partitions.map(({ topicId, partition }) => components.partitions.get(uuidFromBytes(topicId), partition));
   const partitions = call.partitions.length === 0 ? components.partitions.all() : wanted.filter((each) => each !== undefined);
   const ids = new Map<Uuid, Uint8Array>();
+  const described = partitions.map((partition) => describe(components, partition, ids));
   return {
     // The answer also reports when the first of this node's TLS certificates expires, and which of its limits are near.
     certificateEndsMs: components.certificateEndsMs() ?? undefined,
@@ -24,7 +31,8 @@ export async function describeLogDirs(
     directory: components.directory.path,
     totalBytes,
     freeBytes,
-    partitions: partitions.map((partition) => describe(components, partition, ids)),
+    partitions: described,
+    ...(call.withSegments !== undefined && { segments: listSegments(components, described) }),
   };
 }
 
@@ -55,4 +63,31 @@ function describeThrottle({ image, nodeId }: Components<"image" | "nodeId">, top
   const record = image.topic(topicId)?.partitions[index];
   const isThrottled = record !== undefined && record.addingRate > 0 && record.adding.includes(nodeId) && !record.isr.includes(nodeId);
   return isThrottled ? `the reassignment is throttled to ${record.addingRate} bytes per second` : null;
+}
+
+/** @returns undefined if the partitions have more than {@link SEGMENTS_MAX} segments */
+function listSegments(
+  { clock, partitions }: Components<"clock" | "partitions">,
+  described: readonly pb.TopicPartition[],
+): pb.SegmentListing | undefined {
+  const nowMs = clock.wallMs();
+  const listed: pb.PartitionSegments[] = [];
+  let count = 0;
+  for (const { topicId, partition } of described) {
+    const summaries = partitions.get(uuidFromBytes(topicId), partition)?.log.segmentSummaries() ?? [];
+    const segments = summaries
+      .map(({ baseOffset, endOffset, sizeBytes, newestMs }, at) => ({
+        baseOffset,
+        endOffset,
+        sizeBytes,
+        // A producer may set a timestamp so far in the future that the age is not a safe integer, which `ageMs` must be.
+        ageMs: Math.max(Number.MIN_SAFE_INTEGER, Math.floor(nowMs - newestMs)),
+        active: at === summaries.length - 1,
+      }))
+      .filter(({ sizeBytes }) => sizeBytes > 0);
+    count += segments.length;
+    if (count > SEGMENTS_MAX) return undefined;
+    listed.push({ topicId, partition, segments });
+  }
+  return { partitions: listed };
 }

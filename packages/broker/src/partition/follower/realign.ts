@@ -1,6 +1,5 @@
 import type { Gap } from "@ottla/log";
-import type { pb } from "@ottla/protocol";
-import { formatRange } from "@ottla/protocol";
+import { formatRange, type pb } from "@ottla/protocol";
 import type { Replica } from "../replica.ts";
 
 /** The leader and the leader epoch under which a follower truncates or resets its log. */
