@@ -85,8 +85,9 @@ export class NumberColumns {
 }
 
 /**
- * Whether a column with text in it is probably meant to be numeric: at least half of its cells are numbers, or its only text is one repeated
- * placeholder such as `n/a`, or its texts are amounts in another notation. A column of names with an occasional number is none of these.
+ * Whether a column with text in it is probably meant to be numeric: at least half of its cells are numbers, or its only text is one
+ * repeated placeholder such as `n/a`, or its texts are amounts in another notation. A column of names with an occasional number is none of
+ * these.
  */
 function looksNumeric({ numberCount, textCount, placeholder, areTextsFormattedNumbers }: ColumnContent): boolean {
   return numberCount >= textCount || (numberCount > 0 && placeholder !== null) || areTextsFormattedNumbers;
