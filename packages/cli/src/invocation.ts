@@ -78,7 +78,8 @@ export function clusterOptions(options: ClusterFlags, context: CommandContext): 
 }
 
 /** Runs `work` with a client that has reached a node, and closes the client afterwards.
- * @param work `isOutdated` tells a command that only reads whether the broker has lost the controllers, so that its metadata is out of date
+ * @param work its argument `isOutdated` returns true while the broker has no contact with the controllers, so that the broker's metadata is
+ *   out of date. It always returns false unless `options.explainsOutage` is set
  * @throws Error within seconds when no node can be reached */
 export async function withClient<T>(options: ClusterOptions, work: (ottla: Ottla, isOutdated: () => boolean) => Promise<T>): Promise<T> {
   const connection = initialConnection(options);

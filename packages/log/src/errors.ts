@@ -23,7 +23,10 @@ export class LogDamagedError extends ProtocolError {
   /** Exclusive. */
   readonly until: number;
 
-  /** `hasBytes` is false if `file` does not exist, as for a gap that was copied from the leader. The error message then names no file. */
+  /**
+   * `hasBytes` is false if the offsets have no bytes in `file`, as when this replica never got the records because its leader lacked them
+   * too. The error message then names no file, because there is none to restore.
+   */
   constructor(log: string, { file, from, until, hasBytes }: { file: string; from: number; until: number; hasBytes: boolean }) {
     const why = hasBytes ? `their bytes in ${file} are damaged` : "they are damaged, and this node has no file with their records";
     super(

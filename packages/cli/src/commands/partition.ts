@@ -67,12 +67,19 @@ function reassignCommand(context: CommandContext): Command {
 
 function repairCommand(context: CommandContext): Command {
   return new Command("repair")
-    .description("replace the damaged replicas of a partition with copies of a repaired one; ottla cluster status prints this command")
+    .description("replace the damaged replicas of a partition by copying a repaired replica; ottla cluster status prints this command")
     .argument("<topic>")
     .argument("<partition>")
-    .requiredOption("--replicas <ids>", "all brokers that have its replicas, damaged or not, the preferred leader first, such as 3,1,2")
-    .option("--rate <bytes>", "bytes a second that the leader sends to each new copy, such as 20MiB; default: no limit")
-    .option("--accept-loss", "also replace a replica that may have records which were given up on the repaired one", false)
+    .requiredOption(
+      "--replicas <ids>",
+      "all brokers that have a replica of the partition, damaged or not, the preferred leader first, such as 3,1,2",
+    )
+    .option("--rate <bytes>", "bytes a second that the leader sends to each new replica, such as 20MiB; default: no limit")
+    .option(
+      "--accept-loss",
+      "replace a damaged replica even if it may have intact records that you gave up on the repaired replica with ottla recover",
+      false,
+    )
     .action(
       async (topic: string, partitionText: string, options: ClusterFlags & { replicas: string; rate?: string; acceptLoss: boolean }) => {
         const cluster = clusterOptions(options, context);

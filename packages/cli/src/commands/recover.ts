@@ -19,7 +19,7 @@ import { readValueFile } from "../text-files.ts";
 
 interface DamagedLog extends DamagedOffsets {
   readonly log: string;
-  /** False if `file` does not exist, because this replica lacks the records only as a result of copying from a leader that lacked them. */
+  /** False if this replica never stored the records, because its leader lacked them too. Then there is no damaged file to restore. */
   readonly hasFile: boolean;
 }
 
@@ -36,7 +36,7 @@ export function recoverCommand(context: CommandContext): Command {
     .option("--data-dir <path>", "default: data.dir")
     .option(
       "--log <log[=topic]>",
-      "read only this directory of log/, as ottla cluster status prints it; may be repeated (default: all logs)",
+      "check only this log, a directory name in <data.dir>/log as ottla cluster status prints it; may be repeated (default: all logs)",
       collectRepeated,
       [],
     )

@@ -60,7 +60,7 @@ describe("topic trim", { tags: "slow" }, () => {
     expect(await startOf(node, "active")).toBe(0);
   });
 
-  test("the trim frees what it has announced, and so does the command that it suggests", async () => {
+  test("a trim frees the disk space that it has announced, and so does the further trim that it suggests", async () => {
     await createFilled("rolled", 9, SMALL_SEGMENTS);
     const segmentBytes = (await sizeOf(node, "rolled")) / 3;
     const { errors } = await ottla(node, "topic trim rolled --before 4");
@@ -79,7 +79,7 @@ describe("topic trim", { tags: "slow" }, () => {
     expect([code, JSON.parse(output)]).toEqual([0, [{ topic: "scripted", partition: 0, logStartOffset: 1 }]]);
   });
 
-  test("a trim into a large active segment closes it, so that a later trim frees it although producers have written on", async () => {
+  test("a trim inside a large active segment rolls the segment, so a later trim frees it even after more records are written", async () => {
     await createFilled("closed", 12);
     const recordBytes = (await sizeOf(node, "closed")) / 12;
     await ottla(node, "topic trim closed --before 11");
@@ -114,7 +114,7 @@ describe("topic trim", { tags: "slow" }, () => {
       });
   });
 
-  test("over the Kafka protocol the trim says that the freed space is unknown, and deletes", async () => {
+  test("over the Kafka protocol the trim says that the freed space is unknown, and still deletes the records", async () => {
     await createFilled("kafka", 2);
     const { code, errors } = await ottla({ bootstrap: node.kafkaBootstrap }, "topic trim kafka --before 1");
     expect(errors).toContain("deletes 1 of the 2 records of topic kafka. How much disk space that frees is unknown: the Kafka protocol");
@@ -123,7 +123,7 @@ describe("topic trim", { tags: "slow" }, () => {
 });
 
 describe("topic alter", { tags: "slow" }, () => {
-  test("a retention.ms that only part of the active segment exceeds is said to free nothing", async () => {
+  test("if only part of the active segment is older than the new retention.ms, the command says that no space is freed", async () => {
     await createFilled("mixed", 4, {}, Date.now() - DAY_MS);
     await fill(node, "mixed", 1);
     const { errors } = await ottla(node, "topic alter mixed --set retention.ms=3600000");
@@ -135,7 +135,7 @@ describe("topic alter", { tags: "slow" }, () => {
     { setting: "retention.ms=3600000", segments: 1 },
     { setting: `retention.bytes=${400 * KIB}`, segments: 1 },
     { setting: "retention.bytes=1", segments: 2 },
-  ])("the broker frees what was announced for $setting", async ({ setting, segments }) => {
+  ])("after setting $setting, the broker frees the disk space that the command has announced", async ({ setting, segments }) => {
     const topic = setting.replace("=", "-");
     await createFilled(topic, 4, SMALL_SEGMENTS, Date.now() - DAY_MS);
     await fill(node, topic, 5);
@@ -147,7 +147,7 @@ describe("topic alter", { tags: "slow" }, () => {
     await vi.waitFor(async () => expect(await sizeOf(node, topic)).toBe((3 - segments) * segmentBytes), 10_000);
   });
 
-  test("a lower retention of a compacted topic is said to free nothing, and a higher retention gets no notice", async () => {
+  test("lowering the retention of a compacted topic prints that no space is freed, and raising it prints no notice", async () => {
     await node.ottla.admin().createTopic({ name: "table", configs: { "cleanup.policy": "compact" } });
     expect((await ottla(node, "topic alter table --set retention.ms=1000")).errors).toMatch(/frees no disk space: .*policy=compact/);
     expect((await ottla(node, "topic alter table --set retention.ms=1001")).errors).toBe("");
@@ -155,10 +155,10 @@ describe("topic alter", { tags: "slow" }, () => {
 });
 
 test(
-  "on a full disk, the status names the largest topic, and a terminal is asked before a trim that leaves the disk full",
+  "on a full disk, the status names the largest topic, and a trim that would leave the disk full asks for confirmation on a terminal",
   { tags: "slow" },
   async () => {
-    // The disk in memory has 2^40 bytes.
+    // The test node's in-memory disk has 2^40 bytes, so it counts as full once 12 MiB are used.
     const minFreeBytes = 2 ** 40 - 12 * KIB * KIB;
     await using full = await TestNode.start({ "log.min.free.bytes": String(minFreeBytes) });
     const admin = full.ottla.admin();
@@ -244,30 +244,34 @@ test.each(["bootstrap", "kafkaBootstrap"] as const)(
   },
 );
 
-test("a confirmed trim to the end keeps the records that were written while the question was open", { tags: "slow" }, async () => {
-  const minFreeBytes = 2 ** 40 - 12 * KIB * KIB;
-  await using cluster = await TestNode.start({ "log.min.free.bytes": String(minFreeBytes) });
-  const admin = cluster.ottla.admin();
-  await admin.createTopics([{ name: "large" }, { name: "little" }]);
-  await using producer = cluster.ottla.producer({ compression: "none" });
-  await producer.send("little", { value: "shown" });
-  while ((await admin.describeLogDirs()).every(({ freeBytes }) => freeBytes >= minFreeBytes))
-    await producer.send("large", { value: "x".repeat(900 * KIB) });
-  const ask = async (): Promise<string> => {
-    await admin.deleteTopics(["large"]);
-    await fill(cluster, "little", 3);
-    return "y";
-  };
-  const terminal = { interactive: false, showsOutput: true, write: async () => {}, error: () => {}, ask };
-  const env = { OTTLA_BOOTSTRAP: cluster.bootstrap.join() };
-  await run(["topic", "trim", "little", "--before", "end"], { terminal, env, signal: new AbortController().signal });
-  const offsets = await Promise.all(
-    (["earliest", "latest"] as const).map((at) => admin.listOffsets([{ topic: "little", partition: 0, at }])),
-  );
-  expect(offsets.flat().map(({ offset }) => offset)).toEqual([1, 4]);
-});
+test(
+  "a confirmed trim to the end keeps the records that were written while the confirmation prompt was waiting",
+  { tags: "slow" },
+  async () => {
+    const minFreeBytes = 2 ** 40 - 12 * KIB * KIB;
+    await using cluster = await TestNode.start({ "log.min.free.bytes": String(minFreeBytes) });
+    const admin = cluster.ottla.admin();
+    await admin.createTopics([{ name: "large" }, { name: "little" }]);
+    await using producer = cluster.ottla.producer({ compression: "none" });
+    await producer.send("little", { value: "shown" });
+    while ((await admin.describeLogDirs()).every(({ freeBytes }) => freeBytes >= minFreeBytes))
+      await producer.send("large", { value: "x".repeat(900 * KIB) });
+    const ask = async (): Promise<string> => {
+      await admin.deleteTopics(["large"]);
+      await fill(cluster, "little", 3);
+      return "y";
+    };
+    const terminal = { interactive: false, showsOutput: true, write: async () => {}, error: () => {}, ask };
+    const env = { OTTLA_BOOTSTRAP: cluster.bootstrap.join() };
+    await run(["topic", "trim", "little", "--before", "end"], { terminal, env, signal: new AbortController().signal });
+    const offsets = await Promise.all(
+      (["earliest", "latest"] as const).map((at) => admin.listOffsets([{ topic: "little", partition: 0, at }])),
+    );
+    expect(offsets.flat().map(({ offset }) => offset)).toEqual([1, 4]);
+  },
+);
 
-test("on a full disk, topic create says why it waits before its timeout has ended", { tags: "slow" }, async () => {
+test("on a full disk, topic create prints the reason for its wait without waiting for the timeout", { tags: "slow" }, async () => {
   await using full = await TestNode.start({ "log.min.free.bytes": String(2 ** 40) });
   const creating = command(full, "topic", "create", "orders");
   await vi.waitFor(() => expect(creating.printed.errors).toMatch(/^Waiting: .*The broker's disk is full/), 10_000);

@@ -32,7 +32,8 @@ const whileProducersWrite =
 const help = `
 A broker frees disk space only when it can delete a whole segment file. Before it deletes, the command says how many records go, how much
 space that frees on each broker, and which commands would free more. If a broker's disk is full and would stay full, the command
-asks for confirmation on a terminal. --before end also deletes the records that arrive while the command runs, unless it has asked.`;
+asks for confirmation on a terminal. --before end also deletes the records that arrive while the command runs. But if the command has
+asked for confirmation, it deletes only the records that it counted before asking.`;
 
 export function trimCommand(context: CommandContext): Command {
   return new Command("trim")
@@ -61,7 +62,7 @@ export function trimCommand(context: CommandContext): Command {
     });
 }
 
-/** @param only null for all partitions */
+/** @param only the single partition to describe, or null for all partitions */
 async function describePartitions(admin: Admin, name: string, only: number | null, signal: AbortSignal): Promise<TopicDescription> {
   const [topic] = await admin.describeTopics([name], { signal });
   const partitions = topic?.partitions.filter(({ partition }) => only === null || partition === only) ?? [];
@@ -138,7 +139,7 @@ function refusalOfCompacted({ storage: { topic }, settings, connectionFlags }: D
   if (settings === null || !hasCleanupPolicy(settings, "compact") || hasCleanupPolicy(settings, "delete") || isMirror(settings))
     return null;
   const alter = ottlaCommand("topic alter", [topic], ["--set", "cleanup.policy=compact,delete", ...connectionFlags]);
-  return `Topic ${topic} cannot be trimmed, because it keeps the last record of each key (cleanup.policy=compact). Choose another topic. If its keys may be lost, to a trim and to retention.ms, first run: ${alter}`;
+  return `Topic ${topic} cannot be trimmed, because it keeps the last record of each key (cleanup.policy=compact). Choose another topic. If you accept that a trim and retention.ms delete even the last record of a key, first run: ${alter}`;
 }
 
 /**
@@ -203,7 +204,7 @@ function unannouncedCount({ partitions }: TopicStorage, deleted: readonly Delete
   return sum(deleted.map(({ partition, logStartOffset }) => logStartOffset - (ends.get(partition) ?? logStartOffset)));
 }
 
-/** Says what the trim has really freed, which is less than the forecast if a replica lags. */
+/** Says how much disk space the trim has really freed. That is less than the forecast if a follower has not deleted its segments yet. */
 function outcome({ storage, partition, connectionFlags }: Deletion, before: Before, after: TopicStorage): string {
   const segments = formerSegments(storage, after);
   const freedBytes = sum(segments.map(({ sizeBytes, isKept }) => (isKept ? 0 : sizeBytes)));

@@ -18,8 +18,8 @@ const flagNames: Record<Exclude<keyof ConnectionFlags, "bootstrap">, string> = {
 };
 
 /**
- * The flags with which a printed command reaches the same cluster as the running command. They name the cluster even if a variable or the
- * default has chosen it, because the printed command may be pasted into a shell with other variables.
+ * The flags with which a printed command reaches the same cluster as the running command. The flags name the cluster even if the running
+ * command took it from an environment variable or the default, because the user may paste the command into a shell with other variables.
  */
 export function repeatedFlags(flags: ConnectionFlags, { contextName, bootstrap }: Pick<Connection, "contextName" | "bootstrap">): string[] {
   const given: Readonly<Record<string, unknown>> = { ...flags };

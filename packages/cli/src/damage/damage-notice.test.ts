@@ -53,14 +53,14 @@ test.each([
   expect(damageNotice(viewWith(1, { damaged }), [])).toContain(`orders-0: ${text} on node 1\n`);
 });
 
-test("with thousands of damaged partitions, the notice lists 10 and its command handles 100", () => {
+test("with thousands of damaged partitions, the notice lists 10 of them, and its ottla recover command names 100", () => {
   const notice = damageNotice(viewWith(5_000, { damaged: [{ from: 5, until: 7 }] }), []);
   expect(notice.match(/are damaged/g)).toHaveLength(10);
   expect(notice).toContain("and 4,990 more partitions");
   expect(notice.match(/--log/g)).toHaveLength(100);
 });
 
-test("for a transaction in doubt, the commands read and resolve it in the same cluster", () => {
+test("for a transaction in doubt, the printed commands that read and resolve it repeat the connection flags", () => {
   const notice = damageNotice(viewWith(1, { inDoubt: [{ producerId: 7, firstOffset: 3, lastOffset: 4 }] }), ["--context", "prod"]);
   expect(notice.match(/(?<=^ {2})ottla .*/gm)).toEqual([
     "ottla consume orders --partition 0 --from 3 --to 5 --isolation read_uncommitted --format json --context prod",

@@ -45,7 +45,10 @@ export function damageNotice(view: View, flags: readonly string[]): string {
   return `\n${lines.join("\n")}\n`;
 }
 
-/** @param due all partitions whose next step is of the same kind as that of the first */
+/**
+ * The lines that tell the operator how to carry out the next step for one partition.
+ * @param due all partitions that need this kind of step, including that partition
+ */
 function instructions({ partition, step }: Planned, due: readonly Planned[], view: View, flags: readonly string[]): string[] {
   const name = nameOf(partition);
   switch (step.kind) {
@@ -74,7 +77,7 @@ function instructions({ partition, step }: Planned, due: readonly Planned[], vie
         `Next step: node ${step.sourceId} has a repaired replica of ${name}, so let the damaged replicas copy it.`,
         "If you have restored a file without checking it with ottla recover, check it first: the repaired replica may have other damage.",
         "Run each command below. It deletes one damaged replica at a time, with its damaged files, and waits until the new copy is complete.",
-        "A new copy is a repaired replica too, so the command may name its node as the source of the next copy.",
+        "A replica that has just been replaced counts as repaired too, so the command may copy the next replica from there.",
         replicasExplanation,
         ...due.slice(0, LISTED_PARTITIONS_MAX).map((each) => `  ${repairCommand(each.partition, flags)}`),
       ];
@@ -88,7 +91,7 @@ function instructions({ partition, step }: Planned, due: readonly Planned[], vie
       return [
         `Next step: node ${step.sourceId} has a repaired replica of ${name}, but node ${step.nodeId} may have intact records that were given up on node ${step.sourceId}. Choose A or B.`,
         "",
-        `A. Let the damaged replicas copy node ${step.sourceId}. This deletes any such records for good. It loses nothing if you have given up no offsets there.`,
+        `A. Let the damaged replicas copy node ${step.sourceId}. This deletes any such records for good. It loses nothing if you have given up no offsets on node ${step.sourceId}.`,
         replicasExplanation,
         `  ${repairCommand(partition, ["--accept-loss", ...flags])}`,
         "",
@@ -121,7 +124,10 @@ function moveWarning(partition: DamagedPartition, flags: readonly string[]): str
   ];
 }
 
-/** Warns of damaged files that can be restored only on other nodes than `nodeId`, because the later steps delete those files. */
+/**
+ * Warns if `nodeId` lacks some records, but the damaged file that held them is on another node. The operator can restore that file only on
+ * the other node, and loses that chance by continuing on `nodeId`, because `ottla partition repair` later deletes the other replica.
+ */
 function filesElsewhere(partition: DamagedPartition, nodeId: number, view: View): string[] {
   const gapsHere = partition.logs.find((log) => log.nodeId === nodeId)?.gaps ?? [];
   const unrestorable = gapsHere.filter(({ state, file }) => state !== "given-up" && file === null);

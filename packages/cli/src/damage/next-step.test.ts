@@ -28,45 +28,57 @@ function partitionWith(logs: readonly (Log | null)[], changes: Partial<DamagedPa
 
 test.each<[string, DamagedPartition, Step]>([
   ["a node is down: start it", partitionWith([justFound, down, lost]), { kind: "start", nodeIds: [2] }],
-  ["the damage was just found: wait", partitionWith([justFound, intact, intact]), { kind: "wait" }],
+  [
+    "the damage was just found, and other replicas may still supply the records: wait",
+    partitionWith([justFound, intact, intact]),
+    { kind: "wait" },
+  ],
   ["a replica is catching up: wait", partitionWith([lostWithFile, lost, intact], { inSyncReplicas: [1, 2] }), { kind: "wait" }],
   ["no leader is elected yet: wait", partitionWith([lostWithFile, lost], { leader: -1 }), { kind: "wait" }],
   ["a reassignment is running: wait", partitionWith([givenUp, lost], { removing: [2] }), { kind: "wait" }],
-  ["the only replica is damaged: decide there", partitionWith([justFound]), { kind: "decide", nodeId: 1 }],
-  ["no replica has the records: decide where the file is", partitionWith([lost, lost, lostWithFile]), { kind: "decide", nodeId: 3 }],
+  ["the only replica is damaged: run ottla recover on its node", partitionWith([justFound]), { kind: "decide", nodeId: 1 }],
   [
-    "one of two ranges is restored on a node: decide there again",
+    "no replica has the records: run ottla recover on the node that has the damaged file",
+    partitionWith([lost, lost, lostWithFile]),
+    { kind: "decide", nodeId: 3 },
+  ],
+  [
+    "one node has two damaged ranges, and another has only one left: run ottla recover on the node with less damage",
     partitionWith([logWith(gap("lost", "0.log"), gap("lost", null, 20, 30)), lost]),
     { kind: "decide", nodeId: 2 },
   ],
-  ["older brokers name no files: decide on the first", partitionWith([olderDamaged, olderDamaged]), { kind: "decide", nodeId: 1 }],
   [
-    "a follower is restored: the damaged leader copies it first",
+    "brokers of an earlier release do not report damaged files: run ottla recover on the first replica's node",
+    partitionWith([olderDamaged, olderDamaged]),
+    { kind: "decide", nodeId: 1 },
+  ],
+  [
+    "a follower is repaired: replace the damaged leader before the other damaged follower",
     partitionWith([lost, lost, intact]),
     { kind: "copy", sourceId: 3, nodeId: 1, withoutNode: [3, 2] },
   ],
   [
-    "only followers are left: they copy the leader",
+    "the leader is repaired, and the followers are damaged: replace a follower with a copy of the leader",
     partitionWith([givenUp, lost, lost]),
     { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1, 3] },
   ],
   [
-    "the preferred leader is damaged too: it does not lead during the copy",
+    "the preferred leader is damaged too: list the repaired replica first, so that it leads during the copy",
     partitionWith([lost, lost, givenUp], { leader: 2 }),
     { kind: "copy", sourceId: 3, nodeId: 2, withoutNode: [3, 1] },
   ],
   [
-    "the given-up offsets are two adjoining gaps of the follower: it copies",
+    "the follower lacks all offsets that were given up on the leader, in two adjacent ranges: replace the follower",
     partitionWith([givenUp, logWith(gap("given-up", null, 5, 7), gap("lost", null, 7, 10))]),
     { kind: "copy", sourceId: 1, nodeId: 2, withoutNode: [1] },
   ],
   [
-    "the follower has one record that the leader has given up: it is not replaced",
+    "the follower has a record that was given up on the leader: let the operator choose whether to replace the follower",
     partitionWith([logWith(gap("given-up", "0.log", 5, 11)), lost]),
     { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1] },
   ],
   [
-    "an older broker does not tell what it has given up: the follower is not replaced",
+    "a leader of an earlier release does not report given-up offsets: let the operator choose whether to replace the follower",
     partitionWith([olderIntact, lost]),
     { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1] },
   ],
@@ -80,10 +92,10 @@ test.each<[string, DamagedPartition, Step]>([
   expect(nextStep(partition, [])).toEqual(step);
 });
 
-test("a drain is cancelled first, because the drained node could not get its replica back", () => {
+test("if a replica's node is being drained, cancel the drain first, because the repair cannot add a replica to that node", () => {
   expect(nextStep(partitionWith([givenUp, lost, lost]), [2])).toEqual({ kind: "cancel-drain", nodeId: 2 });
 });
 
-test("a drain continues while the replicas may still repair each other", () => {
+test("while other replicas may still supply the damaged records, wait, even if a replica's node is being drained", () => {
   expect(nextStep(partitionWith([justFound, intact, intact]), [2])).toEqual({ kind: "wait" });
 });

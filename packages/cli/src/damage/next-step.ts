@@ -5,7 +5,7 @@ import type { DamagedPartition, ReplicaLog } from "./damaged-partitions.ts";
 export interface Recopy {
   readonly sourceId: number;
   readonly nodeId: number;
-  /** The other replicas. The source is first, so that it becomes the leader, from which an added replica copies. */
+  /** The replica list without `nodeId`. `sourceId` is first so that it becomes the leader, because a new replica copies the leader. */
   readonly withoutNode: readonly number[];
 }
 
@@ -19,7 +19,7 @@ export type Step =
    * node that is being drained.
    */
   | { readonly kind: "cancel-drain"; readonly nodeId: number }
-  /** The replicas are still repairing each other. */
+  /** The brokers are still looking for the damaged records on other replicas, electing a leader, or copying a replica. */
   | { readonly kind: "wait" }
   /**
    * The replica on `sourceId` is repaired, and has every record that the damaged replica on `nodeId` has. So the damaged replica can safely

@@ -27,8 +27,8 @@ export interface Repair extends TopicPartition {
 }
 
 /**
- * Replaces the damaged replicas one at a time. It looks at the cluster before each deletion, because the operator may have pasted the
- * command long after the status printed it.
+ * Replaces the damaged replicas one at a time. Before it deletes a replica, it checks again that this is safe, because the operator may run
+ * the command long after `ottla cluster status` printed it.
  * @throws Error if no replica can be replaced safely
  */
 export async function repairPartition(
@@ -101,7 +101,7 @@ async function replaceReplica(
   { nodeId, withoutNode }: Recopy,
 ): Promise<void> {
   // If the preferred leader is another damaged replica, we keep the repaired replica first in the list for now. Otherwise the damaged
-  // replica could become the leader, and the new replica would copy its log without the damaged records.
+  // replica could become the leader, and the new replica would copy a log that lacks the damaged records.
   const isPreferredDamaged = logs.some((log) => log.nodeId === repair.replicas[0] && log.nodeId !== nodeId && log.damaged.length > 0);
   const withNode = isPreferredDamaged ? [...withoutNode, nodeId] : repair.replicas;
   try {
@@ -130,7 +130,7 @@ async function waitUntilDeleted(admin: RepairAdmin, nodeId: number, topicId: str
       if (!directory.partitions.some((log) => log.topicId === topicId && log.partition === partition)) return;
     }
   } catch (error) {
-    // After a timeout the repair continues, and then sees whether the replica is still damaged.
+    // A timeout is no error here: `repairPartition` checks later whether the replica is still damaged, and fails if it is.
     if (!signal.aborted) throw error;
   }
 }

@@ -14,9 +14,9 @@ export interface Deletion {
   /** Null if the user lacks the permission to read the topic's settings. */
   readonly settings: TopicSettings | null;
   readonly forecast: Forecast;
-  /** Set if only this partition is concerned. */
+  /** The only partition from which records are deleted, or null for all partitions. */
   readonly partition: number | null;
-  /** The flags with which a printed command reaches this cluster. Without them, it could delete a topic of the same name in another one. */
+  /** The flags with which a printed command reaches this cluster, so that it cannot trim a topic of the same name in another cluster. */
   readonly connectionFlags: readonly string[];
 }
 

@@ -9,17 +9,17 @@ export interface PartitionForecast {
   readonly partition: number;
   /** The number of offsets that are deleted; null if the leader does not answer. */
   readonly records: number | null;
-  /** The sum over the replicas whose segments are known. */
+  /** The freed disk space, summed over the replicas whose brokers have listed their segments. */
   readonly freedBytes: number;
 }
 
 export interface DiskForecast extends BrokerDisk {
   readonly freedBytes: number;
-  /** The bytes that the partitions still take on this disk afterwards. */
+  /** The bytes that the topic's chosen partitions still occupy on this disk after the deletion. */
   readonly keptBytes: number;
 }
 
-/** The smallest trim of one partition that frees more space on all of its replicas. */
+/** A trim to suggest to the user: the smallest trim of one partition that frees more than the planned deletion on every replica. */
 export interface FurtherTrim {
   readonly partition: number;
   readonly before: Before;

@@ -1,7 +1,10 @@
 import type { Admin, CallOptions } from "@ottla/client";
 import { ProtocolError, resolveMinFreeBytes } from "@ottla/protocol";
 
-/** The free space below which a broker refuses writes. Null if the broker does not tell this user, or is Kafka, which has no such limit. */
+/**
+ * The free disk space below which a broker rejects writes (log.min.free.bytes). Null if the request for the setting fails, for example
+ * because the user lacks the permission, or if the broker is a Kafka broker, which has no such setting.
+ */
 export async function minFreeBytesOf(
   admin: Pick<Admin, "describeConfigs">,
   { nodeId, totalBytes }: { readonly nodeId: number; readonly totalBytes: number },

@@ -43,7 +43,10 @@ export async function retentionNotice(
   }
 }
 
-/** The lines for a topic whose disk space does not follow retention.ms and retention.bytes; null for an ordinary topic. */
+/**
+ * The lines to print instead of a forecast if the topic is a mirror, only compacted, or tiered, or if the user lowers only a local
+ * retention. Null otherwise: then retention.ms and retention.bytes alone decide which segments the brokers delete.
+ */
 function exceptionFor({ topic, connectionFlags }: Target, settings: TopicSettings, lowered: readonly string[]): string[] | null {
   const freesNothing = "This retention frees no disk space";
   if (isMirror(settings)) return [`${freesNothing}: ${topic} is a mirror, which deletes only what its source has deleted.`];

@@ -44,7 +44,7 @@ export type TopicSettings = ReadonlyMap<string, string | null>;
 
 type BrokerReport = { readonly unknown: string } | { readonly disk: BrokerDisk; readonly segments: Map<number, readonly pb.LogSegment[]> };
 
-/** @param topic the topic with the partitions that are of interest */
+/** @param topic only the partitions that this description lists are included in the result */
 export async function fetchTopicStorage(ottla: Ottla, topic: TopicDescription, signal: AbortSignal): Promise<TopicStorage> {
   const [offsetsOf, reports] = await Promise.all([listedOffsets(ottla.admin(), [topic], signal), brokerReports(ottla, topic, signal)]);
   const known = reports.filter((report) => "disk" in report);

@@ -11,7 +11,7 @@ export interface Findings {
   readonly logs: ChosenLogs;
   /** The paths of the damaged files. A follower has no such file if it lacks the records only because its leader lacked them too. */
   readonly files: readonly string[];
-  /** The start of the paths to which the operator moves damaged files. It is outside the logs' directories, and differs for each run. */
+  /** The path prefix to which the printed commands move damaged files. It is outside the logs' directories, and differs for each run. */
   readonly keptFilePrefix: string;
   /** Whether the readable part of a damaged log has any transaction. */
   readonly hasTransactions: boolean;
@@ -46,7 +46,7 @@ function fateOf(transaction: TransactionAtGap): string {
   }
 }
 
-/** The choices of an operator who has listed the damage. */
+/** The operator's two choices after a run without --accept-loss: restore the damaged files from a copy, or give up the damaged offsets. */
 export function describeChoices(findings: Findings): string[] {
   const { files, mayBeRepaired, transactions } = findings;
   const opening = mayBeRepaired
@@ -100,7 +100,10 @@ function describeGivingUp(findings: Findings): string[] {
   ];
 }
 
-/** The command that gives up the offsets, and how to find the outcomes that it needs. */
+/**
+ * The lines with the `ottla recover --accept-loss` command. If transactions are in doubt, that command needs --commit or --abort for each
+ * of them, so the lines first say how to find out how each transaction ended.
+ */
 export function acceptLossCommands({ flags, logs, transactions }: Pick<Findings, "flags" | "logs" | "transactions">): string[] {
   const acceptLoss = (...outcome: string[]): string => `  ${ottlaCommand("recover", [], [...flags, "--accept-loss", ...outcome])}`;
   const unknown = transactions.filter(({ state }) => state === "in doubt");

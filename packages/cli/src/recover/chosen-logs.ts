@@ -2,8 +2,8 @@ import type { Log } from "@ottla/log";
 import { UsageError } from "../exit-codes.ts";
 
 /**
- * The logs that `ottla recover --log` names, each with its topic's name if the flag gives one. A stopped node's logs have only the ids of
- * their topics, so `ottla cluster status` puts the names into the command.
+ * The logs that `ottla recover --log` names, each with its topic's name if the flag gives one. A log's directory is named after the
+ * topic's id, and a stopped node cannot look up the topic's name. So `ottla cluster status` puts the name into the command that it prints.
  */
 export class ChosenLogs {
   readonly #topics = new Map<string, string | null>();
@@ -32,7 +32,7 @@ export class ChosenLogs {
     return topic === null ? null : { topic, partition: Number(log.slice(log.lastIndexOf("-") + 1)) };
   }
 
-  /** Such as "orders-0", or else the log's own name. */
+  /** The name to print for a log: its partition, such as "orders-0", or the log's directory name if the topic's name is not known. */
   labelOf(log: string): string {
     const named = this.partitionOf(log);
     return named === null ? log : `${named.topic}-${named.partition}`;

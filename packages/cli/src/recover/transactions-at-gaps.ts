@@ -48,7 +48,7 @@ export class TransactionsAtGaps {
   }
 
   /** Writes the markers that the gaps need, and gives up their other offsets.
-   * @returns false if an outcome is missing. Nothing is changed then
+   * @returns false, without changing anything, if `given` lacks the outcome of a transaction that is in doubt
    * @throws Error before anything is changed, if an outcome is impossible, or names no transaction of the list */
   async acceptLoss(given: ReadonlyMap<string, Outcome>, nowMs: number): Promise<boolean> {
     const transactions = this.list(given);

@@ -143,7 +143,10 @@ export class LogStatus {
     return this.#ranges((status) => status !== "accepted");
   }
 
-  /** All gaps, in order of offset. `file` is empty for a gap without bytes, which this log has only copied from its leader. */
+  /**
+   * All ranges that are damaged, lost or given up, in order of offset. `file` is empty if the range has no bytes in a segment file, as when
+   * this replica never got the records because its leader lacked them too.
+   */
   get gaps(): (DamagedOffsets & { readonly lost: boolean; readonly givenUp: boolean })[] {
     const { damage, path } = this.#core;
     return damage.map(({ from, until, status, segmentBase, startPosition, endPosition }) => ({

@@ -254,6 +254,7 @@ export class LogMaintenance {
 /**
  * The start offset of the log after retention. Retention deletes whole segments, oldest first, that end at or below `upTo`. The active
  * segment is deleted only for its age, not for the size of the log. A negative `retentionMs` or `retentionBytes` means no limit.
+ * `offsetAfterRetention` in the CLI repeats this rule to predict what a lower retention frees, so change both functions together.
  */
 export function startAfterRetention(core: LogCore, nowMs: number, upTo: number): number {
   const { retentionMs, retentionBytes } = core.settings;
