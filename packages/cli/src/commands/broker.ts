@@ -7,7 +7,7 @@ import { parseWholeNumber } from "../option-values.ts";
 import { printItems, showJson } from "../output/show.ts";
 import { counted } from "../output/size.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
-import { bytesPerSecond } from "../records/rate.ts";
+import { replicationRate } from "../records/rate.ts";
 
 export function brokerCommand(context: CommandContext): Command {
   const command = new Command("broker").description("list, drain, remove brokers");
@@ -73,10 +73,7 @@ function drainCommand(context: CommandContext): Command {
       const nodeId = parseWholeNumber("ID", id, 0);
       if (options.cancel && (options.wait || options.rate !== undefined))
         throw new UsageError("--cancel ends a drain: it cannot be combined with --wait or --rate");
-      const request = {
-        signal: context.signal,
-        ...(options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) }),
-      };
+      const request = { signal: context.signal, ...replicationRate(options.rate) };
       await withClient(cluster, async (ottla) => {
         await requireGrpc(ottla, "ottla broker drain");
         const admin = ottla.admin();

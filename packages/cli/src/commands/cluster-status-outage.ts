@@ -2,8 +2,9 @@ import type { ClusterNode, ControllerOutage } from "@ottla/client";
 import type { ClusterView } from "@ottla/client/internal";
 import { nextStepsText } from "../controller-outage.ts";
 import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
-import { counted, formatBytes } from "../output/size.ts";
+import { counted } from "../output/size.ts";
 import { table } from "../output/table.ts";
+import { diskCells, diskColumns, rolesCell } from "./cluster-status-text.ts";
 
 /**
  * Formats the output of `ottla cluster status` while the metadata is out of date. It leaves out leaders, in-sync replicas and the states of
@@ -16,24 +17,15 @@ export function outageStatusText(
 ): string {
   const partitionCount = topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
   const nodes = table(
-    [
-      { title: "NODE", align: "right" },
-      { title: "ADDRESS" },
-      { title: "ROLES" },
-      { title: "STATE" },
-      { title: "RECORDS ON DISK", align: "right" },
-      { title: "DISK FREE", align: "right" },
-    ],
+    [{ title: "NODE", align: "right" }, { title: "ADDRESS" }, { title: "ROLES" }, { title: "STATE" }, ...diskColumns],
     cluster.nodes.map((node) => {
-      const directory = directories.find(({ nodeId }) => nodeId === node.nodeId);
       const address = node.broker ? node : node.endpoints[0];
       return [
         node.nodeId,
         address ? `${address.host}:${address.port}` : null,
-        [...(node.voter ? ["controller"] : []), ...(node.broker ? ["broker"] : [])].join(","),
+        rolesCell(node),
         stateOf(node, outage),
-        directory ? formatBytes(directory.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)) : null,
-        directory ? formatBytes(directory.freeBytes) : null,
+        ...diskCells(node, directories),
       ];
     }),
   );

@@ -1,9 +1,9 @@
-import type { ClusterSummary } from "@ottla/client";
+import type { ClusterNode, ClusterSummary } from "@ottla/client";
 import { type ClusterView, troubleOf } from "@ottla/client/internal";
 import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { counted, formatAge, formatBytes } from "../output/size.ts";
-import { table } from "../output/table.ts";
+import { type Cell, type Column, table } from "../output/table.ts";
 import { backupNotice } from "./backup-status.ts";
 import { nodeState } from "./broker.ts";
 import { memberTable } from "./controller.ts";
@@ -84,26 +84,36 @@ function nodeTable({ cluster, topics, directories, silent }: Pick<ClusterView, "
       { title: "REPLICAS", align: "right" },
       { title: "RACK" },
       { title: "VERSION" },
-      { title: "RECORDS ON DISK", align: "right" },
-      { title: "DISK FREE", align: "right" },
+      ...diskColumns,
     ],
-    cluster.nodes.map((node) => {
-      const directory = directories.find(({ nodeId }) => nodeId === node.nodeId);
-      const roles = [...(node.voter ? ["controller"] : []), ...(node.broker ? ["broker"] : [])].join(",");
-      return [
-        node.nodeId,
-        node.broker ? `${node.host}:${node.port}` : null,
-        roles,
-        node.broker ? (silent.includes(node.nodeId) ? `${nodeState(node)}, not answering` : nodeState(node)) : null,
-        node.broker ? partitions.filter(({ leader }) => leader === node.nodeId).length : null,
-        node.broker ? partitions.filter(({ replicas }) => replicas.includes(node.nodeId)).length : null,
-        node.rack === "" ? null : node.rack,
-        node.version === "" ? null : node.version,
-        directory ? formatBytes(directory.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)) : null,
-        directory ? formatBytes(directory.freeBytes) : null,
-      ];
-    }),
+    cluster.nodes.map((node) => [
+      node.nodeId,
+      node.broker ? `${node.host}:${node.port}` : null,
+      rolesCell(node),
+      node.broker ? (silent.includes(node.nodeId) ? `${nodeState(node)}, not answering` : nodeState(node)) : null,
+      node.broker ? partitions.filter(({ leader }) => leader === node.nodeId).length : null,
+      node.broker ? partitions.filter(({ replicas }) => replicas.includes(node.nodeId)).length : null,
+      node.rack === "" ? null : node.rack,
+      node.version === "" ? null : node.version,
+      ...diskCells(node, directories),
+    ]),
   );
+}
+
+export function rolesCell({ voter, broker }: ClusterNode): string {
+  return [...(voter ? ["controller"] : []), ...(broker ? ["broker"] : [])].join(",");
+}
+
+export const diskColumns: readonly Column[] = [
+  { title: "RECORDS ON DISK", align: "right" },
+  { title: "DISK FREE", align: "right" },
+];
+
+/** A node's cells for {@link diskColumns}. They are empty if the node has not described its log directory. */
+export function diskCells({ nodeId }: ClusterNode, directories: ClusterView["directories"]): Cell[] {
+  const directory = directories.find((each) => each.nodeId === nodeId);
+  if (directory === undefined) return [null, null];
+  return [formatBytes(directory.partitions.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)), formatBytes(directory.freeBytes)];
 }
 
 /** Lists the partitions that have a problem or are being reassigned, the worst first. */

@@ -17,7 +17,7 @@ import { parseWholeNumber } from "../option-values.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { printItems } from "../output/show.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
-import { bytesPerSecond } from "../records/rate.ts";
+import { replicationRate } from "../records/rate.ts";
 import { partitionListCommand } from "./partition-list.ts";
 
 const POLL_INTERVAL_MS = 500;
@@ -54,10 +54,7 @@ function reassignCommand(context: CommandContext): Command {
           if (options.rate !== undefined) await requireGrpc(ottla, "--rate of ottla partition reassign");
           const admin = ottla.admin();
           if (replicas === undefined) await admin.cancelReassignments([{ topic, partition }], { signal });
-          else {
-            const rate = options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) };
-            await admin.reassignPartitions([{ topic, partition, replicas }], { signal, ...rate });
-          }
+          else await admin.reassignPartitions([{ topic, partition, replicas }], { signal, ...replicationRate(options.rate) });
           if (options.wait) await waitUntilMoved(admin, { topic, partition }, context);
           await printReplicas(ottla, { topic, partition }, cluster);
         });
@@ -86,7 +83,7 @@ function repairCommand(context: CommandContext): Command {
         const partition = parseWholeNumber("PARTITION", partitionText, 0);
         const replicas = parseBrokerIds("--replicas", options.replicas);
         if (new Set(replicas).size < replicas.length) throw new UsageError(`--replicas names a broker twice: ${options.replicas}`);
-        const rate = options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) };
+        const rate = replicationRate(options.rate);
         await withClient(cluster, async (ottla) => {
           await requireGrpc(ottla, "ottla partition repair");
           await repairPartition(ottla.admin(), { topic, partition, replicas, acceptLoss: options.acceptLoss, ...rate }, context);

@@ -4,7 +4,7 @@ import { retentionNotice } from "../disk-space/retention-notice.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { collectRepeated, parseKeyValues, settingChanges, parseWholeNumber } from "../option-values.ts";
-import { bytesPerSecond } from "../records/rate.ts";
+import { replicationRate } from "../records/rate.ts";
 import { describeTopics } from "./topic-describe.ts";
 
 export function alterCommand(context: CommandContext): Command {
@@ -49,7 +49,7 @@ export function alterCommand(context: CommandContext): Command {
         const factor =
           options.replicationFactor === undefined ? null : parseWholeNumber("--replication-factor", options.replicationFactor, 1, 1000);
         if (factor === null && options.rate !== undefined) throw new UsageError("--rate goes together with --replication-factor");
-        const rate = options.rate === undefined ? {} : { rate: bytesPerSecond("--rate", options.rate) };
+        const rate = replicationRate(options.rate);
         await withClient(cluster, async (ottla) => {
           if (factor !== null) await requireGrpc(ottla, "--replication-factor of ottla topic alter");
           const admin = ottla.admin();

@@ -24,3 +24,9 @@ export function bytesPerSecond(option: string, text: string): number {
     throw new UsageError(`${option} is "${text}"; expected at least 1 byte per second, such as 20MiB or 500kB`);
   return bytes;
 }
+
+/** Parses the --rate of a command that copies replicas into the `rate` option of the admin calls. Without the flag, there is no limit.
+ * @throws UsageError */
+export function replicationRate(text: string | undefined): { rate?: number } {
+  return text === undefined ? {} : { rate: bytesPerSecond("--rate", text) };
+}
