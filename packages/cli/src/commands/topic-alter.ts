@@ -56,7 +56,7 @@ export function alterCommand(context: CommandContext): Command {
           const notice = await retentionNotice(
             ottla,
             { topic: name, connectionFlags: repeatedFlags(options, cluster) },
-            changes.set,
+            changes,
             context.signal,
           );
           if (options.partitions !== undefined)

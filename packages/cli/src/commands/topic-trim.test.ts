@@ -152,6 +152,16 @@ describe("topic alter", { tags: "slow" }, () => {
     expect((await ottla(node, "topic alter table --set retention.ms=1000")).errors).toMatch(/frees no disk space: .*policy=compact/);
     expect((await ottla(node, "topic alter table --set retention.ms=1001")).errors).toBe("");
   });
+
+  test.each([
+    { policy: "compact", flag: "--append", notice: /this retention deletes at most 2 records .* and frees \d/ },
+    { policy: "compact,delete", flag: "--subtract", notice: /frees no disk space: .*policy=compact/ },
+  ])("the notice about a lower retention takes account of $flag cleanup.policy=delete", async ({ policy, flag, notice }) => {
+    const topic = `policy${flag}`;
+    await createFilled(topic, 2, {}, Date.now() - DAY_MS);
+    await ottla(node, `topic alter ${topic} --set cleanup.policy=${policy} --set min.compaction.lag.ms=${7 * DAY_MS}`);
+    expect((await ottla(node, `topic alter ${topic} ${flag} cleanup.policy=delete --set retention.ms=1000`)).errors).toMatch(notice);
+  });
 });
 
 test(

@@ -1,5 +1,6 @@
-import type { Ottla } from "@ottla/client";
+import type { ConfigChanges, Ottla } from "@ottla/client";
 import { ottlaCommand, ProtocolError } from "@ottla/protocol";
+import { splitList } from "@ottla/settings";
 import { forecastLines, furtherTrimLines, tieredAdvice, trimCommandLine } from "./forecast-text.ts";
 import { forecastDeletion, offsetAfterRetention, staysFull } from "./forecast.ts";
 import { fetchTopicSettings, fetchTopicStorage, hasCleanupPolicy, isMirror, isTiered, type TopicSettings } from "./topic-storage.ts";
@@ -16,12 +17,11 @@ interface Target {
 /**
  * The lines that say what a lower retention of a topic will free. Call it before the settings change, because the brokers may delete at
  * once. Empty if the changes lower no retention.
- * @param changes the new values; null resets a setting to its default
  */
 export async function retentionNotice(
   ottla: Ottla,
   target: Target,
-  changes: Readonly<Record<string, string | null>>,
+  { set: changes = {}, append = {}, subtract = {} }: ConfigChanges,
   signal: AbortSignal,
 ): Promise<string[]> {
   const limits = [...retentionNames, ...localRetentionNames].filter((name) => Number(changes[name] ?? -1) >= 0);
@@ -31,6 +31,10 @@ export async function retentionNotice(
   const lowered = limits.filter((name) => Number(current.get(name)) < 0 || Number(changes[name]) <= Number(current.get(name)));
   if (lowered.length === 0) return [];
   const settings = new Map([...current, ...Object.entries(changes)]);
+  // Of the settings that decide what retention deletes, only cleanup.policy is a list.
+  const policies = [settings.get("cleanup.policy"), append["cleanup.policy"]].flatMap((list) => splitList(list ?? ""));
+  const removed = splitList(subtract["cleanup.policy"] ?? "");
+  settings.set("cleanup.policy", policies.filter((policy) => !removed.includes(policy)).join(","));
   if ([...retentionNames, "cleanup.policy"].some((name) => changes[name] === null))
     return [unknownLine(target, "it depends on the default of a setting that this command resets")];
   const exception = exceptionFor(target, settings, lowered);
