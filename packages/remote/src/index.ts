@@ -41,7 +41,7 @@ export { PacedDownloads } from "./paced-downloads.ts";
 export { type PointTopic, topicsOf } from "./point-topics.ts";
 export { cutOf, type ListedPoint, listPoints, readPoint, writePoint } from "./points.ts";
 export { openObjectStore } from "./open-store.ts";
-export { coarsened, covers, formatRange, overlaps, type Ranges, unionOf, without } from "./ranges.ts";
+export { coarsened, covers, overlaps, type Ranges, unionOf, without } from "./ranges.ts";
 export { retryingStore } from "./retrying-store.ts";
 export { type MissingOffsets, Salvage } from "./salvage.ts";
 export { continuesLog, readExtent } from "./source-log.ts";

@@ -41,5 +41,3 @@ export function coarsened(set: Ranges, count: number): pb.OffsetRange[] {
   gaps.sort((one, other) => one.until - one.from - (other.until - other.from));
   return unionOf(set, gaps.slice(0, Math.max(0, set.length - count)));
 }
-
-export { formatRange } from "@ottla/protocol";

@@ -1,4 +1,5 @@
-import { abortedText, formatRange, type MissingOffsets } from "@ottla/remote";
+import { formatRange } from "@ottla/protocol";
+import { abortedText, type MissingOffsets } from "@ottla/remote";
 
 /** What a restore with --accept-loss says about the records that it has left out. */
 export function missingLines(missing: readonly MissingOffsets[]): string[] {
