@@ -9,11 +9,16 @@ async function stored({ cluster: { ottla } }: ImitatedKafka) {
   return offsets[0]!;
 }
 
+/** The imitated Kafka 4 identifies itself as Ottla, where a group member renews no offsets, and no consumer renews in a transaction. */
+function hideOttla({ client }: ImitatedKafka): void {
+  const { kafka: brokers } = client.context.cluster;
+  const featureLevel = brokers.featureLevel.bind(brokers);
+  vi.spyOn(brokers, "featureLevel").mockImplementation((name) => (name === "ottla.version" ? 0 : featureLevel(name)));
+}
+
 test("a member under Kafka's consumer protocol renews the offset of a quiet partition in a short job", async () => {
   await using kafka = await ImitatedKafka.start("kafka-4");
-  // The imitated Kafka 4 still identifies itself as Ottla. A group member does not renew (commit again) its offsets on Ottla, so the test
-  // makes the client believe that it talks to Kafka.
-  vi.spyOn(kafka.client.context.cluster, "isOttla", "get").mockReturnValue(false);
+  hideOttla(kafka);
   const topic = await kafka.createTopic();
   const { ottla } = kafka.cluster;
   await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
@@ -84,10 +89,7 @@ test.each(["kafka-3.6", "kafka-3.9", "kafka-4"] as const)(
   "on %s, runExactlyOnce renews a quiet partition's offset in a transaction",
   async (imitate) => {
     await using kafka = await ImitatedKafka.start(imitate);
-    // The imitated Kafka 4 would identify itself as Ottla, where a consumer needs no transaction to renew its offsets.
-    const { kafka: brokers } = kafka.client.context.cluster;
-    const featureLevel = brokers.featureLevel.bind(brokers);
-    vi.spyOn(brokers, "featureLevel").mockImplementation((name) => (name === "ottla.version" ? 0 : featureLevel(name)));
+    hideOttla(kafka);
     const topic = await kafka.createTopic();
     const { ottla } = kafka.cluster;
     await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0, metadata: "kept" }]);
@@ -144,3 +146,17 @@ test.each(["grpc", "kafka"])(
     expect((await stored(kafka)).commitTimeMs).toBeGreaterThan(beforeMs);
   },
 );
+
+test("a group member that calls tx.commitOffsets(consumer, []) before it reads renews its offset in a transaction", async () => {
+  await using kafka = await ImitatedKafka.start("kafka-4");
+  hideOttla(kafka);
+  const topic = await kafka.createTopic();
+  await kafka.cluster.ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
+  const before = await stored(kafka);
+  kafka.inject("OffsetCommit", { kind: "error", error: "GROUP_AUTHORIZATION_FAILED" }, 100);
+  const consumer = kafka.client.consumer({ group, topics: [topic], groupProtocol: "consumer", autoCommit: false, until: "end" });
+  await using producer = kafka.client.producer({ transactionalId: "by-hand" });
+  await producer.transaction((tx) => tx.commitOffsets(consumer, []));
+  await consumer.run({ eachRecord() {} });
+  await expect.poll(async () => (await stored(kafka)).commitTimeMs).toBeGreaterThan(before.commitTimeMs);
+});
