@@ -5,6 +5,7 @@ import { ConsumeError } from "../errors.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../transport/timestamps.ts";
 import type { SeekTarget } from "./api.ts";
 import type { Partition } from "./partition.ts";
+import type { ConsumerSettings } from "./settings.ts";
 
 export interface PartitionTarget {
   readonly partition: Partition;
@@ -73,14 +74,14 @@ export async function offsetsAt(
 
 /**
  * Returns the offset at which to continue after OFFSET_OUT_OF_RANGE. That is `fetchOffset` itself if the log contains it by now: the leader
- * was only lagging.
+ * was only lagging. A consumer that has fallen behind the start of the log continues there even if `offsetReset` is latest, because it would
+ * have read all those records if it had been a moment faster.
  * @throws ConsumeError when `offsetReset` is none
  */
 export async function resetOffset(
   cluster: Cluster,
   partition: Partition,
-  offsetReset: "earliest" | "latest" | "none",
-  isolation: 0 | 1,
+  { offsetReset, isolation, expectsDeletedRecords, group }: ConsumerSettings,
   signal: AbortSignal,
 ): Promise<number> {
   const { fetchOffset } = partition;
@@ -97,11 +98,18 @@ export async function resetOffset(
       `Cannot consume ${partition.label} from offset ${fetchOffset}: the log has offsets ${start} to ${end} (exclusive), and offsetReset is none; seek to an offset in that range, or set offsetReset to earliest or latest`,
     );
   }
+  const fields = { topic: partition.topic.name, partition: partition.partition, from: fetchOffset, start, end };
+  if (fetchOffset < start) {
+    const reader = group === null ? "this consumer" : `group "${group}"`;
+    // A client without a logger reports only errors.
+    cluster.logger[expectsDeletedRecords ? "debug" : "error"](
+      { ...fields, to: start },
+      `offsets ${fetchOffset} to ${start - 1} of ${partition.label} were deleted before ${reader} had read them; continuing at the earliest record. If the topic's retention has deleted them, raise it or read sooner`,
+    );
+    return start;
+  }
   const latest = [{ partition, timestamp: LATEST_TIMESTAMP }];
   const to = offsetReset === "earliest" ? start : ((await offsetsAt(cluster, latest, isolation, signal)).get(partition) ?? end);
-  cluster.logger.warn(
-    { topic: partition.topic.name, partition: partition.partition, from: fetchOffset, to, start, end },
-    "the offset is not in the log any more; continuing where offsetReset says",
-  );
+  cluster.logger.warn({ ...fields, to }, "the offset is beyond the end of the log; continuing where offsetReset says");
   return to;
 }

@@ -51,6 +51,9 @@ interface ReadOptions {
    * OFFSET_OUT_OF_RANGE whatever `offsetReset` says.
    * @internal */
   readonly failsOnLostRecords?: boolean;
+  /** For a reader that needs only what the log still has: a start offset whose record is deleted is not logged as an error.
+   * @internal */
+  readonly expectsDeletedRecords?: boolean;
   /** @internal */
   readonly dropInMember?: DropInMember;
   /** @internal */
@@ -70,9 +73,10 @@ export interface ConsumerOptions<A extends Assignable = Assignable> extends Read
    */
   readonly group?: string;
   /**
-   * The start position without a committed offset, or when the offset is no longer in the log. `latest` by default, `earliest` with
-   * `until: "end"` and no group; `none` makes that an error. If the log was truncated below the consumer's position, the consumer continues
-   * with the records that replaced the lost ones, and `none` makes that an error too.
+   * The start position without a committed offset, or when the offset is beyond the end of the log. `earliest` by default with `group` or
+   * `until: "end"`, otherwise `latest`; `none` makes that an error. If unread records were deleted, the consumer continues at the earliest
+   * record. If the log was truncated below its position, it continues with the records that replaced the lost ones. `none` makes both an
+   * error too.
    */
   readonly offsetReset?: "earliest" | "latest" | "none";
 }
@@ -88,7 +92,8 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
    */
   readonly topics: readonly T[] | RegExp;
   /**
-   * The start position when the group has no committed offset for a partition, or the offset is no longer in the log.
+   * The start position when the group has no committed offset for a partition, or the offset is beyond the end of the log. If unread
+   * records were deleted, the consumer continues at the earliest record, unless this is `none`.
    * - `earliest` (default): a new group reads all existing records, so that it misses none that were written just before it joined.
    * - `latest`: starts at the partition's end at its first assignment, and commits that offset at once. Partitions that are added to a
    *   topic later are still read from their beginning, and so are partitions whose first record is newer than the group's last commit.

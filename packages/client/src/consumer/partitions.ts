@@ -343,7 +343,7 @@ export class Partitions {
       // The error may come from a stalled broker that does not know yet that it is no longer the leader. So first refresh the metadata from
       // another broker, if there is one. A failed refresh needs no handling, because the next request then fails too.
       await abortable(cluster.metadata.refreshWithout(leader), signal).catch(() => {});
-      const offset = await resetOffset(cluster, partition, offsetResetOf(settings, topic.name), settings.isolation, signal);
+      const offset = await resetOffset(cluster, partition, { ...settings, offsetReset: offsetResetOf(settings, topic.name) }, signal);
       if (partition.generation !== generation) return;
       this.#fetcher.onBufferFreed(partition.reset(offset));
       // If the offset is in range and the leader is unchanged, the fetch failed because the leader does not know the epoch of the last

@@ -31,6 +31,7 @@ export interface ConsumerSettings {
   readonly membership: GroupSettings | null;
   readonly offsetReset: "earliest" | "latest" | "none";
   readonly failsOnLostRecords: boolean;
+  readonly expectsDeletedRecords: boolean;
   readonly autoCommit: boolean;
   readonly autoCommitIntervalMs: number;
   /** 0: `read_uncommitted`, 1: `read_committed`. */
@@ -85,7 +86,13 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
       );
   }
   // The internal options are taken out, so that the error for an unknown option does not list them.
-  const { failsOnLostRecords = false, dropInMember: _dropIn, streamMember: _stream, ...publicOptions } = options;
+  const {
+    failsOnLostRecords = false,
+    expectsDeletedRecords = false,
+    dropInMember: _dropIn,
+    streamMember: _stream,
+    ...publicOptions
+  } = options;
   rejectUnknownOptions("the consumer", publicOptions, isMember ? [...OPTIONS, ...OPTIONS_OF_MEMBERS] : OPTIONS);
   const { group = null, rack = "" } = options;
   if (typeof rack !== "string") throw new OptionError("rack", `Cannot use rack: ${describeValue(rack)}: it must be a name`);
@@ -97,9 +104,9 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
       "autoCommit",
       "Cannot use autoCommit: true without a group: offsets are committed for a group; name one, or leave autoCommit out",
     );
-  // `offsetReset` defaults to `earliest` in two cases. A member of a new group should not miss records that were written just before it
-  // joined. A consumer without a group that stops at the end of the log would have nothing to read if it started at `latest`.
-  const startsAtEarliest = isMember || (options.until === "end" && group === null);
+  // `offsetReset` defaults to `earliest` in two cases. A new group must not commit past records that it has never read. A consumer that
+  // stops at the end of the log would have nothing to read if it started at `latest`.
+  const startsAtEarliest = isMember || group !== null || options.until === "end";
   const prefetchBytes = wholeNumberOption("prefetchBytes", options.prefetchBytes, 16 * MIB, { min: 1, max: 8 * GIB, unit: "bytes" });
   return {
     assignments: isMember ? [] : assignments(options.assign),
@@ -107,6 +114,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     membership: isMember ? groupSettings(options) : null,
     offsetReset: enumOption("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     failsOnLostRecords,
+    expectsDeletedRecords,
     autoCommit,
     autoCommitIntervalMs: wholeNumberOption("autoCommitIntervalMs", options.autoCommitIntervalMs, 5_000, {
       min: 10,

@@ -44,6 +44,28 @@ describe("an offset that is not in the log", () => {
   });
 
   test.each([
+    { assign: ["t"], group: "g" },
+    { assign: ["t"], group: "g", offsetReset: "latest" },
+    { topics: ["t"], group: "g", offsetReset: "latest" },
+    { assign: [{ topic: "t", offset: 9 }] },
+  ] as const)("because its record is deleted skips no retained record, and is logged as an error, with %j", async (options) => {
+    await using cluster = await trimmed();
+    const errors: string[] = [];
+    const client = cluster.client({ logger: { ...silentLogger, error: (_, message) => void errors.push(message) } });
+    await cluster.run(client.admin().commitGroupOffsets("g", [{ topic: "t", partition: 0, offset: 9 }]));
+    const consumer = options.topics === undefined ? client.consumer(options) : client.consumer(options);
+    const producer = client.producer();
+    cluster.clock.after(20_000, () => void producer.send("t", { value: "later" }));
+    expect(await read(cluster, consumer, 1)).toEqual(["10"]);
+    expect(errors).toEqual([expect.stringContaining("offsets 9 to 9 of t-0 were deleted")]);
+  });
+
+  test("because the group has committed none makes a consumer with assign start at the earliest record", async () => {
+    await using cluster = await trimmed();
+    expect(await read(cluster, cluster.client().consumer({ assign: ["t"], group: "g", until: "end" }))).toEqual(numbers(20, 10));
+  });
+
+  test.each([
     ["earliest", numbers(20, 10)],
     ["latest", []],
   ] as const)("because it is beyond the end goes to the %s, also with until: end", async (offsetReset, values) => {

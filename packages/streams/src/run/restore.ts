@@ -30,7 +30,8 @@ export async function restore(options: {
   };
   await copy.begin(await listEnd());
   while (copy.offset < copy.end) {
-    await using consumer = ottla.consumer({ assign: [{ ...source, offset: copy.offset }], until: "end", failsOnLostRecords: true, signal });
+    const assign = [{ ...source, offset: copy.offset }];
+    await using consumer = ottla.consumer({ assign, until: "end", failsOnLostRecords: true, expectsDeletedRecords: true, signal });
     copy.isReceiving = () => consumer.isReceiving(source);
     await forEachPipelined(consumer.batches(), ({ records }) => copy.applyRecords(records));
     signal.throwIfAborted();

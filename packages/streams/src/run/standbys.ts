@@ -141,7 +141,8 @@ export class Standbys implements AsyncDisposable {
     );
     // `begin` sets `copy.offset`: to the position of the local state if that state is still usable, else to 0.
     for (const [at, end] of ends.entries()) await copies[at]?.begin(end);
-    const reader = ottla.consumer({ assign: copies.map(({ source, offset }) => ({ ...source, offset })), failsOnLostRecords: true });
+    const assign = copies.map(({ source, offset }) => ({ ...source, offset }));
+    const reader = ottla.consumer({ assign, failsOnLostRecords: true, expectsDeletedRecords: true });
     this.#reader = reader;
     this.#reading = this.#read(reader, copies).catch((error: unknown) => {
       this.#logFailure(error);
