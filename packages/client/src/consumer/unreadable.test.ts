@@ -53,7 +53,7 @@ describe("an offset that is not in the log", () => {
     const errors: string[] = [];
     const client = cluster.client({ logger: { ...silentLogger, error: (_, message) => void errors.push(message) } });
     await cluster.run(client.admin().commitGroupOffsets("g", [{ topic: "t", partition: 0, offset: 9 }]));
-    const consumer = options.topics === undefined ? client.consumer(options) : client.consumer(options);
+    const consumer = options.topics === undefined ? client.consumer<string | { topic: string }>(options) : client.consumer(options);
     const producer = client.producer();
     cluster.clock.after(20_000, () => void producer.send("t", { value: "later" }));
     expect(await read(cluster, consumer, 1)).toEqual(["10"]);
