@@ -1,5 +1,7 @@
 import { execFileSync } from "node:child_process";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { mkdtemp, rm } from "node:fs/promises";
+import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -136,6 +138,32 @@ test("a job that blocks the event loop keeps its lock when the leader of its par
       void leader.kill();
       // The leader's wait for locks ends before the delayed job is due, so a job that was delivered again would come before it.
       doneElsewhere.push(...blockUntilOtherWorkerHasDone(cluster, 2, ["a", "b@18000"]));
+      void worker.close();
+    },
+  });
+  expect(doneElsewhere).toEqual(["a 1", "b 1"]);
+});
+
+test("a job that blocks the event loop keeps its lock when the worker's connections are closed", { tags: "slow" }, async () => {
+  await using node = await startNode();
+  const sockets: Socket[] = [];
+  const onSocket = (message: unknown): void => void sockets.push((message as { readonly socket: Socket }).socket);
+  subscribe("net.client.socket", onSocket);
+  onTestFinished(() => void unsubscribe("net.client.socket", onSocket));
+  await using ottla = new Ottla({ bootstrap: node.bootstrap, logger: false });
+  await ottla.admin().createTopic({ name: "pictures", partitions: 1 });
+  await ottla.producer().sendAll("pictures", [{ value: "large" }, { value: "prefetched" }]);
+  expect(sockets).not.toEqual([]);
+  const doneElsewhere: string[] = [];
+  const worker = ottla.consumer({ shareGroup: "painters", topics: ["pictures"] });
+  await worker.run({
+    concurrency: 2,
+    eachRecord() {
+      // This ends once the thread has released the prefetched job. From the sources, the thread takes seconds to start.
+      blockUntilOtherWorkerHasDone(node, 1, []);
+      for (const socket of sockets) socket.destroy();
+      // The broker's wait for a reconnect ends before the delayed job is due, so a job that was delivered again would come before it.
+      doneElsewhere.push(...blockUntilOtherWorkerHasDone(node, 2, ["a", "b@8000"]));
       void worker.close();
     },
   });

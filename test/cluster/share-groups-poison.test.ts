@@ -39,7 +39,7 @@ test.each([0, 4, 9])(
       });
     };
     startWorker(1);
-    await clock.advance(30_000);
+    await clock.advance(60_000);
 
     const deadLetters: string[] = [];
     const reader = ottla.consumer({ assign: ["jobs-failed"], offsetReset: "earliest", until: "end" });

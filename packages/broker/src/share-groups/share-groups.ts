@@ -1,10 +1,11 @@
 import { BoundedMap, coalescedTimer, delay, NetworkError, type Timer } from "@ottla/host";
 import { type BoundUsage, METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
-import { ProtocolError, pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { ProtocolError, pb, RECLAIMING_MEMBER_PREFIX, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { groupLimits } from "@ottla/settings";
 import { isMirror } from "../partition/mirror.ts";
 import type { Partition } from "../partition/partition.ts";
 import { DeadLetters, type DeadLetterComponents } from "./dead-letters.ts";
+import { DisconnectedMembers } from "./disconnected-members.ts";
 import type { LockObserver } from "./lock-observer.ts";
 import { ProgressWriter } from "./progress-writer.ts";
 import { LostRecords } from "./lost-records.ts";
@@ -28,6 +29,7 @@ const RETRY_MS = 100;
 const MAX_KEY_SCANS = 1000;
 
 interface FetchingMember {
+  readonly group: string;
   /** Aborts when the member's connection closes. */
   readonly connection: AbortSignal;
   /** Aborted when the member leaves the group, or its program is blocked. */
@@ -52,6 +54,7 @@ export class ShareGroups {
   readonly #deadLetters: DeadLetters;
   readonly #open = new Map<string, SharePartition>();
   readonly #members = new Map<string, FetchingMember>();
+  readonly #disconnected = new DisconnectedMembers();
   /** For each group, the member that fetched last. The entry is removed when that member leaves. */
   readonly #lastFetch = new Map<string, { readonly member: string; readonly atMs: number }>();
   readonly #opening = new Map<string, Promise<SharePartition>>();
@@ -102,8 +105,8 @@ export class ShareGroups {
   }
 
   /**
-   * Call this with each fetch of a member. It watches the connection, so that the member's records are released immediately when its
-   * process dies.
+   * Call this with each fetch of a member. It watches the connection, so that the records of a member whose process has died are
+   * released before their locks expire.
    * @returns a signal that aborts when the member leaves
    */
   noteFetch(connection: AbortSignal, group: string, member: string): AbortSignal {
@@ -118,21 +121,26 @@ export class ShareGroups {
     if (known === undefined && (before === undefined || nowMs - before.atMs > FETCH_GAP_MAX_MS))
       for (const share of this.#open.values()) if (share.group === group) share.requestResetCheck();
     known?.stopWatching();
+    this.#disconnected.delete(key);
     const onEnd = (): void => {
       this.#forget(group, member);
-      // Only a connection that was reset means that the process has died. A timeout may be caused by a paused process or by the network.
+      // Only a reset can mean that the process has died. A timeout may be caused by a paused process or by the network.
       const reason = connection.reason instanceof NetworkError ? connection.reason.reason : null;
       if (reason?.kind !== "reset" || reason.code === "ETIMEDOUT") return;
-      for (const share of this.#open.values()) if (share.group === group) share.releaseMember(member);
+      // A share consumer of Kafka loses its records with its connection, as on Kafka. Our workers reconnect even while they are busy.
+      if (!member.startsWith(RECLAIMING_MEMBER_PREFIX)) this.#releaseMember(group, member);
+      else if (this.#timer !== null) this.#disconnected.add(key, { group, member });
     };
     connection.addEventListener("abort", onEnd, { once: true });
-    const fetching = { connection, left: new AbortController(), stopWatching: () => connection.removeEventListener("abort", onEnd) };
+    const stopWatching = (): void => connection.removeEventListener("abort", onEnd);
+    const fetching = { group, connection, left: new AbortController(), stopWatching };
     this.#members.set(key, fetching);
     return fetching.left.signal;
   }
 
   /** Extends the locks of all records that a member holds. */
   renewLocks(group: string, member: string): void {
+    this.#disconnected.prolong(memberKey(group, member));
     for (const share of this.#open.values()) if (share.group === group) share.renewLocks(member);
   }
 
@@ -253,6 +261,17 @@ export class ShareGroups {
     if (this.#lastFetch.get(group)?.member === member) this.#lastFetch.delete(group);
   }
 
+  #releaseMember(group: string, member: string): void {
+    for (const share of this.#open.values()) if (share.group === group) share.releaseMember(member);
+  }
+
+  #releaseDisconnected(): void {
+    if (this.#disconnected.isEmpty) return;
+    const connected = new Set(Array.from(this.#members.values(), ({ group }) => group));
+    const locking = new Set([...this.#open.values()].flatMap(({ group, hasLocks }) => (hasLocks ? group : [])));
+    for (const { group, member } of this.#disconnected.takeOverdue(TICK_MS, connected, locking)) this.#releaseMember(group, member);
+  }
+
   #recount(): void {
     if (this.#components.unfinishedLimit.recount(this.#open.values())) for (const share of this.#open.values()) share.wakeNext();
   }
@@ -277,6 +296,7 @@ export class ShareGroups {
         share.close(idleOrNotLeader());
         this.#open.delete(key);
       }
+      this.#releaseDisconnected();
       this.#recount();
       this.#timer = this.#open.size === 0 || this.#closed ? null : this.#tickLater();
     });

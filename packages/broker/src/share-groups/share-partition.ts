@@ -211,6 +211,10 @@ export class SharePartition implements WaitingFetch {
     return this.#deliveries.size;
   }
 
+  get hasLocks(): boolean {
+    return this.#deliveries.lockedCount > 0;
+  }
+
   get waitingCount(): number {
     return this.#deliveries.waitingCount;
   }

@@ -6,7 +6,9 @@ import type { StandIn } from "./stand-in.ts";
 
 /** After the event loop has been blocked for this long, the records that wait behind it are released. */
 const TAKE_OVER_AFTER_MS = 500;
-const RENEWALS_PER_LOCK = 4;
+/** The thread checks the event loop at least this often within one lock duration. */
+const CHECKS_PER_LOCK = 4;
+const HEARTBEAT_MS = 5_000;
 
 // `beats` is a counter in shared memory, which the main thread increments as long as its event loop runs.
 const { beats } = workerData as LockThreadData;
@@ -15,7 +17,7 @@ const members = new Map<number, MemberInfo>();
 const clients = new Map<number, { readonly ottla: Ottla; readonly standIn: StandIn }>();
 let lastBeat = -1;
 let blockedMs = 0;
-let unrenewedMs = 0;
+let sinceHeartbeatMs = 0;
 let timer: NodeJS.Timeout | undefined;
 
 // A message adds or updates a member; `member: null` removes it.
@@ -32,25 +34,27 @@ parentPort?.on("message", ({ id, member }: { readonly id: number; readonly membe
 function scheduleCheck(): void {
   clearTimeout(timer);
   if (members.size === 0) return;
-  const renewEveryMs = Math.min(...Array.from(members.values(), (member) => member.lockMs)) / RENEWALS_PER_LOCK;
-  const intervalMs = Math.min(TAKE_OVER_AFTER_MS, renewEveryMs);
+  const intervalMs = Math.min(TAKE_OVER_AFTER_MS, ...Array.from(members.values(), ({ lockMs }) => lockMs / CHECKS_PER_LOCK));
   timer = setTimeout(() => {
-    check(intervalMs, renewEveryMs);
+    check(intervalMs);
     scheduleCheck();
   }, intervalMs);
 }
 
-function check(elapsedMs: number, renewEveryMs: number): void {
+function check(elapsedMs: number): void {
   const beat = Atomics.load(beats, 0);
   const isBlocked = beat === lastBeat;
   lastBeat = beat;
   blockedMs = isBlocked ? blockedMs + elapsedMs : 0;
-  unrenewedMs = isBlocked ? unrenewedMs + elapsedMs : 0;
+  sinceHeartbeatMs = isBlocked ? sinceHeartbeatMs + elapsedMs : 0;
+  if (!isBlocked) return;
   // Nothing is awaited: a dead broker must not delay the next renewal at the other brokers.
   if (blockedMs >= TAKE_OVER_AFTER_MS) for (const [id, member] of members) void takeOver(id, member, beat);
-  if (unrenewedMs < renewEveryMs) return;
-  unrenewedMs = 0;
+  // Each check renews the locks, because a broker waits only a few seconds for a member whose connection was reset.
   for (const [id, member] of members) void standInFor(id, member).then((standIn) => standIn?.renewLocks(member));
+  if (sinceHeartbeatMs < HEARTBEAT_MS) return;
+  sinceHeartbeatMs = 0;
+  for (const [id, member] of members) void standInFor(id, member).then((standIn) => standIn?.heartbeat(member));
 }
 
 async function takeOver(id: number, member: MemberInfo, beat: number): Promise<void> {

@@ -27,17 +27,19 @@ export class StandIn {
     this.#started = new StartedRecords(started);
   }
 
-  /** Also keeps the member in its group while it has jobs, because a new leader waits only for the locks of members. */
-  async renewLocks({ group, memberId, topics, nodes }: MemberInfo): Promise<void> {
+  async renewLocks({ group, memberId, nodes }: MemberInfo): Promise<void> {
     const started = this.#started.list();
     // Locks that were reclaimed may be at a broker that the member has never fetched from.
     const leaders = started.map(({ topicId, partition }) => this.#cluster.metadata.partition(uuidFromBytes(topicId), partition)?.leader);
     const all = new Set([...nodes, ...leaders.flatMap((leader = -1) => (leader < 0 ? [] : leader))]);
+    await this.#callAll([...all], { group, memberId, keepsAll: true });
+  }
+
+  /** Keeps the member in its group while it has jobs, because a new leader waits only for the locks of members. */
+  async heartbeat({ group, memberId, topics }: MemberInfo): Promise<void> {
+    if (this.#started.list().length === 0) return;
     const value = pb.ShareHeartbeatCall.create({ group, memberId, memberEpoch: MEMBER_EPOCH, topics: [...topics] });
-    await Promise.allSettled([
-      this.#callAll([...all], { group, memberId, keepsAll: true }),
-      started.length > 0 && this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, { silenceMs: SILENCE_MS }),
-    ]);
+    await this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, { silenceMs: SILENCE_MS }).catch(() => {});
   }
 
   /**

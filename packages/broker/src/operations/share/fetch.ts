@@ -24,7 +24,7 @@ export async function shareFetch(
   const { group, memberId, maxRecords, partitions: wanted } = call;
   if (memberId === "" || maxRecords === 0)
     throw new ProtocolError("INVALID_REQUEST", "A share fetch needs a member id, and max_records of at least 1");
-  // Watches the connection, so that the member's records are released if it closes. The returned signal aborts when the member leaves.
+  // Watches the connection, to notice if the member's process dies. The returned signal aborts when the member leaves.
   const memberLeft = components.shareGroups.noteFetch(context.signal, group, memberId);
   const maxBytes = Math.min(call.maxBytes || components.config.fetchMaxBytes, components.config.fetchMaxBytes);
   const beganMs = components.clock.monotonicMs();
