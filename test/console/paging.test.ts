@@ -28,6 +28,15 @@ describe.skipIf(browserPath === null)("paging through records (skipped without C
     await page.locator("p[role=status][aria-busy=false]").waitFor();
   }
 
+  test("a page says which records an open transaction hides", async () => {
+    await ottla.producer({ transactionalId: "held" }).transaction(async (tx) => {
+      await tx.send("held", { value: "within", partition: 0 });
+      const page = await browsing.open(`${shown.url}/#/topics/held/records`);
+      await page.getByRole("alert").getByText("held/0 from offset 0").waitFor();
+      await page.close();
+    });
+  });
+
   test("pages lead both ways from any start, and each has a URL", async () => {
     await ottla.admin().createTopic({ name: "orders", partitions: 1 });
     await using producer = ottla.producer();

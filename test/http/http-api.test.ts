@@ -78,7 +78,7 @@ describe("three nodes", () => {
     const records = `${url}/api/topics/keyed/records`;
     const lines = [0, 1, 2].flatMap((partition) => ["k5", "k55"].map((key) => JSON.stringify({ key, value: 1, partition })));
     await fetch(records, { method: "POST", headers: json, body: lines.join("\n") });
-    expect(await linesOf(await fetch(`${records}?key=k5`))).toHaveLength(1);
+    expect(await linesOf(await fetch(`${records}?key=k5`))).toHaveLength(3);
     expect(await linesOf(await fetch(`${records}?where=key=k5`))).toMatchObject([{ key: "k5" }, { key: "k5" }, { key: "k5" }]);
   });
 

@@ -10,6 +10,7 @@ interface Written {
 }
 interface Batch {
   readonly records: readonly { readonly value: Buffer }[];
+  readonly openTransaction: string;
 }
 interface Records {
   Write(request: object, answered: (error: ServiceError | null, response: Written) => void): void;
@@ -41,6 +42,12 @@ test("a client that gRPC's own tools make from the contract writes and reads rec
     let count = 0;
     for await (const batch of records.Read({ topic: "large" }) as AsyncIterable<Batch>) count += batch.records.length;
     expect(count).toBe(100);
+    await ottla.producer({ transactionalId: "shop" }).transaction(async (tx) => {
+      await tx.send("large", { value: "within" });
+      let last: Batch | undefined;
+      for await (const batch of records.Read({ topic: "large", from: "-1" }) as AsyncIterable<Batch>) last = batch;
+      expect(last?.openTransaction).toContain("large/0 from offset 100");
+    });
     const partly = [tea, { value: Buffer.alloc(2 << 20) }, tea, tea];
     await expect(write({ topic: "orders", records: partly })).rejects.toThrow("written: 0, 2-3; not written: 1");
     await expect(write({ topic: "a b", records: [tea] })).rejects.toThrow("a b");

@@ -7,6 +7,7 @@ export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnr
 export { describeSegments } from "./admin/cluster/segments.ts";
 export { DATABASE_MARK, DATABASE_RESET_MARK } from "./admin/groups/group-offsets.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
+export { openTransactionNotice, waitForStableEnds } from "./consumer/stable-ends.ts";
 export type { UnreadBatch } from "./consumer/unread-batch.ts";
 export { UnreadRecord } from "./consumer/unread-record.ts";
 export { isSameTopicId } from "./kafka/topic-ids.ts";

@@ -56,13 +56,18 @@ async function read({ ottla }: ConnectedClient, bytes: Uint8Array, session: Sess
     { topic, from: from || "beginning", follow, partition, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
     signal,
   );
-  for await (const { records } of readBatches(ottla, plan, signal))
+  let remaining = plan.limit;
+  for await (const { records } of readBatches(ottla, plan, signal)) {
+    remaining -= records.length;
     // A batch can be large once decompressed.
     for (const part of splitBySize(records, MAX_MESSAGE_BYTES, bytesOf)) await session.send([encodeRecords(part)]);
+  }
+  const { openTransaction } = plan;
+  if (openTransaction !== null && remaining > 0) await session.send([pb.ReadResponse.encode({ records: [], openTransaction })]);
 }
 
 function encodeRecords(records: readonly RecordView[]): Uint8Array {
-  return pb.ReadResponse.encode({ records: records.map(toRecordMessage) });
+  return pb.ReadResponse.encode({ records: records.map(toRecordMessage), openTransaction: "" });
 }
 
 /** @throws ProtocolError MESSAGE_TOO_LARGE */

@@ -1,4 +1,5 @@
 import type { Admin, CallOptions, ListedOffset, OffsetQuery, Ottla, TopicPartition } from "@ottla/client";
+import { openTransactionNotice, waitForStableEnds } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 import type { Position } from "./position.ts";
 import { offsetsAtTime } from "./time-offsets.ts";
@@ -51,57 +52,52 @@ export function offsetsAt(
   );
 }
 
+/** Where a read ends. */
+export interface ReadEnds {
+  readonly ends: EndOffsetTracker;
+  /** What to tell the user if an open transaction makes the read end before the requested position; otherwise null. */
+  readonly openTransaction: string | null;
+}
+
 /**
- * Finds the offset of the position `to` in each partition, at which reading ends. With read_committed, an open transaction makes reading
- * end earlier, at the last stable offset.
- * @returns the end offsets, and in `undecided` the number of offsets before `to` that are not read because of open transactions
+ * Finds the offset of the position `to` in each partition, at which reading ends. With read_committed, a transaction that stays open makes
+ * reading end earlier, at the last stable offset.
  */
 export async function findEndOffsets(
   ottla: Ottla,
   partitions: readonly TopicPartition[],
   to: Position,
   { signal, isolation }: { signal: AbortSignal; isolation: Isolation },
-): Promise<{ ends: EndOffsetTracker; undecided: number }> {
-  if (to.kind === "time") return endsAtTime(ottla, partitions, to.timestamp, { signal, isolation });
-  const admin = ottla.admin();
-  // List the read_uncommitted ends first, so that records produced between the two requests are not counted as part of an open transaction.
-  const all = await endOffsets(admin, partitions, to, { signal, isolation: "read_uncommitted" });
-  if (isolation === "read_uncommitted") return { ends: new EndOffsetTracker(all), undecided: 0 };
-  const readable = await endOffsets(admin, partitions, to, { signal, isolation });
-  const undecided = all.reduce((sum, { offset }, at) => sum + Math.max(0, offset - (readable[at]?.offset ?? offset)), 0);
-  return { ends: new EndOffsetTracker(readable), undecided };
-}
-
-async function endsAtTime(
-  ottla: Ottla,
-  partitions: readonly TopicPartition[],
-  timestamp: number,
-  { signal, isolation }: { signal: AbortSignal; isolation: Isolation },
-): Promise<{ ends: EndOffsetTracker; undecided: number }> {
-  const uncommitted = { signal, isolation: "read_uncommitted" } as const;
-  const all = await endOffsets(ottla.admin(), partitions, { kind: "end" }, uncommitted);
-  const readable = await endOffsets(ottla.admin(), partitions, { kind: "end" }, { signal, isolation });
-  const ends = new EndOffsetTracker(await offsetsAtTime(ottla, readable, timestamp, { signal, isolation }));
-  const stableEnds = new EndOffsetTracker(readable);
-  // The rest only computes `undecided`. In the partitions with an open transaction, search for the timestamp again with read_uncommitted,
-  // and count the offsets between the last stable offset and the offset found.
-  const heldBack = all.filter((end) => end.offset > stableEnds.endOffsetOf(end));
-  const uncommittedEnds = heldBack.length === 0 ? [] : await offsetsAtTime(ottla, heldBack, timestamp, uncommitted);
-  return { ends, undecided: uncommittedEnds.reduce((sum, end) => sum + Math.max(0, end.offset - stableEnds.endOffsetOf(end)), 0) };
-}
-
-async function endOffsets(
-  admin: Admin,
-  partitions: readonly TopicPartition[],
-  to: Exclude<Position, { kind: "time" }>,
-  options: { signal: AbortSignal; isolation: Isolation },
-): Promise<(TopicPartition & { offset: number })[]> {
-  const latest = await offsetsAt(admin, partitions, "latest", options).catch(suggestFollow);
-  if (to.kind === "end") return latest;
-  if (to.kind === "offset") return latest.map((end) => ({ ...end, offset: Math.min(end.offset, to.offset) }));
-  if (to.kind === "last") return latest.map((end) => ({ ...end, offset: Math.max(0, end.offset - to.count) }));
+): Promise<ReadEnds> {
   // Reading up to "beginning" reads nothing: a partition without an end counts as finished.
-  return [];
+  if (to.kind === "beginning") return { ends: new EndOffsetTracker([]), openTransaction: null };
+  const latest = (level: Isolation): Promise<ListedOffset[]> =>
+    offsetsAt(ottla.admin(), partitions, "latest", { signal, isolation: level }).catch(suggestFollow);
+  const all = await latest("read_uncommitted");
+  const wanted = all.map((end) => ({ ...end, offset: offsetWithin(end.offset, to) }));
+  const { ends: readable, heldBack } =
+    isolation === "read_uncommitted"
+      ? { ends: all, heldBack: [] }
+      : await waitForStableEnds(ottla.context.cluster.host.clock, wanted, () => latest(isolation), signal);
+  if (to.kind !== "time") {
+    const ends =
+      to.kind === "end" ? readable : readable.map((end, at) => ({ ...end, offset: Math.min(end.offset, wanted[at]?.offset ?? 0) }));
+    return { ends: new EndOffsetTracker(ends), openTransaction: openTransactionNotice(heldBack) };
+  }
+  const ends = new EndOffsetTracker(await offsetsAtTime(ottla, readable, to.timestamp, { signal, isolation }));
+  // An open transaction matters only if the time lies beyond its first record, which a search with read_uncommitted shows.
+  const held = new EndOffsetTracker(heldBack);
+  const heldKeys = new Set(heldBack.map(key));
+  const searched = all.filter((end) => heldKeys.has(key(end)));
+  const found = searched.length === 0 ? [] : await offsetsAtTime(ottla, searched, to.timestamp, { signal, isolation: "read_uncommitted" });
+  const cutShort = found.filter((end) => end.offset > held.endOffsetOf(end)).map((end) => ({ ...end, offset: held.endOffsetOf(end) }));
+  return { ends, openTransaction: openTransactionNotice(cutShort) };
+}
+
+/** The offset of a position in a partition that ends at `end`. A time needs a search, so it counts as the end. */
+function offsetWithin(end: number, position: Position): number {
+  if (position.kind === "offset") return Math.min(end, position.offset);
+  return position.kind === "last" ? Math.max(0, end - position.count) : end;
 }
 
 /**

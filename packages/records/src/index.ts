@@ -13,7 +13,7 @@ export {
   seemsEncoded,
 } from "./decoded-record.ts";
 export { type Encoding, encodingOf, type EncodingOptions } from "./encoding.ts";
-export { findEndOffsets, EndOffsetTracker, type Isolation, offsetsAt } from "./end-offsets.ts";
+export { findEndOffsets, EndOffsetTracker, type Isolation, offsetsAt, type ReadEnds } from "./end-offsets.ts";
 export { InputError, JsonSyntaxError, UsageError } from "./errors.ts";
 export { unescape } from "./escapes.ts";
 export { GrowingBuffer } from "./growing-buffer.ts";

@@ -132,12 +132,13 @@ async function* readRange(
   const described = await ottla.admin().describeTopics(topics, { signal });
   const partitions = described.flatMap(({ name, partitions: all }) => all.map(({ partition }) => ({ topic: name, partition })));
   const reading = { signal, isolation: "read_committed" as const };
-  const { ends } = await findEndOffsets(ottla, partitions, until, reading);
+  const { ends, openTransaction } = await findEndOffsets(ottla, partitions, until, reading);
+  if (openTransaction !== null) terminal.error(`${openTransaction}\n`);
   const starts = await findStartOffsets(ottla, partitions, from, reading, (text) => terminal.error(`${text}\n`));
   for (const [at, partition] of partitions.entries()) if ((starts[at] ?? 0) >= ends.endOffsetOf(partition)) ends.finish(partition);
   if (ends.finished) return;
   const assign = partitions.map((partition, at) => ({ ...partition, offset: starts[at] ?? 0 }));
-  await using consumer = ottla.consumer({ assign, until: "end", signal });
+  await using consumer = ottla.consumer({ assign, until: "end", expectsOpenTransactions: true, signal });
   for await (const record of consumer) {
     if (record.offset < ends.endOffsetOf(record)) yield record;
     // The record is past the range, so skip the rest of its partition. Pausing would not do: this consumer stops only when every partition

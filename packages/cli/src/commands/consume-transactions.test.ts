@@ -46,12 +46,14 @@ test(
     const { commit } = await openTransaction("shop", (tx) => tx.send("orders", { value: "within" }));
     await node.ottla.producer().send("orders", { value: "after" });
     const told =
-      "Records that wait for the end of an open transaction were not read (offsets: 2). ottla transaction list --open shows it\n";
+      "Records that wait for the end of an open transaction are not read: orders/0 from offset 1. ottla transaction list --open shows it\n";
     expect(await consume("orders")).toEqual({ code: 0, output: "before\n", errors: told });
     expect(await consume("orders", "-g", "billing")).toEqual({ code: 0, output: "before\n", errors: told });
     expect(await consume("orders", "--to", "1")).toEqual({ code: 0, output: "before\n", errors: "" });
     expect(await consume("orders", "--isolation", "read_uncommitted")).toEqual({ code: 0, output: "before\nwithin\nafter\n", errors: "" });
     expect(await consume("orders", "--from", "-1")).toEqual({ code: 0, output: "before\n", errors: told });
+    const capture = command(node, "capture", "orders");
+    expect([await capture.code, capture.printed.errors]).toEqual([0, told]);
     await commit();
     expect(await consume("orders")).toEqual({ code: 0, output: "before\nwithin\nafter\n", errors: "" });
     expect(await consume("orders", "-g", "billing")).toEqual({ code: 0, output: "within\nafter\n", errors: "" });

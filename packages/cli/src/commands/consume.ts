@@ -14,6 +14,7 @@ import {
   type Isolation,
   parsePosition,
   type Position,
+  type ReadEnds,
   RecordDecoder,
   type RecordFormat,
   recordFormat,
@@ -223,24 +224,20 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   }
   progress.end();
   request.printer.end();
-  // Report offsets that an open transaction has held back, unless --count was reached and the user wanted no more records anyway.
-  if (readLimit !== null && readLimit.undecided > 0 && printed !== request.count)
-    terminal.error(
-      `Records that wait for the end of an open transaction were not read (offsets: ${readLimit.undecided}). ottla transaction list --open shows it\n`,
-    );
+  // A user whose --count was reached wanted no more records anyway.
+  if (readLimit?.openTransaction && printed !== request.count) terminal.error(`${readLimit.openTransaction}\n`);
   if (terminal.interactive) terminal.error(`${formatCount(printed)} records in ${formatDuration(progress.elapsedMs)}\n`);
 }
 
 /**
  * Finds the partitions to read, where reading begins in each, and where it ends.
- * @returns `readLimit` is null with `--follow`. Its `ends` are the end offsets, and its `undecided` counts the offsets that open
- *   transactions hold back
+ * @returns `readLimit` is null with `--follow`
  */
 async function findPartitions(
   ottla: Ottla,
   request: Request,
   context: CommandContext,
-): Promise<{ partitions: readonly PartitionToRead[]; readLimit: Awaited<ReturnType<typeof findEndOffsets>> | null }> {
+): Promise<{ partitions: readonly PartitionToRead[]; readLimit: ReadEnds | null }> {
   const { to, isolation } = request;
   const { terminal, signal } = context;
   const newTopics = to === null ? await waitForTopics(ottla, request.topics, context) : [];
@@ -266,7 +263,7 @@ async function openConsumer(
   assign: readonly PartitionToRead[],
   { terminal, signal }: CommandContext,
 ): Promise<{ consumer: Consumer<ReceivedRecord>; isMember: boolean }> {
-  const options = { isolation, rack, signal, ...(to?.kind === "end" ? { until: "end" as const } : {}) };
+  const options = { isolation, rack, signal, expectsOpenTransactions: true, ...(to?.kind === "end" ? { until: "end" as const } : {}) };
   // With --partition or --from the user wants exactly those records, so the consumer does not join the group, which would choose its
   // partitions.
   if (group !== undefined && partitions.length === 0 && from === undefined) {

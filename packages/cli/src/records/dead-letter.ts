@@ -42,6 +42,7 @@ export async function originalOf(
   await using consumer = ottla.consumer({
     assign: [{ topic, partition, offset: { offset } }],
     until: "end",
+    expectsOpenTransactions: true,
     offsetReset: "earliest",
     signal,
   });

@@ -4,12 +4,12 @@ import type { Cluster } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
 import { ConsumeError } from "../errors.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
-import { LATEST_TIMESTAMP } from "../transport/timestamps.ts";
 import type { SeekTarget } from "./api.ts";
 import type { Commits } from "./commits.ts";
-import { resolveSeekTargets, offsetsAt } from "./locate.ts";
+import { resolveSeekTargets } from "./locate.ts";
 import { Partition } from "./partition.ts";
 import type { ConsumerSettings, Assignment } from "./settings.ts";
+import { findReadEnds } from "./stable-ends.ts";
 
 const UNSTABLE_OFFSET_RETRY_MS = 200;
 
@@ -56,10 +56,7 @@ export async function findAssignedPartitions(
     const others = partitionsToStart.filter((each) => !created.includes(each));
     await setStarts(optionsWithDeadline, others, settings.offsetReset === "earliest" ? "beginning" : "end");
     await setStartsOfNew(optionsWithDeadline, created);
-    if (settings.untilEnd) {
-      const requests = partitions.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
-      for (const [partition, end] of await offsetsAt(cluster, requests, settings.isolation, limit.signal)) partition.endOffset = end;
-    }
+    if (settings.untilEnd) for (const [partition, end] of await findReadEnds(options, partitions, limit.signal)) partition.endOffset = end;
     return { topics, partitions };
   } catch (error) {
     // Only the deadline counts as a timeout, not the closing of the consumer. UNSTABLE_OFFSET_COMMIT is passed on, so that the caller can

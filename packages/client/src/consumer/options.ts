@@ -54,6 +54,9 @@ interface ReadOptions {
   /** For a reader that needs only what the log still has: a start offset whose record is deleted is not logged as an error.
    * @internal */
   readonly expectsDeletedRecords?: boolean;
+  /** For a reader that deals with open transactions itself: `until: "end"` neither waits for them nor logs them.
+   * @internal */
+  readonly expectsOpenTransactions?: boolean;
   /** @internal */
   readonly dropInMember?: DropInMember;
   /** @internal */

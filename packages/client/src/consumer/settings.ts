@@ -32,6 +32,7 @@ export interface ConsumerSettings {
   readonly offsetReset: "earliest" | "latest" | "none";
   readonly failsOnLostRecords: boolean;
   readonly expectsDeletedRecords: boolean;
+  readonly expectsOpenTransactions: boolean;
   readonly autoCommit: boolean;
   readonly autoCommitIntervalMs: number;
   /** 0: `read_uncommitted`, 1: `read_committed`. */
@@ -89,6 +90,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   const {
     failsOnLostRecords = false,
     expectsDeletedRecords = false,
+    expectsOpenTransactions = false,
     dropInMember: _dropIn,
     streamMember: _stream,
     ...publicOptions
@@ -115,6 +117,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     offsetReset: enumOption("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     failsOnLostRecords,
     expectsDeletedRecords,
+    expectsOpenTransactions,
     autoCommit,
     autoCommitIntervalMs: wholeNumberOption("autoCommitIntervalMs", options.autoCommitIntervalMs, 5_000, {
       min: 10,

@@ -115,7 +115,13 @@ export class PlanLog implements AsyncDisposable {
       const startOffset = Math.max(...starts.map((start) => start.offset));
       for (let tail = TAIL_GROWTH; ; tail *= TAIL_GROWTH) {
         const from = Math.max(startOffset, offset - tail);
-        const options = { assign: [{ topic, partition: 0, offset: from }], offsetReset: "earliest", until: "end", signal } as const;
+        const options = {
+          assign: [{ topic, partition: 0, offset: from }],
+          offsetReset: "earliest",
+          until: "end",
+          expectsOpenTransactions: true,
+          signal,
+        } as const;
         await using consumer = new Consumer<ReceivedRecord>({ ...this.#client, telemetry: null }, options, () => {});
         let plan: ReceivedRecord | null = null;
         let last: ReceivedRecord | null = null;

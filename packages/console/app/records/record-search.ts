@@ -24,6 +24,8 @@ export interface SearchResult {
   readonly isDisconnected: boolean;
   /** Why records could not be decoded by schema. */
   readonly warning: string | null;
+  /** Which records an open transaction hides. */
+  readonly openTransaction: string | null;
   readonly error: string | null;
 }
 
@@ -37,6 +39,7 @@ const initialResult: SearchResult = {
   isSampling: false,
   isDisconnected: false,
   warning: null,
+  openTransaction: null,
   error: null,
 };
 
@@ -120,7 +123,7 @@ async function readPage(run: Run): Promise<void> {
     if (progress !== undefined) run.change({ progress });
     if (page === undefined) return;
     const cursors = direction === "older" ? { older: page.next, newer: page.previous } : { older: page.previous, newer: page.next };
-    run.change({ cursors, warning: page.warning ?? null });
+    run.change({ cursors, warning: page.warning ?? null, openTransaction: page.openTransaction ?? null });
   };
   for await (const more of readRecords(`${path}?${parameters.toString()}`, run.signal, onReport, posted)) {
     const records = isReversed ? [...more.toReversed(), ...run.result.records] : [...run.result.records, ...more];

@@ -76,7 +76,12 @@ export interface SearchProgress {
 export interface Report {
   readonly progress?: SearchProgress;
   /** Ends a page. */
-  readonly page?: { readonly next: string | null; readonly previous: string | null; readonly warning?: string };
+  readonly page?: {
+    readonly next: string | null;
+    readonly previous: string | null;
+    readonly warning?: string;
+    readonly openTransaction?: string;
+  };
 }
 
 const REPORT = /^{"(?:progress|page)":/;

@@ -30,7 +30,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   // The record that is being edited in the dialog "Write a record"; null while that dialog is closed.
   const [draft, setDraft] = useState<OutgoingRecord | null>(null);
   const [dialog, setDialog] = useState<"sendBack" | "load" | null>(null);
-  const { records, matchCount, cursors, isRunning, isStopped, warning, error } = result;
+  const { records, matchCount, cursors, isRunning, isStopped, warning, openTransaction, error } = result;
   const hasOpenRecord = records.some(({ partition, offset }) => `${partition}/${offset}` === open);
   // A link may name only a record, and the newest records move on. The page that begins with the record is shown instead.
   const isOpenMissing = open !== null && !isRunning && !isStopped && error === null && !hasOpenRecord;
@@ -69,6 +69,11 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
           Some records are shown and searched as bytes. {warning}
         </p>
       )}
+      {openTransaction === null ? null : (
+        <p class="decode-warning" role="alert">
+          {openTransaction}
+        </p>
+      )}
       {!hasRegistry && !isNode && records.some(looksEncoded) ? (
         <p class="decode-warning">
           These values seem to have a schema. To read and search their fields, start <code>ottla console</code> with{" "}
@@ -98,7 +103,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
           Write a record
         </button>
       </div>
-      {matchCount === 0 && !isRunning && !isStopped && error === null ? (
+      {matchCount === 0 && !isRunning && !isStopped && error === null && openTransaction === null ? (
         <NothingFound topic={topic} search={query} hasOtherPages={hasOtherPages} />
       ) : null}
       <RecordList

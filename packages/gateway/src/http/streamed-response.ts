@@ -2,6 +2,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { TLSSocket } from "node:tls";
 
+export const OPEN_TRANSACTION_HEADER = "ottla-open-transaction";
+
 export function acceptsEvents({ headers }: IncomingMessage): boolean {
   return headers.accept?.includes("text/event-stream") === true;
 }
@@ -9,8 +11,10 @@ export function acceptsEvents({ headers }: IncomingMessage): boolean {
 /**
  * Sets the headers of a stream of events or JSON lines. They are sent with the first write: until then a failure can still get its own
  * status.
+ * @param openTransaction why the read ends early; null if it does not. It is a header, because programs take every line for a record
  */
-export function prepareStream(request: IncomingMessage, response: ServerResponse): void {
+export function prepareStream(request: IncomingMessage, response: ServerResponse, openTransaction: string | null): void {
+  if (openTransaction !== null) response.setHeader(OPEN_TRANSACTION_HEADER, openTransaction);
   response.setHeader("content-type", acceptsEvents(request) ? "text/event-stream" : "application/x-ndjson");
   response.setHeader("cache-control", "no-store");
   // Without this header, nginx holds records back until its buffer is full.

@@ -76,7 +76,8 @@ export async function copyPage(copy: PageCopy): Promise<void> {
   }
   const { next: end } = merge;
   const next = end === null ? null : withTopic(writeCursor(end), plan.topicId);
-  await output.write(`${JSON.stringify({ page: { next, previous, warning: decoder?.registryProblem ?? undefined } })}\n`);
+  const page = { next, previous, warning: decoder?.registryProblem ?? undefined, openTransaction: plan.openTransaction ?? undefined };
+  await output.write(`${JSON.stringify({ page })}\n`);
 }
 
 /** The lines of the matches, by their places. */
@@ -105,6 +106,7 @@ async function* readWindows({ ottla, plan, decoder, output, signal }: PageCopy, 
   await using consumer = ottla.consumer({
     assign: windows.map(({ partition, start }) => ({ topic, partition, offset: start })),
     until: "end",
+    expectsOpenTransactions: true,
     offsetReset: "earliest",
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,

@@ -1,6 +1,6 @@
 import type { Ottla } from "@ottla/client";
 import { assert } from "@ottla/protocol";
-import { findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
+import { findEndOffsets, findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
 import { compileFilter, type Filter } from "../filter/filter.ts";
 import { ISOLATION, partitionsOf, type RecordSelection } from "../reading/reading.ts";
 import { checkTopic, type CursorBase, parseCursor, timestampIn, withTopic, writeCursor } from "./cursor.ts";
@@ -18,6 +18,8 @@ export interface PagePlan {
   readonly logs: readonly (OffsetRange & { readonly from: number })[];
   /** The cursor for paging in the other direction; null if nothing lies there. */
   readonly previous: string | null;
+  /** What to tell the reader if an open transaction hides the newest records of the topic; otherwise null. */
+  readonly openTransaction: string | null;
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
   readonly limit: number;
@@ -45,11 +47,14 @@ export async function planPage(
   if (cursor !== undefined) checkTopic(cursor, described);
   const partitions = partitionsOf(described, wanted).toSorted((one, other) => one.partition - other.partition);
   const options = { signal, isolation: ISOLATION } as const;
-  const [starts, ends] = await Promise.all([
+  const [starts, { ends, openTransaction }] = await Promise.all([
     offsetsAt(admin, partitions, "earliest", options),
-    offsetsAt(admin, partitions, "latest", options),
+    findEndOffsets(ottla, partitions, { kind: "end" }, options),
   ]);
-  const ranges = ends.map(({ partition, offset: end }, at) => ({ partition, start: Math.min(starts[at]?.offset ?? 0, end), end }));
+  const ranges = starts.map((start) => {
+    const end = ends.endOffsetOf(start);
+    return { partition: start.partition, start: Math.min(start.offset, end), end };
+  });
   let offsets: readonly number[];
   if ("base" in place) {
     const ofBase = await baseOffsets(ottla, topic, ranges, place.base, signal);
@@ -62,7 +67,7 @@ export async function planPage(
   const previous = hasPrevious
     ? withTopic(writeCursor(logs.map(({ partition, from }) => ({ partition, offset: from }))), described.id)
     : null;
-  return { topic, topicId: described.id, direction, logs, previous, filter, decode, limit, hasProgress: progress };
+  return { topic, topicId: described.id, direction, logs, previous, openTransaction, filter, decode, limit, hasProgress: progress };
 }
 
 async function baseOffsets(

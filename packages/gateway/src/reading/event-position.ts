@@ -99,8 +99,11 @@ function shortOffset(offset: number): string {
 /**
  * The last event of a response that is complete. A browser reconnects even after a complete response, and sends this id back. From it the
  * node learns that nothing is left to send.
+ * @param openTransaction why the read has ended early; null if it has not
  */
-export const endEvent = "event: end\nid: left:0\ndata: {}\n\n";
+export function endEvent(openTransaction: string | null): string {
+  return `event: end\nid: left:0\ndata: ${JSON.stringify({ openTransaction: openTransaction ?? undefined })}\n\n`;
+}
 
 /** Where an earlier request stopped. */
 export interface ResumePosition {

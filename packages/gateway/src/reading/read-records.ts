@@ -96,14 +96,14 @@ export async function readRecords(
     );
   if (direction !== undefined) {
     const plan = await planPage(client.ottla, wanted, { direction, cursor }, signal);
-    prepareStream(request, response);
+    prepareStream(request, response, plan.openTransaction);
     // Nothing tells beforehand how many records a page has to scan.
     if (ReadingThread.isAvailable || plan.decode.length > 0) await readInThread(plan);
     else await copyPage({ ottla: client.ottla, plan, decoder: null, output, signal });
     return void response.end();
   }
   const reading = await planRead(client.ottla, wanted, signal);
-  prepareStream(request, response);
+  prepareStream(request, response, reading.openTransaction);
   // If the connection breaks before the first record, the browser resumes from here.
   if (isEvents) response.write(new EventPosition(reading).positionEvent);
   // The client learns at once that it is connected, however long the first record takes.
@@ -115,7 +115,7 @@ export async function readRecords(
       ? reading
       : await copyRecords({ ottla: client.ottla, reading, decoder: null, isEvents, output, signal, maxRecords });
   if (rest !== null) await readInThread(rest);
-  response.end(isEvents ? endEvent : "");
+  response.end(isEvents ? endEvent(reading.openTransaction) : "");
 }
 
 function partsToDecode(text = "false"): RecordPart[] {

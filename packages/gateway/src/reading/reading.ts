@@ -1,6 +1,6 @@
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Consumer, Ottla, TopicDescription, TopicPartition } from "@ottla/client";
-import { assert, partitionOfKey, type RecordView } from "@ottla/protocol";
+import { assert, type RecordView } from "@ottla/protocol";
 import {
   type DecodedRecord,
   EndOffsetTracker,
@@ -58,6 +58,8 @@ export interface ReadPlan {
   readonly starts: readonly Offset[];
   /** The offset at which reading stops in each partition (exclusive); null with `follow`. */
   readonly ends: readonly Offset[] | null;
+  /** What to tell the reader if an open transaction makes `ends` earlier than requested; otherwise null. */
+  readonly openTransaction: string | null;
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
   readonly limit: number;
@@ -99,7 +101,7 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   const topicTag = topicTagOf(described.id);
   const options = { signal, isolation: ISOLATION } as const;
   // A request that follows the topic has no end. It needs the current end offsets only to measure its progress.
-  const ends = follow && !progress ? null : (await findEndOffsets(ottla, partitions, untilPosition, options)).ends;
+  const found = follow && !progress ? null : await findEndOffsets(ottla, partitions, untilPosition, options);
   const isResumed = resumed !== undefined && resumed.offsets.size > 0;
   // If the topic was deleted and created again since the earlier request, all its records are new.
   const resumedOffsets = (resumed?.topicTag ?? topicTag) === topicTag ? resumed?.offsets : undefined;
@@ -108,13 +110,13 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   // A resumed request has no offset for a partition that was added since the earlier request. It reads that one from 0, as the earlier
   // request would have.
   const starts = partitions.map((each, at) => ({ ...each, offset: resumedOffsets?.get(each.partition) ?? fromOffsets[at] ?? 0 }));
-  const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, ends?.endOffsetOf(start) ?? 0) }));
+  const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, found?.ends.endOffsetOf(start) ?? 0) }));
   return {
     topicTag,
-    // A partition number or a key restricts reading to one partition, so new partitions are of no interest then.
-    followedTopic: follow && partition === undefined && storedKeyOf(wanted) === undefined ? topic : null,
+    followedTopic: follow && partition === undefined ? topic : null,
     starts,
     ends: follow ? null : ranges.map(({ topic, partition, end: offset }) => ({ topic, partition, offset })),
+    openTransaction: follow ? null : (found?.openTransaction ?? null),
     filter,
     decode,
     limit,
@@ -122,20 +124,12 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   };
 }
 
-/** The key that the filter asks for, unless its bytes may be others than its text. */
-function storedKeyOf({ filter, decode }: RecordSelection): string | undefined {
-  return decode?.includes("key") === true ? undefined : filter.key;
-}
-
-/** The partitions that may hold wanted records. A key filter narrows them to one, because all clients partition by the same hash. */
-export function partitionsOf({ partitions }: TopicDescription, wanted: RecordSelection): TopicPartition[] {
-  const { topic, partition } = wanted;
-  const key = storedKeyOf(wanted);
+/** The partitions that may hold wanted records. A key may be in any of them: clients hash keys differently, and topics grow. */
+export function partitionsOf({ partitions }: TopicDescription, { topic, partition }: RecordSelection): TopicPartition[] {
   const all = partitions.map((each) => ({ topic, partition: each.partition }));
   if (partition !== undefined && !all.some((each) => each.partition === partition))
     throw new UsageError(`${topic} has no partition ${partition}; it has 0 to ${all.length - 1}`);
-  const only = partition ?? (key === undefined ? null : partitionOfKey(Buffer.from(key), all.length));
-  return only === null ? all : [{ topic, partition: only }];
+  return partition === undefined ? all : [{ topic, partition }];
 }
 
 /** Reads the wanted records, batch by batch.
@@ -154,7 +148,7 @@ export async function* readBatches(
   const isWanted = compileFilter(filter);
   // The consumer must also stop by itself at the end of the log: the last offsets may be transaction markers, which the loop below never
   // sees.
-  const until = ends === null ? {} : { until: "end" as const };
+  const until = ends === null ? {} : { until: "end" as const, expectsOpenTransactions: true };
   await using consumer = ottla.consumer({
     // Assigning the topic by name makes the consumer also read partitions that are created later.
     assign: followedTopic === null ? starts : [...starts, followedTopic],

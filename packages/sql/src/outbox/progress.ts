@@ -110,6 +110,7 @@ export async function hasReceipt(ottla: Ottla, topic: string, limits: { signal?:
   await using consumer = ottla.consumer({
     assign: [{ topic, offset: "beginning" }],
     until: "end",
+    expectsOpenTransactions: true,
     isolation: "read_uncommitted",
     ...limits,
   });

@@ -33,7 +33,7 @@ export async function checkCompatibility({ ottla, clock, logger, plan, layout, i
   const created = await createProgramTopic(ottla, id);
   if (layout.traits.mayRestrictTopicSettings) await checkSettingsInForce(ottla.admin(), clock, [created]);
   const recorded = new Map<string, string>();
-  await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end" });
+  await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end", expectsOpenTransactions: true });
   for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);
 
   checkStores(stores, recorded, id);

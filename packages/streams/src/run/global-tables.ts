@@ -42,6 +42,7 @@ export class GlobalTables {
       assign: [table.topic.name],
       offsetReset: "earliest",
       until: "end",
+      expectsOpenTransactions: true,
       failsOnLostRecords: true,
       ...this.#limits,
     });

@@ -59,7 +59,7 @@ async function lastChangeMs(ottla: Ottla, { changelogs }: TopicLayout): Promise<
   if (used.length === 0) return null;
   // The changelogs may have only records of an aborted transaction, from a process that was killed before its first commit. The consumer
   // skips them.
-  await using consumer = ottla.consumer({ assign: used, offsetReset: "earliest", until: "end", count: 1 });
+  await using consumer = ottla.consumer({ assign: used, offsetReset: "earliest", until: "end", expectsOpenTransactions: true, count: 1 });
   for await (const { timestamp } of consumer)
     try {
       const latest = await admin.listOffsets(used.map((each) => ({ ...each, at: "max" })));

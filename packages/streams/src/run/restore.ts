@@ -31,7 +31,14 @@ export async function restore(options: {
   await copy.begin(await listEnd());
   while (copy.offset < copy.end) {
     const assign = [{ ...source, offset: copy.offset }];
-    await using consumer = ottla.consumer({ assign, until: "end", failsOnLostRecords: true, expectsDeletedRecords: true, signal });
+    await using consumer = ottla.consumer({
+      assign,
+      until: "end",
+      expectsOpenTransactions: true,
+      failsOnLostRecords: true,
+      expectsDeletedRecords: true,
+      signal,
+    });
     copy.isReceiving = () => consumer.isReceiving(source);
     await forEachPipelined(consumer.batches(), ({ records }) => copy.applyRecords(records));
     signal.throwIfAborted();

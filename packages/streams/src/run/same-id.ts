@@ -155,7 +155,7 @@ async function exchangeNotes({ ottla, id, name, plan }: SameIdOptions, program: 
     await using producer = ottla.producer();
     const { offset } = await producer.send(notes, { key: PROCESS_PREFIX + name, value: { ...program, steps: listSteps(plan, id) } });
     const found = new Map<string, Note>();
-    await using consumer = ottla.consumer({ assign: [notes], offsetReset: "earliest", until: "end" });
+    await using consumer = ottla.consumer({ assign: [notes], offsetReset: "earliest", until: "end", expectsOpenTransactions: true });
     for await (const record of consumer) {
       const { key, value, timestamp: writtenMs } = record;
       // Only notes before this process's own count, so of two programs that start at the same time only the later one waits.

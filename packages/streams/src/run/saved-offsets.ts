@@ -126,7 +126,7 @@ export class SavedOffsets {
     if (end === undefined || end.offset === 0) return all;
     for (let offset = 0; ; await delay(clock, RETRY_MS, signal)) {
       const assign = [{ topic: topic(this.topic, json<SavedOffset>()), partition: 0, offset }];
-      await using consumer = ottla.consumer({ assign, offsetReset: "earliest", until: "end", ...limits });
+      await using consumer = ottla.consumer({ assign, offsetReset: "earliest", until: "end", expectsOpenTransactions: true, ...limits });
       for await (const { key, value, timestamp } of consumer)
         if (value === null) all.delete(String(key));
         else all.set(String(key), { ...value, savedMs: timestamp });

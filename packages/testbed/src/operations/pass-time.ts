@@ -62,6 +62,7 @@ export class TimeSkipper {
     await using consumer = this.#cluster.ottla.consumer({
       assign: expiring.map(({ name }) => name),
       until: "end",
+      expectsOpenTransactions: true,
       isolation: "read_uncommitted",
     });
     // Records can be deleted only from the start of a partition. So `before`, the offset below which to delete, stops at the first

@@ -93,7 +93,7 @@ async function arriveInTime({ ottla }: BrokerCluster, topic: string, count: numb
 /** The records that a topic has now.
  * @throws Error for a topic that does not exist */
 async function readAll({ ottla }: BrokerCluster, topic: string, signal: AbortSignal): Promise<PlainRecord[]> {
-  await using consumer = ottla.consumer({ assign: [topic], until: "end", signal });
+  await using consumer = ottla.consumer({ assign: [topic], until: "end", expectsOpenTransactions: true, signal });
   const found: PlainRecord[] = [];
   for await (const record of consumer) found.push(plain(record));
   signal.throwIfAborted();

@@ -26,7 +26,7 @@ export async function deleteStoppedApplications(
 
 /** Empty for an application without state, and for a topic of the user whose name just has the same ending. */
 async function ownTopics(ottla: Ottla, id: string): Promise<string[]> {
-  await using consumer = ottla.consumer({ assign: [streamTopic(id, "program")], until: "end" });
+  await using consumer = ottla.consumer({ assign: [streamTopic(id, "program")], until: "end", expectsOpenTransactions: true });
   const listed: string[] = [];
   for await (const { key } of consumer) {
     const text = String(key);

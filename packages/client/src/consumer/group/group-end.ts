@@ -7,6 +7,7 @@ import type { Commits } from "../commits.ts";
 import { offsetsAt } from "../locate.ts";
 import { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
+import { findReadEnds } from "../stable-ends.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const LOG_INTERVAL_MS = 60_000;
@@ -44,14 +45,13 @@ export class GroupEndDetector {
   async captureEndOffsets(signal: AbortSignal): Promise<void> {
     // A consumer that continues after it has finished has seen the group reach the end already.
     if (this.#pendingEnds !== null || this.#options.partitions.isContinuation) return;
-    const { cluster, settings } = this.#options;
+    const { cluster } = this.#options;
     try {
       const names = await this.#topicNames(signal);
       this.#unwatchers = names.map((name) => cluster.metadata.watch(name));
       const topics = await Promise.all(names.map((name) => resolveTopic(cluster, name, signal)));
       const all = topics.flatMap((info) => info.partitions.map(({ partition }) => new Partition(info, partition, null)));
-      const requests = all.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
-      this.#pendingEnds = await offsetsAt(cluster, requests, settings.isolation, signal);
+      this.#pendingEnds = await findReadEnds(this.#options, all, signal);
     } catch (error) {
       this.#unwatch();
       throw error;

@@ -8,7 +8,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   WriteResponse: { places: "RecordPlace[]" },
   RecordPlace: { partition: "uint32", offset: "uint64" },
   ReadRequest: { topic: "string", from: "string", follow: "bool", partition: "uint32?", limit: "uint64" },
-  ReadResponse: { records: "RecordMessage[]" },
+  ReadResponse: { records: "RecordMessage[]", openTransaction: "string" },
   ProduceRequest: { correlationId: "uint32", acks: "sint32", timeoutMs: "uint32", partitions: "ProducePartition[]", transactionalId: "string" },
   ProducePartition: { topicId: "bytes", partition: "uint32", records: "bytes" },
   ProduceResponse: { correlationId: "uint32", partitions: "ProducedPartition[]" },

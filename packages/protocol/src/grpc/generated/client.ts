@@ -205,9 +205,11 @@ export const ReadRequest: MessageType<ReadRequest> = messageType<ReadRequest>({
 
 export interface ReadResponse {
   records: RecordMessage[];
+  /** Set in the last message of a read that an open transaction has ended early. It says which records were not read. */
+  openTransaction: string;
 }
 export const ReadResponse: MessageType<ReadResponse> = messageType<ReadResponse>({
-  empty: () => ({ records: [] }),
+  empty: () => ({ records: [], openTransaction: "" }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ReadResponse");
@@ -215,12 +217,16 @@ export const ReadResponse: MessageType<ReadResponse> = messageType<ReadResponse>
         case 10:
           r.push(m.records, r.message(RecordMessage, "ReadResponse.records"), "ReadResponse.records");
           break;
+        case 18:
+          m.openTransaction = r.string("ReadResponse.openTransaction");
+          break;
         default:
           r.skip(tag, "ReadResponse");
       }
     }
   },
   write: (w, m) => {
+    if (m.openTransaction !== "") w.string(m.openTransaction).tag(18);
     w.messages(m.records, RecordMessage, 10, "ReadResponse.records");
   },
 });
