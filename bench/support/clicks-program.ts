@@ -11,7 +11,12 @@ const programs: Readonly<Record<string, () => Program>> = {
       .filter(({ page }) => page !== "")
       .map(({ page }) => ({ page }))
       .to("changed"),
-  counted: () => clicks.group().window(tumbling("1m")).count().to("counted"),
+  counted: () =>
+    clicks
+      .group()
+      .window(tumbling("1m", { grace: 0 }))
+      .count()
+      .to("counted"),
   words: () =>
     stream("lines", string())
       .flatMap((text) => text.split(" "), string())

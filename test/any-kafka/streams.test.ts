@@ -86,7 +86,7 @@ describe.concurrent("a stream program", () => {
     await using rig = await programOn(1);
     const perMinute = stream(topic(rig.words, string()))
       .groupBy((word) => word)
-      .window(tumbling("1m"))
+      .window(tumbling("1m", { grace: 0 }))
       .count({ name: "counts" });
     const program = perMinute.to(rig.counted);
     const all = async (): Promise<string[]> => Object.values(await rig.results()).flat();

@@ -6,7 +6,7 @@ import { WINDOW_MS } from "./shop.ts";
 const [bootstrap = "", stateDirectory = ""] = process.argv.slice(2);
 const counts = stream("orders", string())
   .groupBy((order) => order.slice(-1))
-  .window(tumbling(WINDOW_MS, { emit: "on-close" }))
+  .window(tumbling(WINDOW_MS, { grace: 0, emit: "on-close" }))
   .count()
   .to("counts");
 const app = await run(counts, { bootstrap: bootstrap.split(","), id: "counting", instanceId: "counter", stateDirectory });

@@ -79,7 +79,7 @@ describe.skipIf(browserPath === null)("programs in the console (skipped without 
     const perMinute = stream("payments", json<Order>(), { time: ({ total }) => total })
       .filter((order) => order.customer.length > 0)
       .group()
-      .window(tumbling("1m"))
+      .window(tumbling("1m", { grace: 0 }))
       .count({ name: "per-minute" });
     await using _app = await start(perMinute, "minutes", { onError: "skip" });
     await using producer = ottla.producer();

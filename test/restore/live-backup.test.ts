@@ -77,7 +77,7 @@ test.each(["old", "fresh"])("a windowed stream application with %s local state c
   const visits = topic("visits", json<string>());
   const perMinute = stream(visits)
     .groupBy((page) => page)
-    .window(tumbling("1m"))
+    .window(tumbling("1m", { grace: 0 }))
     .count();
   const program = stream(perMinute)
     .keyBy(() => "all")

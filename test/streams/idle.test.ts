@@ -9,7 +9,7 @@ test("with idleAfter, windows close without further records", async () => {
   await clock.run(ottla.admin().createTopics(["clicks", "counts"].map((name) => ({ name, partitions: 2 }))));
   const counts = stream("clicks", json<number>())
     .group()
-    .window(tumbling("10s", { emit: "on-close" }))
+    .window(tumbling("10s", { grace: 0, emit: "on-close" }))
     .count()
     .to("counts");
   const options = { bootstrap: BOOTSTRAP, host, logger: silentLogger, stateDirectory: "/state" };

@@ -27,7 +27,7 @@ test("traces lead through steps, repartitions and dead letters, but not into clo
   const program = [
     words.count().to(topic("counts", json<number>())),
     words
-      .window(tumbling("1m", { emit: "on-close" }))
+      .window(tumbling("1m", { grace: 0, emit: "on-close" }))
       .count({ name: "per-minute" })
       .to("windows"),
   ];

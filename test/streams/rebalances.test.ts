@@ -10,7 +10,7 @@ import { slowCodec } from "./simulated.test.kit.ts";
 const MINUTE = 60_000;
 /** Several times as many events as a waiting program and its node cause in a few seconds. */
 const MAX_EVENTS = 5_000;
-const minutes = tumbling("1m", { emit: "on-close" });
+const minutes = tumbling("1m", { grace: 0, emit: "on-close" });
 
 /** One node with these input topics and the topic `out`. Programs have the id `p`. */
 async function scene(inputs: readonly string[], partitions: number) {
@@ -75,7 +75,7 @@ test("a task that is revoked while its process looks up the other processes does
   const counts = stream("in", string())
     .peek((letter) => void processed.push(letter))
     .groupBy((letter) => letter)
-    .window(tumbling("1m"))
+    .window(tumbling("1m", { grace: 0 }))
     .count()
     .to("out");
   const lookup = new Gate();

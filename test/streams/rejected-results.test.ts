@@ -108,7 +108,7 @@ describe("a result that is rejected as time advances does not stop the others:",
   const windows = (keyed: (source: ReturnType<typeof timed>) => ReturnType<typeof timed>) =>
     keyed(timed())
       .group()
-      .window(tumbling("1m", { emit: "on-close" }))
+      .window(tumbling("1m", { grace: 0, emit: "on-close" }))
       .reduce((first) => first)
       .map(padded);
   const alarms = (keyed: (source: ReturnType<typeof timed>) => ReturnType<typeof timed>) =>

@@ -192,7 +192,7 @@ test("a program whose store has changed its meaning is rejected under the same s
   const perMinute = stream(words)
     .keyBy((word) => word)
     .group()
-    .window(tumbling("1m"));
+    .window(tumbling("1m", { grace: 0 }));
   await expect(run(perMinute.count(), options)).rejects.toThrow(
     /"counting", which has changed: "count-words" was "count, .*" and is now "count in windows of 60000 ms.*new name.*starts empty, with the next records/,
   );

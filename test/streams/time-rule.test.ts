@@ -7,7 +7,7 @@ import { BOOTSTRAP, cluster } from "../cluster/three-nodes.test.kit.ts";
 
 const MINUTE = 60_000;
 const numbers = json<number>();
-const onClose = tumbling("1m", { emit: "on-close" });
+const onClose = tumbling("1m", { grace: 0, emit: "on-close" });
 /** A key for each of two partitions. */
 const [first = "", second = ""] = [0, 1].map((wanted) =>
   ["a", "b", "c", "d"].find((key) => partitionOfKey(Buffer.from(key), 2) === wanted),
@@ -107,7 +107,7 @@ test("a record is late by the earlier records of its partition, even if the prog
   await using s = await scene(2);
   const counts = stream("in", numbers)
     .groupBy((_, { key }) => key)
-    .window(tumbling("1m", { lateTopic: "late" }))
+    .window(tumbling("1m", { grace: 0, lateTopic: "late" }))
     .count()
     .to("out");
   {
@@ -175,7 +175,7 @@ test("with idleAfter, a partition that follows the others' time does not run ahe
   await using s = await scene(2);
   const perKey = stream("in", numbers)
     .group()
-    .window(tumbling("250ms", { emit: "on-close" }))
+    .window(tumbling("250ms", { grace: 0, emit: "on-close" }))
     .count({ name: "per-key" });
   const total = stream(perKey)
     .groupBy(() => "all")
@@ -254,7 +254,7 @@ test("after keyBy, an alarm fires although the window before it has nothing more
     .filter((value) => value > 0)
     .keyBy(() => "all")
     .group()
-    .window(tumbling("1m"))
+    .window(tumbling("1m", { grace: 0 }))
     .count({ name: "counts" });
   const reminders = stream(counts).process<null, number>({
     name: "reminders",

@@ -26,7 +26,7 @@ test("the records of a slow process are not dropped as late, however far ahead a
       { timeout: "1m" },
     )
     .groupBy(({ country }) => country)
-    .window(tumbling("1m"))
+    .window(tumbling("1m", { grace: 0 }))
     .count();
   const start = (name: string) =>
     run(

@@ -245,7 +245,7 @@ describe("windows", () => {
     const program = testProgram(
       clicks
         .group()
-        .window(hopping("10s", { every: "5s" }))
+        .window(hopping("10s", { grace: 0, every: "5s" }))
         .count()
         .to("out"),
     );
@@ -275,11 +275,11 @@ describe("windows", () => {
   test("write records that are too late to the topic for late records", async () => {
     const inTime = clicks
       .group()
-      .window(tumbling("10s", { lateTopic: "late" }))
+      .window(tumbling("10s", { grace: 0, lateTopic: "late" }))
       .count();
     const visits = clicks
       .group()
-      .window(sessions("5s", { lateTopic: "late-visits" }))
+      .window(sessions("5s", { grace: 0, lateTopic: "late-visits" }))
       .count({ name: "visits" });
     const program = testProgram([inTime, visits]);
     for (const timestamp of [1_000, 30_000, 2_000]) await program.send(clicks, timestamp, { key: "a", timestamp });
@@ -292,7 +292,7 @@ describe("windows", () => {
   test("are deleted after their retention time", async () => {
     const counts = clicks
       .group()
-      .window(tumbling("10s", { retention: "1m" }))
+      .window(tumbling("10s", { grace: 0, retention: "1m" }))
       .count();
     const program = testProgram(counts);
     await program.send(clicks, 1, { key: "a", timestamp: 1_000 });
@@ -378,8 +378,8 @@ describe("joins of streams", () => {
 test("outer joins of streams also emit records without a key", async () => {
   const [ads, sales] = [stream("ads", string()), stream("sales", string())];
   const pair = (ad: string | null, sale: string | null): string => `${ad}+${sale}`;
-  const left = ads.leftJoin(sales, pair, { within: "5s", name: "left" }).to("left");
-  const program = testProgram([left, ads.outerJoin(sales, pair, { within: "5s" }).to("all")]);
+  const left = ads.leftJoin(sales, pair, { within: "5s", grace: 0, name: "left" }).to("left");
+  const program = testProgram([left, ads.outerJoin(sales, pair, { within: "5s", grace: 0 }).to("all")]);
   await program.send(ads, "a");
   await program.send(sales, "s");
   expect(valuesOf(program.received("left"))).toEqual(["a+null"]);

@@ -23,7 +23,7 @@ export interface Window {
 
 /** The stream time from which a window with this end is closed. */
 export function closingOf({ shape, sizeMs, graceMs }: WindowStep, end: number): number {
-  return end + graceMs + (shape === "session" ? sizeMs : shape === "sliding" ? 1 : 0);
+  return end + graceMs + (shape === "session" ? sizeMs + 1 : shape === "sliding" ? 1 : 0);
 }
 
 /** The earliest timestamp of a result that a step can still emit because time advances, when its time is `nowMs`. */
@@ -61,7 +61,7 @@ function sessionsOf(step: WindowStep, records: readonly Arrival[], nowMs: number
   for (const record of records) {
     const { timestamp, arrivalMs } = record;
     const near = windows.filter(
-      ({ start, end }) => arrivalMs < closingOf(step, end) && start - step.sizeMs < timestamp && timestamp < end + step.sizeMs,
+      ({ start, end }) => arrivalMs < closingOf(step, end) && start - step.sizeMs <= timestamp && timestamp <= end + step.sizeMs,
     );
     const isUndecided = timestamp + step.graceMs < arrivalMs && arrivalMs > nowMs && !near.some(({ start }) => start <= timestamp);
     if (isUndecided) continue;

@@ -70,7 +70,7 @@ export function sessionsOf(rows: readonly Row<Event>[], gapMs: number): (readonl
     const found: { start: number; end: number; count: number }[] = [];
     for (const timestamp of own.map((row) => row.timestamp).sort((one, other) => one - other)) {
       const last = found.at(-1);
-      if (last === undefined || timestamp >= last.end + gapMs) found.push({ start: timestamp, end: timestamp, count: 1 });
+      if (last === undefined || timestamp > last.end + gapMs) found.push({ start: timestamp, end: timestamp, count: 1 });
       else Object.assign(last, { end: timestamp, count: last.count + 1 });
     }
     return found.map(({ start, end, count }) => [windowKey(key, start, end), count] as const);

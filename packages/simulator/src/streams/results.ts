@@ -233,7 +233,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     comparesAllValues: false,
     make(source, topic, random) {
       const { stream, rows, text } = keyedInOrder(source, "user", ({ user }) => user);
-      const windows = drawWindows(random, {});
+      const windows = drawWindows(random, { grace: 0 });
       return {
         text: `${text}: total in ${describeWindows(windows)}, none late`,
         part: stream.group().window(windows).aggregate(emptyTotal, add, { name: topic }).to(topic),
@@ -247,7 +247,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     comparesAllValues: true,
     make(source, topic, random) {
       const { stream, rows, text } = keyedInOrder(source, "user", ({ user }) => user);
-      const windows = drawWindows(random, { emit: "on-close" });
+      const windows = drawWindows(random, { grace: 0, emit: "on-close" });
       return {
         text: `${text}: count in closed ${describeWindows(windows)}, none late`,
         part: stream.group().window(windows).count({ name: topic }).to(topic),
@@ -265,7 +265,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
     make(source, topic, random) {
       const { stream, rows, text } = keyedInOrder(source, "user", ({ user }) => user);
       // Counts twice. The first count is per user and window. The second counts how many of those results are even, and how many are odd.
-      const [firstWindows, secondWindows] = [drawWindows(random, { emit: "on-close" }), drawWindows(random, {})];
+      const [firstWindows, secondWindows] = [drawWindows(random, { grace: 0, emit: "on-close" }), drawWindows(random, { grace: 0 })];
       const parityOf = (count: number): string => `${count % 2}`;
       const counts = stream
         .group()
@@ -301,7 +301,7 @@ const kinds: readonly [Kind, ...Kind[]] = [
       const odd = stream.filter((event) => !isEven(event));
       return {
         text: `${text}: pairs within ${within} ms, none late`,
-        part: stream.filter(isEven).join(odd, pair, { within, name: topic }).to(topic),
+        part: stream.filter(isEven).join(odd, pair, { within, grace: 0, name: topic }).to(topic),
         expected(input) {
           const rowsByKey = byKey(rows(input));
           const near = ({ key, timestamp }: Row<Event>) =>

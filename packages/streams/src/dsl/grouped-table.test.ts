@@ -130,9 +130,9 @@ test("the changes of a count can be counted", async () => {
 });
 
 test.each([
-  ["on-update", tumbling("1m", { retention: "10m" })],
-  ["on-close", tumbling("1m", { retention: "10m", emit: "on-close" })],
-  ["sessions", sessions("1m")],
+  ["on-update", tumbling("1m", { grace: 0, retention: "10m" })],
+  ["on-close", tumbling("1m", { grace: 0, retention: "10m", emit: "on-close" })],
+  ["sessions", sessions("1m", { grace: 0 })],
 ])("grouping or foreign-key joining a join of two windowed tables keeps no state for expired windows: %s", async (_, windows) => {
   const clicks = stream("clicks", json<number>());
   const perWindow = clicks.group().window(windows as ReturnType<typeof tumbling>);

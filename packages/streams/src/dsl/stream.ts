@@ -7,6 +7,7 @@ import { globalTableJoin, streamTableJoin } from "../steps/stream-table-join.ts"
 import { sinkKeyCodec } from "../program/codecs.ts";
 import { type Duration, toMs } from "../program/duration.ts";
 import { GlobalTable } from "../program/global-table.ts";
+import { graceOf } from "../program/grace.ts";
 import { Grouped } from "./grouped.ts";
 import { hasVaryingBytes, internalKeyCodec } from "../program/key-codecs.ts";
 import { checkSameKeyCodec, checkedKey } from "../program/keys.ts";
@@ -36,7 +37,7 @@ export interface AsyncMapOptions<W> {
 export interface JoinWithin {
   /** The largest difference between the timestamps of two records that are joined. */
   readonly within: Duration;
-  /** By how much a record may be late and still find matches. 0 by default. */
+  /** By how much a record may be late and still find matches. 2 minutes by default, which is how long a producer retries. */
   readonly grace?: Duration;
   /** The name of the join's state; see `ResultOptions`. */
   readonly name?: string;
@@ -283,7 +284,7 @@ export class Stream<V, K = string> {
         `Cannot join "${this.internals.name}" with the stream "${other.internals.name}" without the option within: specify how far apart in time two records may be, as in join(other, pair, { within: "5s" })`,
       );
     warnOfUnknownOptions(kind, options, ["within", "grace", "name"]);
-    const { name = `${this.internals.name}-with-${other.internals.name}`, within, grace = 0 } = options;
+    const { name = `${this.internals.name}-with-${other.internals.name}`, within, grace } = options;
     checkSameKeyCodec(this.internals, other.internals);
     const [left, right] = [this.#repartitioned(`${name}-left-input`).internals, other.#repartitioned(`${name}-right-input`).internals];
     const step = streamJoin({
@@ -292,7 +293,7 @@ export class Stream<V, K = string> {
       keys: left.keys,
       pair,
       withinMs: toMs("within", within),
-      graceMs: toMs("grace", grace),
+      ...graceOf(grace),
       sides: [
         { ...left, emitsUnmatched: emitsUnmatched.left },
         { ...right, emitsUnmatched: emitsUnmatched.right },

@@ -22,8 +22,8 @@ export interface TopicUse {
   readonly isTransactional?: boolean;
 }
 
-/** Why a record was dropped. */
-export type DropReason = "late" | "no key" | "no value" | "no time" | "failed";
+/** Why a record was dropped. A `partly late` record is missing in some of its overlapping windows, and counts in the others. */
+export type DropReason = "late" | "partly late" | "no key" | "no value" | "no time" | "failed";
 
 /** Access to the stores of one task. */
 export interface Stores {

@@ -1,10 +1,11 @@
 import { OptionError } from "@ottla/client";
 import { Calendar, type CalendarUnit } from "./calendar.ts";
 import { type Duration, toMs } from "./duration.ts";
+import { type Grace, graceOf } from "./grace.ts";
 import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 export interface WindowOptions {
-  /** How long after its end a window still accepts late records. 0 by default. */
+  /** How long after its end a window still accepts records. 2 minutes by default, which is how long a producer retries. */
   readonly grace?: Duration;
   /** `on-update` (default): a result is emitted whenever it changes. `on-close`: once, when its window accepts no more records. */
   readonly emit?: "on-update" | "on-close";
@@ -19,8 +20,7 @@ export interface TimeWindowOptions extends WindowOptions {
 }
 
 /** The settings of all kinds of windows, parsed from {@link WindowOptions}. */
-interface AnyWindows {
-  readonly graceMs: number;
+interface AnyWindows extends Grace {
   readonly onClose: boolean;
   readonly lateTopic: string | null;
 }
@@ -49,7 +49,7 @@ export interface SlidingWindows extends RetainedWindows {
   readonly sizeMs: number;
 }
 
-/** Windows that last as long as their key has records with less than `gapMs` between them. */
+/** Windows that last as long as their key has records with at most `gapMs` between them. */
 export interface SessionWindows extends AnyWindows {
   readonly kind: "session";
   readonly gapMs: number;
@@ -98,7 +98,7 @@ export function calendar(
 }
 
 /**
- * Windows without a fixed size: a session contains the records of a key that follow each other with less than `gap` between them. Its
+ * Windows without a fixed size: a session contains the records of a key that follow each other with at most `gap` between them. Its
  * result can be queried until `gap` plus `grace` after its last record.
  */
 export function sessions(gap: Duration, options: WindowOptions = {}): SessionWindows {
@@ -110,9 +110,9 @@ function settingsWithRetentionOf({ retention = "1d", ...options }: TimeWindowOpt
 }
 
 function settingsOf(
-  { grace = 0, emit = "on-update", lateTopic, ...others }: WindowOptions,
+  { grace, emit = "on-update", lateTopic, ...others }: WindowOptions,
   extraOptionNames: readonly string[] = [],
 ): AnyWindows {
   warnOfUnknownOptions("A window", others, ["grace", "emit", "lateTopic", ...extraOptionNames]);
-  return { graceMs: toMs("grace", grace), onClose: emit === "on-close", lateTopic: lateTopic ?? null };
+  return { ...graceOf(grace), onClose: emit === "on-close", lateTopic: lateTopic ?? null };
 }

@@ -22,7 +22,7 @@ import { testTask } from "../testing/task.test.kit.ts";
 function counting(clock: Clock, idleMs = Infinity) {
   const counts = stream("clicks", json<number>())
     .group()
-    .window(tumbling("1s", { emit: "on-close" }))
+    .window(tumbling("1s", { grace: 0, emit: "on-close" }))
     .count({ name: "counts" });
   const plan = planOf(counts.to("out"));
   const [stage] = plan.stages;

@@ -58,3 +58,14 @@ test("warnings name records without a key or a time, and the record from the fut
     [{ program: "sales", time: "2030-01-01T00:00:00.000Z" }, expect.stringMatching(/earlier times as late.*new id/)],
   ]);
 });
+
+test("without a logger, the warning about late records is repeated each minute with their number", () => {
+  using warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const { clock } = memoryHost();
+  const dropped = new DroppedRecords({ program: "sales", clock, logger: errorLogger });
+  for (const nowMs of [0, 1, 60_000]) {
+    clock.monotonicMs = () => nowMs;
+    dropped.add("late");
+  }
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining("1 so far"), expect.stringContaining("3 so far")]);
+});

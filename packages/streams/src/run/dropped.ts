@@ -9,6 +9,10 @@ import { dateText } from "../program/dates.ts";
  * which mean nothing in a stream. */
 const warnings: Partial<Record<DropReason, { readonly text: string; readonly everyMs: number }>> = {
   late: { text: "records arrived after their windows had closed and were dropped; set a longer grace to include them", everyMs: 60_000 },
+  "partly late": {
+    text: "records arrived after some of their overlapping windows had closed, and are missing in those; set a longer grace to include them",
+    everyMs: 60_000,
+  },
   "no time": {
     text: "records without a valid time were dropped: the function in the option time must return milliseconds since the Unix epoch, 0 or more",
     everyMs: 60_000,
@@ -35,8 +39,7 @@ export class DroppedRecords {
   readonly #counts: Partial<Record<DropReason, number>> = {};
   /** When each of the {@link warnings} was last logged. */
   readonly #warnedMs = new Map<DropReason, number>();
-  /** The reasons for which a program without a logger has printed a warning. */
-  readonly #printed = new Set<DropReason>();
+  #hasPrintedFailure = false;
   #hasWarnedOfFuture = false;
   #hasWarnedOfWaiting = false;
 
@@ -58,7 +61,13 @@ export class DroppedRecords {
    * @param deadLetterTopic the topic that gets a copy of the record; null if none does */
   logFailure({ message }: ProcessError, deadLetterTopic: string | null = null): void {
     const text = deadLetterTopic === null ? "a record failed and was skipped" : `a record failed and was sent to "${deadLetterTopic}"`;
-    this.#warn("failed", { error: message }, text, message);
+    const { program, logger } = this.#options;
+    if (logger !== errorLogger) return logger.warn({ program, error: message }, text);
+    // A process warning for each failed record would flood the terminal.
+    if (this.#hasPrintedFailure) return;
+    this.#hasPrintedFailure = true;
+    const advice = "Further such records are only counted, in app.status.dropped; set the option logger to log them too";
+    warnUser(logger, program, {}, `${text}: ${message}. ${advice}`);
   }
 
   /**
@@ -89,19 +98,7 @@ export class DroppedRecords {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs - (this.#warnedMs.get(why) ?? -Infinity) < warning.everyMs) return;
     this.#warnedMs.set(why, nowMs);
-    this.#warn(why, { [why]: count }, warning.text);
-  }
-
-  /**
-   * Logs a warning to the user's logger. If the user has set none, the logger is `errorLogger`, which prints only errors. The first warning
-   * for each reason is then logged as an error, so that it is seen, and later ones are left out.
-   */
-  #warn(why: DropReason, details: object, text: string, errorMessage = ""): void {
     const { program, logger } = this.#options;
-    if (logger !== errorLogger) return logger.warn({ program, ...details }, text);
-    if (this.#printed.has(why)) return;
-    this.#printed.add(why);
-    const first = `Program "${program}": ${text}${errorMessage && `: ${errorMessage}`}`;
-    logger.error({}, `${first}. Further such records are only counted, in app.status.dropped; set the option logger to log them too`);
+    warnUser(logger, program, { [why]: count }, `${warning.text} (${count} so far, see app.status.dropped)`);
   }
 }

@@ -15,14 +15,26 @@ function recordAt(timestamp: number, offset = 0): ConsumerRecord {
 }
 
 const steps: Record<string, (input: Stream<number>) => Stream<number, unknown>> = {
-  "a window": (input) => stream(input.group().window(tumbling("1m")).count()),
-  "a session window": (input) => stream(input.group().window(sessions("1m")).count()),
+  "a window": (input) =>
+    stream(
+      input
+        .group()
+        .window(tumbling("1m", { grace: 0 }))
+        .count(),
+    ),
+  "a session window": (input) =>
+    stream(
+      input
+        .group()
+        .window(sessions("1m", { grace: 0 }))
+        .count(),
+    ),
   "mapAsync and a window": (input) =>
     stream(
       input
         .mapAsync((value) => Promise.resolve(value))
         .group()
-        .window(tumbling("1m"))
+        .window(tumbling("1m", { grace: 0 }))
         .count(),
     ),
 };

@@ -12,7 +12,7 @@ describe("windows of a calendar", () => {
   test("end at midnight where the user is, also when clocks are set back", async () => {
     const perDay = sales
       .group()
-      .window(calendar("day", { timeZone, emit: "on-close" }))
+      .window(calendar("day", { grace: 0, timeZone, emit: "on-close" }))
       .count();
     const program = testProgram(perDay.to("per-day"));
     for (const time of ["2026-10-25T00:00+02:00", "2026-10-25T23:59:59.999+01:00", "2026-10-26T00:00+01:00"]) {

@@ -17,12 +17,12 @@ export function calendarWindows<A, V, K>(windows: CalendarWindows): WindowShape<
     // No stores are needed besides the store of results.
     stores: [],
     open: (_stores, openWindows, aggregate) => ({
-      // Adds the record to its window. Returns false if that window has closed.
+      // Adds the record to its window, unless that has closed.
       take(record, key, arrivalMs) {
         const start = startOf(record.timestamp);
-        if (start < openWindows.openFromAt(arrivalMs)) return false;
+        if (start < openWindows.openFromAt(arrivalMs)) return "late";
         openWindows.change(record, key, start, (before) => aggregate(before, record));
-        return true;
+        return "in time";
       },
     }),
     // The start times of the windows that begin between `fromMs` and `toMs`.

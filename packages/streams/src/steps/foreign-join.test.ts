@@ -109,7 +109,7 @@ stage 2
     const clicks = stream("clicks", json<number>());
     const counts = clicks
       .group()
-      .window(tumbling("1m", { retention: 0 }))
+      .window(tumbling("1m", { grace: 0, retention: 0 }))
       .count();
     const named = counts.join(
       customers,
@@ -142,7 +142,10 @@ stage 2
     ["on-close", 0, 4],
   ] as const)("emits the results of windows that expire before the other table responds, with %s", async (emit, retention, count) => {
     const clicks = stream("clicks", json<number>());
-    const counts = clicks.group().window(tumbling("1m", { emit, retention })).count();
+    const counts = clicks
+      .group()
+      .window(tumbling("1m", { grace: 0, emit, retention }))
+      .count();
     const named = counts.leftJoin(
       customers,
       (_, { key }) => key,
@@ -162,7 +165,10 @@ stage 2
   });
 
   test("refuses another table with windows, whose keys no foreign key can be", () => {
-    const counts = stream("clicks", json()).group().window(tumbling("1m")).count();
+    const counts = stream("clicks", json())
+      .group()
+      .window(tumbling("1m", { grace: 0 }))
+      .count();
     expect(() =>
       orders.join(
         counts,

@@ -44,6 +44,11 @@ export class OpenWindows<A, K> {
   readonly #results: Store<A, Windowed<K>>;
   /** Identifies the stream times of the joined tables that look up these results. */
   readonly #neededBy: WindowedTable["neededBy"];
+  /**
+   * Earlier runs have emitted or deleted the windows that start before this time. Those windows stay closed even if the grace has become
+   * longer since, or they would lose records without a report or begin again from nothing.
+   */
+  readonly #closedUntil: number;
 
   constructor(
     times: WindowTimes,
@@ -57,16 +62,17 @@ export class OpenWindows<A, K> {
     this.#results = results;
     this.time = time;
     this.#neededBy = neededBy;
+    this.#closedUntil = Math.max(time.doneUntil(EMITTED_UNTIL), time.doneUntil(DELETED_UNTIL));
   }
 
-  /** Windows that start at or after this time still accept records. */
+  /** The grace of the windows that start before this time is over. */
   get openFrom(): number {
-    return this.openFromAt(this.time.streamMs);
+    return this.#times.earliestStartContaining(this.time.streamMs - this.#times.graceMs);
   }
 
   /** Windows that start at or after the returned time accept a record with this arrival time. */
   openFromAt(arrivalMs: number): number {
-    return this.#times.earliestStartContaining(arrivalMs - this.#times.graceMs);
+    return Math.max(this.#closedUntil, this.#times.earliestStartContaining(arrivalMs - this.#times.graceMs));
   }
 
   /**

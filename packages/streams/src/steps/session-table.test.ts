@@ -29,9 +29,9 @@ describe("sessions with `on-close`", () => {
     const program = testProgram(visits.to("visits"));
     for (const timestamp of [1_000, 9_000, 5_000]) await program.send(clicks, 1, { key: "ann", timestamp });
     expect(program.get(visits, { key: "ann", start: 1_000, end: 9_000 })).toBe(3);
-    await program.send(clicks, 1, { key: "bob", timestamp: 17_999 });
-    expect(program.received("visits")).toEqual([]);
     await program.send(clicks, 1, { key: "bob", timestamp: 18_000 });
+    expect(program.received("visits")).toEqual([]);
+    await program.send(clicks, 1, { key: "bob", timestamp: 18_001 });
     expect(program.received("visits")).toEqual([
       { key: { key: "ann", start: 1_000, end: 9_000 }, value: 3, timestamp: 9_000, headers: [] },
     ]);
@@ -44,7 +44,7 @@ describe("sessions with `on-close`", () => {
       fc.asyncProperty(fc.array(record, { maxLength: 60 }), fc.infiniteStream(fc.nat()), async (records, draws) => {
         const visits = clicks
           .group()
-          .window(sessions(5, { emit: "on-close" }))
+          .window(sessions(5, { grace: 0, emit: "on-close" }))
           .count();
         const random = (bound: number): number => (draws.next().value as number) % bound;
         const tasks = new MovingTasks(visits.to("visits"), { random });
@@ -59,7 +59,7 @@ describe("sessions with `on-close`", () => {
           now += passed;
           tasks.send(clicks, key, 1, now);
           const session = open.get(key);
-          if (session !== undefined && now - session.end >= 5) end(key);
+          if (session !== undefined && now - session.end > 5) end(key);
           open.set(key, { start: open.get(key)?.start ?? now, end: now, count: (open.get(key)?.count ?? 0) + 1 });
         }
         for (const key of open.keys()) end(key);

@@ -9,6 +9,7 @@ import type { SessionWindows } from "../program/windows.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { Store, StoreDefinition } from "../state/store.ts";
+import { LateBound } from "./late-bound.ts";
 import { handleLate, addLateTopic } from "./late-records.ts";
 import { OutOfOrderRecords } from "./out-of-order-records.ts";
 import { createExpirySweeper } from "./sweeper.ts";
@@ -76,6 +77,8 @@ export function sessionTable<A, V, K>(options: SessionTableOptions<A, V, K>): Ta
         onClose ? context.store(ends) : null,
         time,
         new OutOfOrderRecords(context, times, keys, options.inputValues),
+        // Versions that stored no bound closed a session 1 ms earlier.
+        new LateBound(context, times, time, { presentMs: gapMs + windows.graceMs, formerMs: gapMs + windows.formerGraceMs - 1 }),
       );
       return work;
     },
@@ -124,6 +127,8 @@ class SessionWorker<A, V, K> implements StepProcessor {
   readonly #unemitted: Store<number, Windowed<K>> | null;
   readonly #time: StepTime;
   readonly #outOfOrder: OutOfOrderRecords<V, K>;
+  /** Sessions that end before this bound are closed. */
+  readonly #bound: LateBound;
   /** Deletes the closed sessions of the next few keys of the store. */
   readonly #sweep: () => Promise<void>;
 
@@ -134,6 +139,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     unemitted: Store<number, Windowed<K>> | null,
     time: StepTime,
     outOfOrder: OutOfOrderRecords<V, K>,
+    bound: LateBound,
   ) {
     this.#options = options;
     this.#context = context;
@@ -141,6 +147,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     this.#unemitted = unemitted;
     this.#time = time;
     this.#outOfOrder = outOfOrder;
+    this.#bound = bound;
     this.#sweep = createExpirySweeper(sessionsByKey, (sessions) => {
       const current = sessions.filter((session) => !this.#isClosed(session, time.streamMs));
       return current.length === 0 ? null : current.length === sessions.length ? sessions : current;
@@ -164,7 +171,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     const { gapMs, graceMs } = this.#options.windows;
     if (timestamp + graceMs >= arrivalMs) return false;
     const takesRecord = (session: Session): boolean =>
-      session.start <= timestamp && timestamp < session.end + gapMs && !this.#isClosed(session, arrivalMs);
+      session.start <= timestamp && timestamp <= session.end + gapMs && !this.#isClosed(session, arrivalMs);
     return !(this.#sessions.get(key) ?? []).some(takesRecord);
   }
 
@@ -176,7 +183,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
     const open = all.filter((session) => !this.#isClosed(session, arrivalMs));
     // The open sessions within the gap of the record. The record merges them into one.
     const touched = open
-      .filter(({ start, end }) => start - windows.gapMs < timestamp && timestamp < end + windows.gapMs)
+      .filter(({ start, end }) => start - windows.gapMs <= timestamp && timestamp <= end + windows.gapMs)
       .sort((one, other) => one.start - other.start);
     const start = Math.min(timestamp, ...touched.map((session) => session.start));
     const end = Math.max(timestamp, ...touched.map((session) => session.end));
@@ -210,12 +217,12 @@ class SessionWorker<A, V, K> implements StepProcessor {
   /** The stream time at which the first session closes whose result is still to be emitted; Infinity if there is none. */
   async nextDueMs(): Promise<number> {
     const { gapMs, graceMs } = this.#options.windows;
-    if (this.#unemitted !== null) for await (const [{ start: end }] of this.#unemitted.scan()) return end + gapMs + graceMs;
+    if (this.#unemitted !== null) for await (const [{ start: end }] of this.#unemitted.scan()) return end + gapMs + graceMs + 1;
     return Infinity;
   }
 
   /**
-   * A lower bound for the timestamps of the results that are still to be emitted: every open session ends after it. Infinity without
+   * A lower bound for the timestamps of the results that are still to be emitted: no open session ends before it. Infinity without
    * `onClose`.
    */
   get pendingMs(): number {
@@ -226,10 +233,10 @@ class SessionWorker<A, V, K> implements StepProcessor {
   /** Adds the deferred records that are due, then deletes closed sessions. With `onClose` it also emits their results. */
   async expire(): Promise<void> {
     await this.#outOfOrder.resumeUntil(this.#time.streamMs, (record, key, arrivalMs) => this.#add(record, key, arrivalMs));
+    this.#bound.save();
     if (this.#unemitted === null) return await this.#sweep();
-    const { gapMs, graceMs } = this.#options.windows;
     // Scan the index up to the latest end that a closed session can have.
-    const scanEnd = windowKeyPrefix(Math.max(0, this.#time.streamMs - gapMs - graceMs + 1));
+    const scanEnd = windowKeyPrefix(this.#bound.at(this.#time.streamMs));
     const closedEnds: Windowed<K>[] = [];
     for await (const [closed] of this.#unemitted.scan(null, scanEnd)) closedEnds.push(closed);
     // Sorted, so that the order does not depend on where transactions end.
@@ -250,8 +257,7 @@ class SessionWorker<A, V, K> implements StepProcessor {
   }
 
   #isClosed({ end }: Pick<Session, "end">, atMs: number): boolean {
-    const { gapMs, graceMs } = this.#options.windows;
-    return end + gapMs + graceMs <= atMs;
+    return end < this.#bound.at(atMs);
   }
 
   #resultOf({ result }: Session): A {

@@ -32,7 +32,10 @@ function windowsOf(records: readonly Click[], sizeMs: number, graceMs: number): 
 
 describe("sliding windows", () => {
   test("have the records that are no further apart than their size", async () => {
-    const counts = clicks.group().window(sliding("10s")).count();
+    const counts = clicks
+      .group()
+      .window(sliding("10s", { grace: 0 }))
+      .count();
     const program = testProgram(counts.to("counts"));
     for (const timestamp of [20_000, 25_000, 31_000]) await program.send(clicks, 1, { key: "a", timestamp });
     const told = program.received<number, Windowed<string>>("counts").map(({ key, value }) => [key?.start, key?.end, value]);
@@ -64,7 +67,7 @@ describe("sliding windows", () => {
   test("are deleted after their retention time, with their records", async () => {
     const counts = clicks
       .group()
-      .window(sliding("10s", { retention: "1m" }))
+      .window(sliding("10s", { grace: 0, retention: "1m" }))
       .count();
     const program = testProgram(counts);
     const window = { key: "a", start: 10_000, end: 20_000 };

@@ -7,7 +7,7 @@ import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import type { StoreDefinition } from "../state/store.ts";
 import type { OpenWindows } from "./open-windows.ts";
 import { arrivalOf, type StoredRecord, storedRecord, RecordPages } from "./record-pages.ts";
-import type { WindowShape, WindowWorker } from "./window-table.ts";
+import type { Punctuality, WindowShape, WindowWorker } from "./window-table.ts";
 
 /**
  * Sliding windows (KIP-450). A window covers `sizeMs` and includes both its ends. Each record defines two windows: one ends at its
@@ -74,13 +74,11 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     this.#aggregate = next;
   }
 
-  /** Adds a record to its windows.
-   * @returns false if the record is too late for all windows */
-  take(record: StreamRecord<V, K>, key: K, arrivalMs: number): boolean {
+  take(record: StreamRecord<V, K>, key: K, arrivalMs: number): Punctuality {
     const { timestamp, value } = record;
     const openFrom = this.#windows.openFromAt(arrivalMs);
     // The latest window that can contain the record begins at its timestamp; if that window is closed, the record is late.
-    if (timestamp < openFrom) return false;
+    if (timestamp < openFrom) return "late";
     const near = this.#near(key, timestamp);
     // The windows that contain the record: the one that ends at it, those that end at a later record, and those that begin 1 ms after an
     // earlier record.
@@ -104,7 +102,7 @@ class SlidingWorker<A, V, K> implements WindowWorker<V, K> {
     if (near.some((other) => other.timestamp > timestamp && this.#isInTime(other, after)) && !this.#windows.has(key, after))
       this.#windows.change(record, key, after, () => this.#resultOf(key, near, after));
     this.#records.add(key, stored);
-    return true;
+    return this.#startOfWindowEndingAt(timestamp) < openFrom ? "partly late" : "in time";
   }
 
   /**

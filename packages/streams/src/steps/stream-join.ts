@@ -1,11 +1,13 @@
 import { type Codec, json } from "@ottla/client";
 import { windowKeyPrefix, windowedStoreCodec } from "../program/codecs.ts";
+import type { Grace } from "../program/grace.ts";
 import { type StreamRecord, type Windowed, withValue } from "../record.ts";
 import { Step, type StepContext } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
 import { fromLatin1, toLatin1 } from "../state/latin1.ts";
 import { type StepTime, streamTimeStore } from "../state/step-time.ts";
 import type { StoreDefinition } from "../state/store.ts";
+import { LateBound } from "./late-bound.ts";
 import { arrivalOf, type StoredRecord, storedRecord, RecordPages } from "./record-pages.ts";
 
 /** A record that waits for matches from the other side. */
@@ -23,14 +25,13 @@ export interface JoinSide<V> {
   readonly emitsUnmatched: boolean;
 }
 
-export interface StreamJoinOptions<V, W, R, K> {
+export interface StreamJoinOptions<V, W, R, K> extends Grace {
   /** The name of the operation, as shown in error messages. */
   readonly kind: string;
   readonly name: string;
   readonly keys: Codec<K>;
   readonly sides: readonly [JoinSide<V>, JoinSide<W>];
   readonly withinMs: number;
-  readonly graceMs: number;
   /** The user's function that combines a left and a right value. It must not be async. */
   pair(value: V | null, other: W | null): R;
 }
@@ -66,7 +67,11 @@ export function streamJoin<V, W, R, K>(options: StreamJoinOptions<V, W, R, K>): 
         // expire first.
         settledMs: (latestMs) => (isOuter ? latestMs + retentionMs(withinMs, options.graceMs) + 1 : latestMs),
       });
-      const worker: JoinWorker<V, W, R, K> = new JoinWorker(options, context, [context.store(left), context.store(right)], time);
+      const bound = new LateBound(context, times, time, {
+        presentMs: withinMs + options.graceMs,
+        formerMs: withinMs + options.formerGraceMs,
+      });
+      const worker: JoinWorker<V, W, R, K> = new JoinWorker(options, context, [context.store(left), context.store(right)], time, bound);
       return worker;
     },
   });
@@ -91,6 +96,8 @@ class JoinWorker<V, W, R, K> {
   readonly #context: StepContext;
   readonly #pagesBySide: readonly [Pages, Pages];
   readonly #time: StepTime;
+  /** Records with a timestamp before this bound are late. */
+  readonly #bound: LateBound;
   /** See {@link pageIntervalMs}. */
   readonly #intervalMs: number;
 
@@ -99,17 +106,19 @@ class JoinWorker<V, W, R, K> {
     context: StepContext,
     [left, right]: readonly [Pages["store"], Pages["store"]],
     time: StepTime,
+    bound: LateBound,
   ) {
     this.#options = options;
     this.#context = context;
     this.#time = time;
+    this.#bound = bound;
     this.#intervalMs = pageIntervalMs(options.withinMs);
     this.#pagesBySide = [new RecordPages(left, this.#intervalMs), new RecordPages(right, this.#intervalMs)];
   }
 
   /** @param input 0 for the left stream, 1 for the right one */
   take(record: StreamRecord<V | W, K>, input: number): void {
-    const { sides, withinMs, graceMs } = this.#options;
+    const { sides } = this.#options;
     const { key, value, timestamp } = record;
     if (value === null) return this.#context.dropped("no value");
     if (key === null) {
@@ -118,7 +127,7 @@ class JoinWorker<V, W, R, K> {
       return this.#context.forward(this.#alone(input, record));
     }
     const arrivalMs = this.#time.receive(timestamp);
-    if (timestamp + withinMs + graceMs < arrivalMs) return this.#context.dropped("late");
+    if (timestamp < this.#bound.at(arrivalMs)) return this.#context.dropped("late");
     const [own, others] = input === 0 ? this.#pagesBySide : ([this.#pagesBySide[1], this.#pagesBySide[0]] as const);
     const matches = this.#match(others, key, timestamp);
     const encoded = ((input === 0 ? sides[0] : sides[1]).values as Codec<V | W>).encode(value);
@@ -140,6 +149,7 @@ class JoinWorker<V, W, R, K> {
   /** Deletes records that no later record can match. In an outer join, emits those without a match. */
   async expire(): Promise<void> {
     const { sides } = this.#options;
+    this.#bound.save();
     const expiredBeforeMs = this.#expiredBeforeMs;
     if (expiredBeforeMs <= 0) return;
     const unmatched: { readonly side: number; readonly key: K; readonly kept: WaitingRecord }[] = [];

@@ -15,21 +15,17 @@ export function timeWindows<A, V, K>(windows: TimeWindows): WindowShape<A, V, K>
     stores: [],
     // Creates the processor for one task. `aggregate` computes a window's next result from its previous result and a record.
     open: (_stores, openWindows, aggregate) => ({
-      // Adds the record to each open window that contains it. Returns false if there is none.
+      // Adds the record to each open window that contains it.
       take(record, key, arrivalMs) {
         const { timestamp } = record;
         const openFrom = openWindows.openFromAt(arrivalMs);
-        let isInTime = false;
-        // Goes from the latest window that contains the record back to the earliest one that is still open and does not begin before 1970.
-        for (
-          let start = timestamp - (timestamp % everyMs);
-          start > timestamp - sizeMs && start >= 0 && start >= openFrom;
-          start -= everyMs
-        ) {
-          isInTime = true;
+        const latestStart = timestamp - (timestamp % everyMs);
+        // Goes from the latest window that contains the record back to the earliest one that does not begin before 1970.
+        for (let start = latestStart; start > timestamp - sizeMs && start >= 0; start -= everyMs) {
+          if (start < openFrom) return start === latestStart ? "late" : "partly late";
           openWindows.change(record, key, start, (before) => aggregate(before, record));
         }
-        return isInTime;
+        return "in time";
       },
     }),
     // Yields the start times of the windows that begin between `fromMs` and `toMs`.

@@ -5,7 +5,7 @@ import { stream, type StreamRecord, testProgram, tumbling, type Windowed } from 
 
 const HOUR_MS = 3_600_000;
 const [requests, errors] = [stream("requests", json<number>()), stream("errors", json<number>())];
-const minutes = tumbling("1m", { emit: "on-close", retention: "1h" });
+const minutes = tumbling("1m", { grace: 0, emit: "on-close", retention: "1h" });
 const [requestCounts, errorCounts] = [requests.group().window(minutes).count(), errors.group().window(minutes).count()];
 
 /** The latest value of each window, by its start. */
@@ -57,7 +57,7 @@ describe("tables with `on-close` results", () => {
 
 test("records that are larger than a page of the store find their partners", async () => {
   const [scans, checks] = [stream("scans", json<string>()), stream("checks", json<number>())];
-  const program = testProgram(scans.join(checks, (scan, check) => `${scan[0]} ${check}`, { within: "1m" }).to("out"));
+  const program = testProgram(scans.join(checks, (scan, check) => `${scan[0]} ${check}`, { within: "1m", grace: 0 }).to("out"));
   for (const letter of ["a", "b"]) await program.send(scans, letter.repeat(100_001), { key: "k", timestamp: 1_000 });
   await program.send(checks, 1, { key: "k", timestamp: 2_000 });
   expect(program.received("out").map(({ value }) => value)).toEqual(["a 1", "b 1"]);

@@ -25,11 +25,13 @@ export interface WindowShape<A, V, K> extends WindowTimes {
   startsOf(stores: Stores, key: K, fromMs: number, toMs: number): Iterable<number>;
 }
 
+export type Punctuality = "in time" | "partly late" | "late";
+
 export interface WindowWorker<V, K> {
   /** Adds a record to its windows.
    * @param arrivalMs windows that are closed at this time do not get the record
-   * @returns false if the record is too late for all windows */
-  take(record: StreamRecord<V, K>, key: K, arrivalMs: number): boolean;
+   * @returns whether all, some or none of the record's windows were open */
+  take(record: StreamRecord<V, K>, key: K, arrivalMs: number): Punctuality;
   /** Called after the windows that begin in this range were deleted. */
   onWindowsDeleted?(fromMs: number, untilMs: number): Promise<void>;
 }
@@ -83,7 +85,9 @@ export function windowTable<A, V, K>(
         take(record: StreamRecord<V, K>) {
           const { key, value, timestamp } = record;
           if (key === null || value === null) return context.dropped(key === null ? "no key" : "no value");
-          if (!worker.take(record, key, time.receive(timestamp))) handleLate(context, record, late);
+          const punctuality = worker.take(record, key, time.receive(timestamp));
+          if (punctuality === "late") handleLate(context, record, late);
+          else if (punctuality === "partly late") context.dropped(punctuality);
         },
       };
     },

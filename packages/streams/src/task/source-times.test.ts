@@ -30,7 +30,7 @@ test("a record that a filter removes advances its partition's time, unless it is
   const counts = events
     .filter((ms) => ms < 100_000)
     .groupBy(() => "all")
-    .window(tumbling("1m"))
+    .window(tumbling("1m", { grace: 0 }))
     .count();
   const program = testProgram(counts.to("out"));
   for (const ms of [1_000, 8e15, 2_000]) await program.send(events, ms);
@@ -42,7 +42,7 @@ test("a record that a filter removes advances its partition's time, unless it is
 test("a tombstone or a record without a valid time does not advance its partition's time", async () => {
   const counts = events
     .groupBy(() => "all")
-    .window(tumbling("1m", { emit: "on-close" }))
+    .window(tumbling("1m", { grace: 0, emit: "on-close" }))
     .count();
   const program = testProgram(counts.to("out"));
   for (const ms of [1_000, null, -1, 2_000, 60_000]) await program.send(events, ms, { timestamp: 3_600_000 });

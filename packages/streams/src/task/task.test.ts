@@ -80,7 +80,12 @@ function tasksOf(program: Program, { state = new MemoryState(), skip = false } =
 }
 
 describe("stream time", () => {
-  const counted = (topic: string) => stream(topic, numbers).group().window(tumbling("1m")).count().to(`${topic}-counts`);
+  const counted = (topic: string) =>
+    stream(topic, numbers)
+      .group()
+      .window(tumbling("1m", { grace: 0 }))
+      .count()
+      .to(`${topic}-counts`);
 
   test("is separate for each step, so that a slower one drops nothing, even after a restart", async () => {
     const program = [counted("fast"), counted("slow")];
@@ -99,13 +104,25 @@ describe("stream time", () => {
       if (value === 0) await new Promise<void>((resolve) => setImmediate(resolve));
       return value;
     });
-    const called = tasksOf(slow.group().window(tumbling("1m")).count().to("out"));
+    const called = tasksOf(
+      slow
+        .group()
+        .window(tumbling("1m", { grace: 0 }))
+        .count()
+        .to("out"),
+    );
     expect(await called.send("in", ...minutes)).toHaveLength(5);
     expect(called.dropped).toEqual([]);
 
     const [left, right] = [stream("l", numbers), stream("r", numbers)];
-    const alone = left.leftJoin(right, () => 1, { within: "5m" });
-    const program = testProgram(alone.group().window(tumbling("1m")).count().to("out"));
+    const alone = left.leftJoin(right, () => 1, { within: "5m", grace: 0 });
+    const program = testProgram(
+      alone
+        .group()
+        .window(tumbling("1m", { grace: 0 }))
+        .count()
+        .to("out"),
+    );
     for (const timestamp of [0, 1_200_000, 2_400_000]) await program.send(left, 1, { key: `k${timestamp}`, timestamp });
     expect([program.received("out").length, program.dropped]).toEqual([2, {}]);
   });
@@ -134,7 +151,7 @@ describe("stream time", () => {
     const perMinute = stream("in", numbers)
       .keyBy(String)
       .group()
-      .window(tumbling("1m", { emit: "on-close" }))
+      .window(tumbling("1m", { grace: 0, emit: "on-close" }))
       .count({ name: "counts" });
     const before = tasksOf(perMinute.to("out"), { state });
     expect(await before.send("counts-input", ["k", 1, 10_000], ["k", 1, 3_600_000])).toEqual([]);
@@ -264,7 +281,7 @@ describe("state", () => {
 
   test("keeps records to join as long as a match can arrive, also in later transactions", async () => {
     const [left, right] = [stream("l", numbers), stream("r", numbers)];
-    const program = testProgram(left.join(right, (one, other) => [one, other], { within: "10s" }).to("out"));
+    const program = testProgram(left.join(right, (one, other) => [one, other], { within: "10s", grace: 0 }).to("out"));
     await program.send(left, 1, { key: "k", timestamp: 4_000 });
     await program.send(left, 9, { key: "other", timestamp: 15_000 });
     await program.send(right, 2, { key: "k", timestamp: 6_000 });
@@ -273,7 +290,7 @@ describe("state", () => {
 
   test("stores many records of one key for a join in several entries", async () => {
     const [left, right] = [stream("l", string()), stream("r", string())];
-    const program = tasksOf(left.join(right, () => 1, { within: "1m" }).to("out"));
+    const program = tasksOf(left.join(right, () => 1, { within: "1m", grace: 0 }).to("out"));
     const large = "x".repeat(20_000);
     for (let at = 0; at < 40; at++) for (const task of program.tasks) task.process("l", recordOf("l", ["k", large, at]));
     const sizes = program.tasks.flatMap((task) => task.changes().flatMap(({ writes }) => writes.map(({ value }) => value?.length ?? 0)));
@@ -298,7 +315,13 @@ describe("state", () => {
 
   test("accepts a late record that belongs to an open session", async () => {
     const input = stream("s", numbers);
-    const program = testProgram(input.group().window(sessions("10s")).count().to("out"));
+    const program = testProgram(
+      input
+        .group()
+        .window(sessions("10s", { grace: 0 }))
+        .count()
+        .to("out"),
+    );
     for (const [key, timestamp] of [
       ["k", 0],
       ["k", 8_000],
@@ -323,7 +346,7 @@ describe("state", () => {
       input
         .keyBy(() => "a\ud83d")
         .group()
-        .window(tumbling("1m"))
+        .window(tumbling("1m", { grace: 0 }))
         .count()
         .to("out"),
     );
@@ -333,7 +356,13 @@ describe("state", () => {
 
   test("writes windows of different binary keys under different keys", async () => {
     const input = stream("s", numbers, { key: bytes() });
-    const program = testProgram(input.group().window(tumbling("1m")).count().to("out"));
+    const program = testProgram(
+      input
+        .group()
+        .window(tumbling("1m", { grace: 0 }))
+        .count()
+        .to("out"),
+    );
     for (const byte of [0x80, 0x81]) await program.send(input, 1, { key: Buffer.from([byte]), timestamp: 0 });
     expect(new Set(program.received("out").map(({ key }) => JSON.stringify(key))).size).toBe(2);
   });

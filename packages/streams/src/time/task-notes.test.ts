@@ -14,7 +14,7 @@ import { testTask } from "../testing/task.test.kit.ts";
 
 const orders = stream("orders", json<number>());
 const byCountry = orders.keyBy(String).group();
-const windows = (emit: "on-close" | "on-update") => tumbling("1m", { emit });
+const windows = (emit: "on-close" | "on-update") => tumbling("1m", { grace: 0, emit });
 
 /** The writers of a program that reads `orders`, which has two partitions. Its internal topics have one. */
 function writersOf(program: Program) {
@@ -119,9 +119,13 @@ test("a task that has read everything is done only after it has emitted the wind
   const perMinute = stream("in", json<number>())
     .keyBy(String)
     .group()
-    .window(tumbling("1m", { emit: "on-close" }))
+    .window(tumbling("1m", { grace: 0, emit: "on-close" }))
     .count({ name: "counts" });
-  const perHour = stream(perMinute).keyBy(String).group().window(tumbling("1h")).count();
+  const perHour = stream(perMinute)
+    .keyBy(String)
+    .group()
+    .window(tumbling("1h", { grace: 0 }))
+    .count();
   const { task, note } = await taskOf(perHour.to("out"), "counts-input", [10_000, 90_000], 2);
   expect(note().ends).toBeNull();
   task.time.raiseWatermark("counts-input", task.time.latestMsOfReaders("counts-input"));
