@@ -1,5 +1,6 @@
 import { groupTable, type AddAndSubtract } from "../steps/group-table.ts";
-import { type GroupInternals, defineAggregation, type ResultOptions } from "../program/aggregation.ts";
+import { type GroupInternals, defineAggregation, RESULT_OPTIONS, type ResultOptions } from "../program/aggregation.ts";
+import { checkArguments, FUNCTION } from "../program/arguments.ts";
 import type { Table } from "./table.ts";
 
 /** The class {@link Table} is passed as an argument, because importing it would create a cycle: table.ts imports this file. */
@@ -22,12 +23,14 @@ export class GroupedTable<V, K> {
 
   /** Counts the values of each group. */
   count(options: ResultOptions<number> = {}): Table<number, K> {
+    checkArguments("count", arguments, { options: RESULT_OPTIONS });
     return this.#result("count", options, { add: (count) => (count ?? 0) + 1, subtract: (count) => count - 1 });
   }
 
   /** Combines the values of each group.
    * @param subtract removes a value that `add` has combined before */
   reduce(add: (all: V, value: V) => V, subtract: (all: V, value: V) => V, options: ResultOptions<V> = {}): Table<V, K> {
+    checkArguments("reduce", arguments, { add: FUNCTION, subtract: FUNCTION, options: RESULT_OPTIONS });
     return this.#result(
       "reduce",
       { codec: this.#internals.values, ...options },
@@ -45,6 +48,7 @@ export class GroupedTable<V, K> {
     subtract: (all: A, value: V) => A,
     options: ResultOptions<A> = {},
   ): Table<A, K> {
+    checkArguments("aggregate", arguments, { begin: FUNCTION, add: FUNCTION, subtract: FUNCTION, options: RESULT_OPTIONS });
     return this.#result("aggregate", options, { add: (all, value) => add(all ?? begin(), value), subtract });
   }
 

@@ -11,12 +11,14 @@ import {
   reduceAggregation,
   type AggregationDefinition,
   defineAggregation,
+  RESULT_OPTIONS,
   type ResultOptions,
   checkedResult,
 } from "../program/aggregation.ts";
+import { checkArguments, FUNCTION } from "../program/arguments.ts";
 import type { StreamRecord, Windowed } from "../record.ts";
 import { Table } from "./table.ts";
-import type { CalendarWindows, SessionWindows, SlidingWindows, TimeWindows } from "../program/windows.ts";
+import { type CalendarWindows, type SessionWindows, type SlidingWindows, type TimeWindows, WINDOWS } from "../program/windows.ts";
 import { externalCodec } from "../program/value-codecs.ts";
 
 /** The methods of all grouped streams. `R` is the key type of the results: `K`, or `Windowed<K>` for windowed groups. */
@@ -31,11 +33,13 @@ abstract class Countable<V, K, R> {
   }
 
   count(options: ResultOptions<number> = {}): Table<number, R> {
+    checkArguments("count", arguments, { options: RESULT_OPTIONS });
     return this.tableOf(defineAggregation("count", this.internals, options, counting));
   }
 
   /** Combines all values, the first with the second, the result with the third and so on. */
   reduce(combine: (all: V, value: V) => V, options: ResultOptions<V> = {}): Table<V, R> {
+    checkArguments("reduce", arguments, { combine: FUNCTION, options: RESULT_OPTIONS });
     return this.tableOf(
       defineAggregation(
         "reduce",
@@ -57,6 +61,7 @@ abstract class Computable<V, K, R> extends Countable<V, K, R> {
    * @param begin returns the result before the first value
    * @param add returns the next result. It may modify the former one and return that */
   aggregate<A>(begin: () => A, add: (all: A, value: V, record: StreamRecord<V, K>) => A, options: ResultOptions<A> = {}): Table<A, R> {
+    checkArguments("aggregate", arguments, { begin: FUNCTION, add: FUNCTION, options: RESULT_OPTIONS });
     return this.tableOf(defineAggregation("aggregate", this.internals, options, adding(begin, add)));
   }
 
@@ -70,6 +75,7 @@ export class Grouped<V, K> extends Computable<V, K, K> {
   window(windows: TimeWindows | CalendarWindows | SlidingWindows): GroupedWindows<V, K>;
   window(windows: SessionWindows): GroupedSessions<V, K>;
   window(windows: TimeWindows | CalendarWindows | SlidingWindows | SessionWindows): GroupedWindows<V, K> | GroupedSessions<V, K> {
+    checkArguments("window", arguments, { windows: WINDOWS });
     return windows.kind === "session" ? new GroupedSessions(this.internals, windows) : new GroupedWindows(this.internals, windows);
   }
 
@@ -117,6 +123,7 @@ export class GroupedSessions<V, K> extends Countable<V, K, Windowed<K>> {
     merge: (one: A, other: A) => A,
     options: ResultOptions<A> = {},
   ): Table<A, Windowed<K>> {
+    checkArguments("aggregate", arguments, { begin: FUNCTION, add: FUNCTION, merge: FUNCTION, options: RESULT_OPTIONS });
     return this.tableOf(
       defineAggregation("aggregate", this.internals, options, {
         ...adding(begin, add),

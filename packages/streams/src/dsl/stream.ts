@@ -1,4 +1,4 @@
-import { type Codec, json, OptionError, string, type Topic, type TopicAccepting, topic as topicOf } from "@ottla/client";
+import { type Codec, json, string, type Topic, type TopicAccepting, topic as topicOf } from "@ottla/client";
 import { isThenable } from "@ottla/host";
 import { mapAsync } from "../steps/map-async.ts";
 import { processStep, type OwnStepOptions } from "../steps/process-step.ts";
@@ -14,8 +14,22 @@ import { checkSameKeyCodec, checkedKey } from "../program/keys.ts";
 import { type Change, type StreamRecord, type Windowed, withValue } from "../record.ts";
 import { unchanged, Step, type StepContext, type StepProcessor, writeTo } from "../program/step.ts";
 import { checkedIterable, checkedSync } from "../program/synchronous.ts";
-import { Table } from "./table.ts";
-import { warnOfUnknownOptions } from "../program/unknown-options.ts";
+import { TABLE, Table } from "./table.ts";
+import {
+  checkArguments,
+  CODEC,
+  duration,
+  either,
+  FUNCTION,
+  instanceOf,
+  isObject,
+  type Kind,
+  NAME,
+  optional,
+  optionsOf,
+  sourceParameters,
+  TOPIC,
+} from "../program/arguments.ts";
 import { externalCodec, internalCodec, sourceCodec } from "../program/value-codecs.ts";
 
 export interface StreamOptions<V, K, KeyInput = K> {
@@ -66,6 +80,7 @@ export class Stream<V, K = string> {
   }
 
   filter(keep: (value: V, record: StreamRecord<V, K>) => boolean): Stream<V, K> {
+    checkArguments("filter", arguments, { keep: FUNCTION });
     return this.#appendEach("filter", this.internals.values, (record, { forward }) => {
       if (checkedSync(keep(record.value, record), "filter")) forward(record);
     });
@@ -74,6 +89,7 @@ export class Stream<V, K = string> {
   /** Changes each value; the key stays.
    * @param codec the codec of the new values, for topics; JSON by default */
   map<W>(change: (value: V, record: StreamRecord<V, K>) => W, codec: Codec<W> = json()): Stream<W, K> {
+    checkArguments("map", arguments, { change: FUNCTION, codec: optional(CODEC) });
     const convert = (record: StreamRecord): StreamRecord => {
       const value = change(record.value as V, record as StreamRecord<V, K>);
       if (isThenable(value)) throw new TypeError("map does not wait for promises: use mapAsync");
@@ -84,6 +100,7 @@ export class Stream<V, K = string> {
 
   /** Turns each record into any number of records. */
   flatMap<W>(change: (value: V, record: StreamRecord<V, K>) => Iterable<W>, codec: Codec<W> = json()): Stream<W, K> {
+    checkArguments("flatMap", arguments, { change: FUNCTION, codec: optional(CODEC) });
     return this.#appendEach("flatMap", codec, (record, { forward }) => {
       for (const value of checkedIterable(change(record.value, record), "flatMap")) forward(withValue(record, value));
     });
@@ -96,17 +113,20 @@ export class Stream<V, K = string> {
    */
   mapAsync<W>(
     change: (value: V, record: StreamRecord<V, K>, signal: AbortSignal) => Promise<W>,
-    { concurrency = 100, timeout = "5s", codec = json(), ...others }: AsyncMapOptions<W> = {},
+    options: AsyncMapOptions<W> = {},
   ): Stream<W, K> {
-    warnOfUnknownOptions("mapAsync", others, ["concurrency", "timeout", "codec"]);
-    if (!Number.isInteger(concurrency) || concurrency < 1)
-      throw new OptionError("concurrency", `Cannot use concurrency: ${concurrency}: it must be a whole number, at least 1`);
+    checkArguments("mapAsync", arguments, {
+      change: FUNCTION,
+      options: optionsOf({ concurrency: COUNT, timeout: duration(1), codec: CODEC }),
+    });
+    const { concurrency = 100, timeout = "5s", codec = json<W>() } = options;
     const timeoutMs = toMs("timeout", timeout, 1);
     return this.#append("mapAsync", codec, (context) => mapAsync(context, { keys: this.internals.keys, change, concurrency, timeoutMs }));
   }
 
   /** Calls a function for each record, for example to log it, and passes the record on unchanged. */
   peek(look: (value: V, record: StreamRecord<V, K>) => void): Stream<V, K> {
+    checkArguments("peek", arguments, { look: FUNCTION });
     const open = ({ forward }: StepContext): StepProcessor => ({
       take(record: StreamRecord<V, K>) {
         look(record.value, record);
@@ -118,6 +138,7 @@ export class Stream<V, K = string> {
 
   /** The records of both streams. */
   merge(other: Stream<V, K>): Stream<V, K> {
+    checkArguments("merge", arguments, { other: STREAM });
     checkSameKeyCodec(this.internals, other.internals);
     const step = new Step({
       kind: "merge",
@@ -136,6 +157,7 @@ export class Stream<V, K = string> {
   branch<const B extends string>(
     conditions: Readonly<Record<B, (value: V, record: StreamRecord<V, K>) => boolean>>,
   ): Record<B | "rest", Stream<V, K>> {
+    checkArguments("branch", arguments, { conditions: CONDITIONS });
     const names = Object.keys(conditions) as B[];
     const chosen = (record: StreamRecord<V, K>): B | "rest" =>
       names.find((name) => checkedSync(conditions[name](record.value, record), "branch")) ?? "rest";
@@ -152,6 +174,7 @@ export class Stream<V, K = string> {
   keyBy(key: (value: V, record: StreamRecord<V, K>) => string | null): Stream<V>;
   keyBy<N>(key: (value: V, record: StreamRecord<V, K>) => N | null, keys: Codec<N>): Stream<V, N>;
   keyBy(key: (value: V, record: StreamRecord<V, K>) => unknown, keys: Codec<unknown> = string()): Stream<V, unknown> {
+    checkArguments("keyBy", arguments, { key: FUNCTION, keys: optional(CODEC) });
     const convert = (record: StreamRecord): StreamRecord => {
       const { value, timestamp, headers } = record;
       return { key: checkedKey(key(value as V, record as StreamRecord<V, K>), "keyBy"), value, timestamp, headers };
@@ -163,6 +186,7 @@ export class Stream<V, K = string> {
 
   /** Groups records by key, to count them or to compute something from their values. */
   group(): Grouped<V, K> {
+    checkArguments("group", arguments, {});
     const { name, keys, values } = this.internals;
     // The repartition topic is named after the aggregation's result, which is not known yet, so `Grouped` repartitions later.
     return new Grouped({ name, keys, values, repartition: (result) => this.#repartitioned(`${result}-input`).internals.step });
@@ -172,6 +196,7 @@ export class Stream<V, K = string> {
   groupBy(key: (value: V, record: StreamRecord<V, K>) => string | null): Grouped<V, string>;
   groupBy<N>(key: (value: V, record: StreamRecord<V, K>) => N | null, keys: Codec<N>): Grouped<V, N>;
   groupBy(key: (value: V, record: StreamRecord<V, K>) => unknown, keys: Codec<unknown> = string()): Grouped<V, unknown> {
+    checkArguments("groupBy", arguments, { key: FUNCTION, keys: optional(CODEC) });
     return this.keyBy(key, keys).group();
   }
 
@@ -211,6 +236,7 @@ export class Stream<V, K = string> {
 
   /** As `join`, but a record of either stream without a match is paired with null, once no match can arrive any more. */
   outerJoin<W, R>(other: Stream<W, K>, pair: (value: V | null, match: W | null) => R, within: JoinWithin): Stream<R, K> {
+    checkArguments("outerJoin", arguments, STREAM_JOIN_PARAMETERS);
     return this.#join("outerJoin", other, [pair, within], { left: true, right: true }) as Stream<R, K>;
   }
 
@@ -222,7 +248,9 @@ export class Stream<V, K = string> {
   /** The overload for a custom step whose output values have the type of its input values. */
   process<S>(options: OwnStepOptions<V, S, V, K>): Stream<V, K>;
   process<S, W>(options: OwnStepOptions<V, S, W, K>): Stream<W, K> {
-    warnOfUnknownOptions("process", options, ["name", "state", "codec", "each", "wake"]);
+    checkArguments("process", arguments, {
+      options: optionsOf({ wake: FUNCTION, state: CODEC, codec: CODEC }, { name: NAME, each: FUNCTION }),
+    });
     const { internals } = this.#repartitioned(`${options.name}-input`);
     return new Stream({
       ...internals,
@@ -233,6 +261,7 @@ export class Stream<V, K = string> {
 
   /** Writes the records to a topic. If its keys are text, a windowed key is written as JSON. */
   to(to: string | TopicAccepting<V, K> | TopicAccepting<V, K extends Windowed<unknown> ? string : K>): this {
+    checkArguments("to", arguments, { to: TOPIC });
     const { step, keys, values } = this.internals;
     const target = typeof to === "string" ? topicOf(to, externalCodec(values), { key: externalCodec(keys) }) : to;
     writeTo(step, { ...target, key: sinkKeyCodec(keys, target.key), isInternal: false });
@@ -251,9 +280,9 @@ export class Stream<V, K = string> {
     options: readonly unknown[],
     emitsUnmatched: { left: boolean; right: boolean },
   ): Stream<unknown, unknown> {
+    checkArguments(kind, [other, ...options], joinParameters(other, options.length));
     const isOuter = emitsUnmatched.left;
-    if (other instanceof Stream)
-      return this.#joinStream(kind, other, options[0] as Pair, options[1] as JoinWithin | undefined, emitsUnmatched);
+    if (other instanceof Stream) return this.#joinStream(kind, other, options[0] as Pair, options[1] as JoinWithin, emitsUnmatched);
     if (other instanceof GlobalTable) {
       const [key, pair] = options as [KeyOf, Pair];
       const step = globalTableJoin({ kind, input: this.internals.step, table: other, isOuter, key, pair });
@@ -275,15 +304,9 @@ export class Stream<V, K = string> {
     kind: string,
     other: Stream<unknown, unknown>,
     pair: Pair,
-    options: JoinWithin | undefined,
+    options: JoinWithin,
     emitsUnmatched: { left: boolean; right: boolean },
   ): Stream<unknown, unknown> {
-    if (options?.within === undefined)
-      throw new OptionError(
-        "within",
-        `Cannot join "${this.internals.name}" with the stream "${other.internals.name}" without the option within: specify how far apart in time two records may be, as in join(other, pair, { within: "5s" })`,
-      );
-    warnOfUnknownOptions(kind, options, ["within", "grace", "name"]);
     const { name = `${this.internals.name}-with-${other.internals.name}`, within, grace } = options;
     checkSameKeyCodec(this.internals, other.internals);
     const [left, right] = [this.#repartitioned(`${name}-left-input`).internals, other.#repartitioned(`${name}-right-input`).internals];
@@ -335,6 +358,25 @@ export class Stream<V, K = string> {
   }
 }
 
+const STREAM = instanceOf(Stream, "a stream");
+const COUNT: Kind = { expected: "a whole number, at least 1", accepts: (value) => Number.isInteger(value) && Number(value) >= 1 };
+const CONDITIONS: Kind = {
+  expected: "an object with a function for each branch, such as { big: (order) => order.total > 100 }",
+  accepts: (value) => isObject(value) && Object.values(value).every((condition) => FUNCTION.accepts(condition)),
+};
+const STREAM_JOIN_PARAMETERS = {
+  other: STREAM,
+  pair: FUNCTION,
+  options: optionsOf({ grace: duration(), name: NAME }, { within: duration() }),
+};
+
+/** The parameters of the overload of `join` and `leftJoin` that fits `other` and the number of arguments after it. */
+function joinParameters(other: unknown, count: number): Record<string, Kind> {
+  if (other instanceof Stream) return STREAM_JOIN_PARAMETERS;
+  const joinable = either(STREAM, TABLE, instanceOf(GlobalTable, "a global table"));
+  return { other: joinable, ...((other instanceof GlobalTable || count > 1) && { key: FUNCTION }), pair: FUNCTION };
+}
+
 type KeyOf = (value: unknown, record: StreamRecord) => unknown;
 type Pair = (value: unknown, match: unknown) => unknown;
 
@@ -348,11 +390,14 @@ export function stream(
   second?: Codec<unknown> | StreamOptions<unknown, unknown>,
   third?: StreamOptions<unknown, unknown>,
 ): Stream<unknown, unknown> {
-  if (from instanceof Table) return changesOf(from);
+  if (from instanceof Table) {
+    checkArguments("stream", arguments, { changes: TABLE });
+    return changesOf(from);
+  }
   const isNamed = typeof from === "string";
+  checkArguments("stream", arguments, sourceParameters(from, { time: FUNCTION }));
   const options = (isNamed ? third : (second as StreamOptions<unknown, unknown>)) ?? {};
   const topic = isNamed ? topicOf(from, second as Codec<unknown>, { key: options.key ?? (string() as Codec<unknown>) }) : from;
-  warnOfUnknownOptions("stream", options, isNamed ? ["key", "time"] : ["time"]);
   const { time } = options;
   const timeOf = time && ((record: StreamRecord): number => checkedSync(time(record.value, record), "stream"));
   const step = new Step({ kind: "stream", reads: { ...topic, isInternal: false }, timeOf, convert: unchanged, open: passValues });

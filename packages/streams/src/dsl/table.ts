@@ -12,7 +12,18 @@ import type { Change, StreamRecord, Windowed } from "../record.ts";
 import { unchanged, Step, type StepOptions, type TopicUse, writeTo } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
 import type { TableInternals } from "../program/table-internals.ts";
-import { warnOfUnknownOptions } from "../program/unknown-options.ts";
+import {
+  checkArguments,
+  CODEC,
+  FUNCTION,
+  instanceOf,
+  NAME,
+  oneOf,
+  optional,
+  optionsOf,
+  sourceParameters,
+  TOPIC,
+} from "../program/arguments.ts";
 import { externalCodec, internalCodec, sourceCodec } from "../program/value-codecs.ts";
 
 export interface ForeignJoinOptions {
@@ -36,12 +47,14 @@ export class Table<V, K = string> {
 
   /** Keeps only the keys whose values fulfil a condition. */
   filter(keep: (value: V, key: K) => boolean): Table<V, K> {
+    checkArguments("filter", arguments, { keep: FUNCTION });
     return this.#computed("filter", this.internals.values, (value, key) => (checkedSync(keep(value, key), "filter") ? value : null));
   }
 
   /** Changes each value; the key stays.
    * @param codec the codec of the new values, for topics; JSON by default */
   map<W>(change: (value: V, key: K) => W, codec: Codec<W> = json()): Table<W, K> {
+    checkArguments("map", arguments, { change: FUNCTION, codec: optional(CODEC) });
     return this.#computed("map", codec, change);
   }
 
@@ -77,6 +90,7 @@ export class Table<V, K = string> {
 
   /** As {@link join}, but keys that only one of the tables has are paired with null. */
   outerJoin<W, R>(other: Table<W, K>, pair: (value: V | null, other: W | null) => R): Table<R, K> {
+    checkArguments("outerJoin", arguments, { other: TABLE, pair: FUNCTION });
     const pairOf = (value: V | null, match: W | null): R | null => (value === null && match === null ? null : pair(value, match));
     return new Table(joinTables("outerJoin", this.internals, other.internals, pairOf));
   }
@@ -85,6 +99,7 @@ export class Table<V, K = string> {
   groupBy(key: (value: V, key: K) => string | null): GroupedTable<V, string>;
   groupBy<N>(key: (value: V, key: K) => N | null, keys: Codec<N>): GroupedTable<V, N>;
   groupBy(key: (value: V, key: K) => unknown, keys: Codec<unknown> = string()): GroupedTable<V, unknown> {
+    checkArguments("groupBy", arguments, { key: FUNCTION, keys: optional(CODEC) });
     return new GroupedTable(repartitionTable(this.internals, key, internalKeyCodec(keys)), Table);
   }
 
@@ -93,6 +108,7 @@ export class Table<V, K = string> {
    * windowed key is written as JSON.
    */
   to(to: string | TopicAccepting<V, K> | TopicAccepting<V, K extends Windowed<unknown> ? string : K>): this {
+    checkArguments("to", arguments, { to: TOPIC });
     const { step, keys, topicKeys = keys, values } = this.internals;
     const target = typeof to === "string" ? topicOf(to, externalCodec(values), { key: externalCodec(topicKeys) }) : to;
     writeTo(step, { ...target, key: sinkKeyCodec(topicKeys, target.key), isInternal: false }, (change) => (change as Change<V>).after);
@@ -103,7 +119,10 @@ export class Table<V, K = string> {
     return new Table(computedTable(kind, this.internals, values, change));
   }
 
-  #join(kind: string, other: unknown, [first, second, options]: readonly unknown[], isLeftJoin: boolean): Table<unknown, K> {
+  #join(kind: string, other: unknown, rest: readonly unknown[], isLeftJoin: boolean): Table<unknown, K> {
+    const [first, second, options] = rest;
+    const byForeignKey = { key: FUNCTION, pair: FUNCTION, options: optionsOf({ name: NAME }) };
+    checkArguments(kind, [other, ...rest], { other: TABLE, ...(second === undefined ? { pair: FUNCTION } : byForeignKey) });
     // join(other, pair) joins by the tables' own keys; join(other, key, pair, options) joins by a foreign key.
     if (second === undefined) {
       const pair = first as Pair;
@@ -125,6 +144,9 @@ export class Table<V, K = string> {
   }
 }
 
+/** @internal */
+export const TABLE = instanceOf(Table, "a table");
+
 export interface TopicTableOptions<K, KeyInput = K> {
   /** The codec of the keys. Text by default. */
   readonly key?: Codec<K, KeyInput>;
@@ -145,9 +167,9 @@ export function table(
   second?: Codec<unknown> | TopicTableOptions<unknown>,
   third?: TopicTableOptions<unknown>,
 ): Table<unknown, unknown> {
+  checkArguments("table", arguments, sourceParameters(from, { read: oneOf("first", "by-time") }));
   const isTopicName = typeof from === "string";
   const options = (isTopicName ? third : (second as TopicTableOptions<unknown>)) ?? {};
-  warnOfUnknownOptions("table", options, isTopicName ? ["key", "read"] : ["read"]);
   const { key = string(), read = "first" } = options;
   const { name, ...codecs } = isTopicName ? topicOf(from, second as Codec<unknown>, { key }) : from;
   const source = { reads: { name, ...codecs, isInternal: false }, isReadFirst: read === "first" };

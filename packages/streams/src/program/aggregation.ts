@@ -1,10 +1,10 @@
 import type { Codec } from "@ottla/client";
 import { copyOf } from "../state/copy.ts";
+import { CODEC, NAME, optionsOf } from "./arguments.ts";
 import { stateCodec } from "./codecs.ts";
 import type { StreamRecord } from "../record.ts";
 import type { Step, StepContext, TopicUse } from "./step.ts";
 import { checkedSync } from "./synchronous.ts";
-import { warnOfUnknownOptions } from "./unknown-options.ts";
 import { internalCodec } from "./value-codecs.ts";
 
 export interface ResultOptions<A = unknown> {
@@ -16,6 +16,9 @@ export interface ResultOptions<A = unknown> {
   /** The codec of the results, for the state and for topics. JSON by default. */
   readonly codec?: Codec<A>;
 }
+
+/** @internal */
+export const RESULT_OPTIONS = optionsOf({ name: NAME, codec: CODEC });
 
 /** The input of a grouped stream or table: its name, its codecs, and a way to repartition it by key. */
 export interface GroupInternals<V, K> {
@@ -91,7 +94,6 @@ export function defineAggregation<A, V, K, G extends object>(
   options: ResultOptions<A>,
   aggregation: G,
 ): ResultDefinition<A, K> & G {
-  warnOfUnknownOptions(kind, options, ["name", "codec"]);
   const { name = `${kind}-${source}`, codec = stateCodec<A>() } = options;
   return { kind, name, input: repartition(name), keys, values: internalCodec(codec), ...aggregation };
 }

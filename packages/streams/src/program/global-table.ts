@@ -1,4 +1,5 @@
 import { type Codec, string, type Topic, topic as topicOf } from "@ottla/client";
+import { checkArguments, sourceParameters } from "./arguments.ts";
 import { internalKeyCodec } from "./key-codecs.ts";
 
 /**
@@ -31,7 +32,9 @@ export function globalTable<V, K, I = V, KI = K>(
 export function globalTable(
   from: string | Topic<unknown, unknown>,
   values?: Codec<unknown>,
-  { key }: { readonly key: Codec<unknown> } = { key: string() },
+  options?: { readonly key: Codec<unknown> },
 ): GlobalTable<unknown, unknown> {
+  checkArguments("globalTable", arguments, sourceParameters(from, {}));
+  const key = options?.key ?? string();
   return new GlobalTable(typeof from === "string" ? topicOf(from, values as Codec<unknown>, { key }) : from);
 }

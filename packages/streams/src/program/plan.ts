@@ -1,9 +1,10 @@
 import { OptionError } from "@ottla/client";
 import type { StoreDefinition } from "../state/store.ts";
+import { describeArgument } from "./arguments.ts";
 import type { GlobalTable } from "./global-table.ts";
 import { heldTopics, isInCycle } from "./held-topics.ts";
 import { findLoops, type Loops } from "./loops.ts";
-import type { Step, TopicUse } from "./step.ts";
+import { Step, type TopicUse } from "./step.ts";
 import { checkStoreNames } from "./store-names.ts";
 import { type StageTiming, stageTimings } from "./timing.ts";
 
@@ -50,10 +51,18 @@ export interface Plan {
   readonly loopTopics: readonly string[];
 }
 
+/** @throws OptionError if JavaScript has passed something else, such as a grouped stream without `count` */
+function stepOf(part: ProgramPart): Step {
+  const step = (part as Partial<ProgramPart> | null | undefined)?.internals?.step;
+  if (step instanceof Step) return step;
+  const found = part === undefined ? "undefined" : describeArgument(part);
+  throw new OptionError("program", `Cannot use the argument program: it has ${found}, but must be a stream or a table, or a list of them`);
+}
+
 /** Finds all steps of a program and divides them into stages.
  * @throws OptionError if two stores have the same name, or records would loop back to their topic forever */
 export function planOf(program: Program): Plan {
-  const steps = connectedSteps("internals" in program ? [program.internals.step] : program.map(({ internals }) => internals.step));
+  const steps = connectedSteps([program].flat().map(stepOf));
   if (steps.length === 0) throw new OptionError("program", "Cannot run a program without streams");
   const topicNames = namesOf(steps);
   const loops = findLoops(steps);

@@ -78,6 +78,6 @@ test("a join of streams without a time says how to give one", () => {
   const join = input.join.bind(input) as (other: unknown, pair: unknown, options?: object) => unknown;
   for (const options of [undefined, {}])
     expect(() => join(others, now, options)).toThrow(
-      /^Cannot join "in" with the stream "others" without the option within: .*{ within: "5s" }/,
+      /^Cannot call join: the option within is missing, but must be a time span such as "10s"/,
     );
 });

@@ -1,8 +1,8 @@
 import { OptionError } from "@ottla/client";
+import { checkArguments, duration, NAME, oneOf, optionsOf, withProperties } from "./arguments.ts";
 import { Calendar, type CalendarUnit } from "./calendar.ts";
 import { type Duration, toMs } from "./duration.ts";
 import { type Grace, graceOf } from "./grace.ts";
-import { warnOfUnknownOptions } from "./unknown-options.ts";
 
 export interface WindowOptions {
   /** How long after its end a window still accepts records. 2 minutes by default, which is how long a producer retries. */
@@ -55,11 +55,17 @@ export interface SessionWindows extends AnyWindows {
   readonly gapMs: number;
 }
 
+/** @internal */
+export const WINDOWS = withProperties('a window, such as tumbling("1m")', { kind: oneOf("time", "calendar", "sliding", "session") });
+const OPTIONS = { grace: duration(), emit: oneOf("on-update", "on-close"), lateTopic: NAME };
+const RETAINED_OPTIONS = { ...OPTIONS, retention: duration() };
+
 /**
  * Windows that do not begin at fixed times: there is one for each set of records of a key that are no further apart than `size`. Each
  * record updates all windows that contain it, so use these only if a key has few records within `size`.
  */
 export function sliding(size: Duration, options: TimeWindowOptions = {}): SlidingWindows {
+  checkArguments("sliding", arguments, { size: duration(1), options: optionsOf(RETAINED_OPTIONS) });
   return { kind: "sliding", sizeMs: toMs("size", size, 1), ...settingsWithRetentionOf(options) };
 }
 
@@ -68,11 +74,14 @@ export function sliding(size: Duration, options: TimeWindowOptions = {}): Slidin
  * weeks of a time zone use {@link calendar}.
  */
 export function tumbling(size: Duration, options: TimeWindowOptions = {}): TimeWindows {
+  checkArguments("tumbling", arguments, { size: duration(1), options: optionsOf(RETAINED_OPTIONS) });
   return hopping(size, { ...options, every: size });
 }
 
 /** Windows that overlap: one begins at each multiple of `every`. */
-export function hopping(size: Duration, { every, ...options }: TimeWindowOptions & { readonly every: Duration }): TimeWindows {
+export function hopping(size: Duration, options: TimeWindowOptions & { readonly every: Duration }): TimeWindows {
+  checkArguments("hopping", arguments, { size: duration(1), options: optionsOf(RETAINED_OPTIONS, { every: duration(1) }) });
+  const { every } = options;
   const sizeMs = toMs("size", size, 1);
   const everyMs = toMs("every", every, 1);
   if (everyMs > sizeMs)
@@ -88,13 +97,12 @@ export function hopping(size: Duration, { every, ...options }: TimeWindowOptions
  * 23 or 25 hours.
  * @param options.timeZone the time zone, such as `Europe/Berlin`; `UTC` by default
  */
-export function calendar(
-  unit: CalendarUnit,
-  { timeZone = "UTC", ...options }: TimeWindowOptions & { readonly timeZone?: string } = {},
-): CalendarWindows {
-  if (!["day", "week", "month"].includes(unit))
-    throw new OptionError("unit", `Cannot use unit: ${JSON.stringify(unit)}: it must be "day", "week" or "month"`);
-  return { kind: "calendar", calendar: new Calendar(unit, timeZone), ...settingsWithRetentionOf(options) };
+export function calendar(unit: CalendarUnit, options: TimeWindowOptions & { readonly timeZone?: string } = {}): CalendarWindows {
+  checkArguments("calendar", arguments, {
+    unit: oneOf("day", "week", "month"),
+    options: optionsOf({ ...RETAINED_OPTIONS, timeZone: NAME }),
+  });
+  return { kind: "calendar", calendar: new Calendar(unit, options.timeZone ?? "UTC"), ...settingsWithRetentionOf(options) };
 }
 
 /**
@@ -102,17 +110,14 @@ export function calendar(
  * result can be queried until `gap` plus `grace` after its last record.
  */
 export function sessions(gap: Duration, options: WindowOptions = {}): SessionWindows {
+  checkArguments("sessions", arguments, { gap: duration(1), options: optionsOf(OPTIONS) });
   return { kind: "session", gapMs: toMs("gap", gap, 1), ...settingsOf(options) };
 }
 
 function settingsWithRetentionOf({ retention = "1d", ...options }: TimeWindowOptions): RetainedWindows {
-  return { ...settingsOf(options, ["retention"]), retentionMs: toMs("retention", retention) };
+  return { ...settingsOf(options), retentionMs: toMs("retention", retention) };
 }
 
-function settingsOf(
-  { grace, emit = "on-update", lateTopic, ...others }: WindowOptions,
-  extraOptionNames: readonly string[] = [],
-): AnyWindows {
-  warnOfUnknownOptions("A window", others, ["grace", "emit", "lateTopic", ...extraOptionNames]);
+function settingsOf({ grace, emit, lateTopic }: WindowOptions): AnyWindows {
   return { ...graceOf(grace), onClose: emit === "on-close", lateTopic: lateTopic ?? null };
 }
