@@ -23,7 +23,7 @@ RUN ln -s /opt/ottla/bin/ottla.cjs /usr/local/bin/ottla && mkdir /data && chown 
 ENV NODE_ENV=production \
     OTTLA_REPLACES_KAFKA=true \
     OTTLA_DATA_DIR=/data \
-    OTTLA_LISTENERS=PLAINTEXT://0.0.0.0:9092 \
+    OTTLA_LISTENERS=0.0.0.0:9092 \
     OTTLA_GRPC_LISTENERS=0.0.0.0:9093 \
     OTTLA_HTTP_LISTENERS=0.0.0.0:9094
 # Without a group, so that the user has all of its groups.

@@ -116,6 +116,7 @@ async function measureLogins(): Promise<void> {
   const users = Array.from({ length: clients }, (_, at) => ({ name: `user-${at}`, password: `password of ${at}` }));
   const settings = {
     listeners: "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
+    "grpc.security.protocol": "PLAINTEXT",
     "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
   };
   const first = await startNode("logins", settings);

@@ -20,7 +20,12 @@ const retriable: readonly ErrorName[] = [
 /** Three nodes, and a producer that has committed its first transaction over the connection `first`.
  * @param o.isNamed whether the client names its software, as all but kafkajs and a few others do */
 async function start({ isNamed, hasSasl = false }: { isNamed: boolean; hasSasl?: boolean }) {
-  const sasl = { "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT", "sasl.initial.users": `${login.user}=${login.password}` };
+  const sasl = {
+    "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
+    "grpc.security.protocol": "PLAINTEXT",
+    "node.security.protocol": "PLAINTEXT",
+    "sasl.initial.users": `${login.user}=${login.password}`,
+  };
   const nodes = await cluster(hasSasl ? sasl : {});
   const { clock, ottla, program } = nodes;
   const admin = ottla.admin();

@@ -124,8 +124,16 @@ test("a login session that began with a token ends when the token expires", asyn
     between: (...timer) => host.clock.between(...timer),
     soon: (...timer) => host.clock.soon(...timer),
   };
-  await using node = await start(files, { "sasl.oauthbearer.jwks.endpoint.url": pathToFileURL(keys).href }, { ...host, clock });
-  const token = await new SignJWT({ sub: "carol", exp: Math.floor(Date.now() / 1000) + 3600 })
+  await using node = await start(
+    files,
+    {
+      "sasl.oauthbearer.jwks.endpoint.url": pathToFileURL(keys).href,
+      "sasl.oauthbearer.expected.issuer": "https://issuer.example",
+      "sasl.oauthbearer.expected.audience": "ottla",
+    },
+    { ...host, clock },
+  );
+  const token = await new SignJWT({ sub: "carol", iss: "https://issuer.example", aud: "ottla", exp: Math.floor(Date.now() / 1000) + 3600 })
     .setProtectedHeader({ alg: "ES256", kid: "one" })
     .sign(privateKey);
   const browser = new Browser(node);

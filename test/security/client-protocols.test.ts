@@ -31,6 +31,7 @@ beforeAll(async () => {
     "http.listeners": "127.0.0.1:0",
     listeners: ["PLAINTEXT", "SSL", "MUTUAL", "SASL_PLAINTEXT", "SASL_SSL"].map((name) => `${name}://127.0.0.1:0`).join(),
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,MUTUAL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",
+    "grpc.security.protocol": "PLAINTEXT",
     "listener.name.mutual.ssl.client.auth": "required",
     "ssl.keystore.location": await files.ofNode(1),
     "ssl.truststore.location": files.trusted,

@@ -7,7 +7,9 @@ import { memoryBudget, replicasWithinMemory } from "@ottla/settings";
 import { type AskBroker, createAskBroker } from "./ask-broker.ts";
 import { brokerIdentity } from "./authentication/identity.ts";
 import { Access } from "./access/access.ts";
+import { AnonymousWatch } from "./access/anonymous-watch.ts";
 import { lockoutWarning } from "./access/explain.ts";
+import { firstUserWarning } from "./authentication/first-user.ts";
 import { Membership } from "./membership/membership.ts";
 import type { BrokerOptions } from "./broker-options.ts";
 import { CatchingUp } from "./catching-up.ts";
@@ -152,13 +154,17 @@ export class Broker implements AsyncDisposable {
       config,
       image,
     );
+    const anonymousWatch = new AnonymousWatch(config, logger);
     this.#membership = new Membership({
       ...options,
       timeouts,
       image,
       directory,
       partitions: this.#partitions,
-      onRolesTaken: () => this.#remoteStorage?.onImageChanged(),
+      onRolesTaken: () => {
+        this.#remoteStorage?.onImageChanged();
+        anonymousWatch.check(image.acls);
+      },
       onFatal: (error) => this.fail(error),
     });
     const { controllerLink } = this.#membership;
@@ -174,7 +180,11 @@ export class Broker implements AsyncDisposable {
     this.ready = this.#membership.ready;
     void this.ready.then(() => this.#catchingUp.begin());
     void this.ready.then(() => {
-      for (const text of [...overriddenSettingWarnings(options.loaded, image), ...lockoutWarning(config, image.acls)])
+      for (const text of [
+        ...overriddenSettingWarnings(options.loaded, image),
+        ...lockoutWarning(config, image.acls),
+        ...firstUserWarning(config, image.credentials),
+      ])
         logger.warn({}, text);
     });
     this.#groupLag = new GroupLag({ ...taskOptions, codecs, controllerLink }, config);

@@ -112,6 +112,7 @@ export class NodeComponents {
       clusterId: () => environment.directory.clusterId ?? this.#controller?.clusterId ?? null,
       clientAddresses: () => this.clients.bootstrap,
       onOtherCluster: (peer, text) => clientWarnings.warn("another cluster", { peer }, text),
+      onUnsecuredPeer: (peer, text) => clientWarnings.warn("unsecured node", { peer }, text),
       onFailed: this.#requestErrorLogger("node"),
     });
   }

@@ -59,6 +59,6 @@ test("a listener that other machines can reach causes a warning, one on loopback
   expect(load("grpc.listeners", "0.0.0.0:9093").warnings.join()).toContain(
     "grpc.listeners opens 0.0.0.0:9093 to the network WITHOUT ENCRYPTION OR AUTHENTICATION",
   );
-  expect(load("http.listeners", "[::]:9094").warnings.join()).toContain("http.listeners opens [::]:9094");
+  expect(load("grpc.listeners", "[::]:9093").warnings.join()).toContain("grpc.listeners opens [::]:9093");
   expect(load("grpc.listeners", "127.1.2.3:1,localhost:2,[::1]:3").warnings).toEqual([]);
 });

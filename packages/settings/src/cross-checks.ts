@@ -1,10 +1,17 @@
+import { isOnNetwork, loginListener } from "./derived-security.ts";
 import { checkListeners } from "./listener-checks.ts";
 import type { NodeConfig, NodeKey } from "./node-settings.ts";
+import { warnOfOpenListeners } from "./open-listeners.ts";
 import { checkSasl } from "./sasl-checks.ts";
 
 /** Checks combinations of settings.
+ * @param configs the configuration before and after `withDerivedSecurity`
  * @param problem called for each invalid combination, with the setting to change */
-export function checkCombinations(config: NodeConfig, problem: (key: NodeKey, text: string) => void, warn: (text: string) => void): void {
+export function checkCombinations(
+  { given, config }: { given: NodeConfig; config: NodeConfig },
+  problem: (key: NodeKey, text: string) => void,
+  warn: (text: string) => void,
+): void {
   checkRoles(config, problem);
   const largestBatch = config.grpcMaxMessageBytes - 65_536;
   if (config.messageMaxBytes > largestBatch) {
@@ -41,8 +48,26 @@ export function checkCombinations(config: NodeConfig, problem: (key: NodeKey, te
     if (isWildcard(address.host))
       problem("controllerQuorumVoters", `names ${address.host} for node ${nodeId}, which no node can connect to; specify that node's host`);
   }
-  checkListeners(config, problem, warn);
+  // A listener that follows another has the same mistakes, which are reported once, under the settings that the user has written.
+  checkListeners(given, problem, warn);
   checkSasl(config, problem, warn);
+  checkNodeSecurity(config, problem);
+  warnOfOpenListeners(config, warn);
+}
+
+/** Nodes have no passwords, so nothing can be derived for a node that has peers: its operator must choose. */
+function checkNodeSecurity(config: NodeConfig, problem: (key: NodeKey, text: string) => void): void {
+  const hasPeers =
+    config.controllerQuorumVoters.some(({ nodeId }) => nodeId !== config.nodeId) ||
+    config.controllerQuorumBootstrapServers.length > 0 ||
+    !config.processRoles.includes("broker") ||
+    // If the only voter has a host name, its listener is on the network by default. Otherwise somebody has opened it for other nodes.
+    (isOnNetwork(config.nodeListeners) && !isOnNetwork(config.controllerQuorumVoters.map(({ address }) => address)));
+  if (!config.inheritsLogin.node || !hasPeers) return;
+  problem(
+    "nodeSecurityProtocol",
+    `lets whoever reaches node.listeners read records and create users, although the listener ${loginListener(config)?.name} requires a login; create certificates with \`ottla cert\` and set it to SSL (docs/operations/security.md), or set it to PLAINTEXT if only the nodes can reach that port`,
+  );
 }
 
 /** Checks that the roles of this node agree with the list of voters, and that a broker-only node is told where to find the controllers. */

@@ -24,7 +24,7 @@ export function withDerivedDefaults(config: NodeConfig): NodeConfig {
     ? [{ nodeId, address: { host: ownHost(firstNodeListener?.host ?? ""), port: firstNodeListener?.port ?? 0 } }]
     : configuredVoters;
   const listeners = config.listeners.length > 0 ? config.listeners : [defaultKafkaListener(config)];
-  return { ...config, processRoles, listeners, nodeListeners, controllerQuorumVoters };
+  return { ...config, processRoles, listeners, nodeListeners, controllerQuorumVoters, inheritsLogin: { http: false, node: false } };
 }
 
 /** @param voterAddress this node's address in controller.quorum.voters, if it is listed there */

@@ -1,7 +1,6 @@
 import type { LoadedConfig } from "./load.ts";
-import { speaksTls } from "./listeners.ts";
 import type { NodeConfig } from "./node-settings.ts";
-import { clientAuthOf } from "./per-listener.ts";
+import { requiresLogin } from "./per-listener.ts";
 
 /**
  * Resolves `http.api.enable`, including `auto`. The HTTP API is open to programs on this machine ("local"), to everybody ("true"), or to
@@ -14,11 +13,13 @@ export function httpApiScope({ config, entries }: LoadedConfig): "local" | "true
 }
 
 /**
- * Whether clients of the HTTP API must authenticate. They must if the HTTP listener or the gRPC listener requires authentication. If only
- * the gRPC listener does, health and metrics stay open to all clients.
+ * Whether clients of the HTTP API and of the registry must authenticate. They must if the HTTP listener or the gRPC listener requires it,
+ * or if a Kafka listener does and http.security.protocol is not set. Health and metrics follow only the HTTP listener's own protocol.
  */
 export function httpApiRequiresAuthentication(config: NodeConfig): boolean {
-  const requiresAuthentication = (listener: string, protocol: NodeConfig["grpcSecurityProtocol"]): boolean =>
-    protocol.startsWith("SASL_") || (speaksTls(protocol) && clientAuthOf(config, listener) === "required");
-  return requiresAuthentication("grpc", config.grpcSecurityProtocol) || requiresAuthentication("http", config.httpSecurityProtocol);
+  return (
+    config.inheritsLogin.http ||
+    requiresLogin(config, { name: "grpc", protocol: config.grpcSecurityProtocol }) ||
+    requiresLogin(config, { name: "http", protocol: config.httpSecurityProtocol })
+  );
 }

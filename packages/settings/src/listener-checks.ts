@@ -1,6 +1,3 @@
-import type { Address } from "@ottla/runtime";
-import { formatAddress, isLoopback } from "@ottla/protocol";
-import { httpApiRequiresAuthentication } from "./http-api.ts";
 import { type SecurityProtocol, speaksTls } from "./listeners.ts";
 import type { NodeConfig, NodeKey } from "./node-settings.ts";
 import { clientAuthOf, configOfListener } from "./per-listener.ts";
@@ -10,76 +7,29 @@ interface CheckedListener {
   readonly name: string;
   /** The setting under which problems with the listener's security protocol are reported. */
   readonly setting: NodeKey;
-  /** The name of the setting with the listener's addresses, as written in a settings file, such as `grpc.listeners`. */
-  readonly addressSetting: string;
   readonly protocol: SecurityProtocol;
-  readonly addresses: readonly Address[];
-  /** What anybody who reaches the listener can do if it does not require authentication. */
-  readonly risk: string;
 }
 
-/** Checks that each listener has the certificates that its security protocol needs, and warns of listeners that are open to the network.
+/** Checks that each listener has the certificates that its security protocol needs.
  * @param problem called for each invalid combination, with the setting to change */
 export function checkListeners(config: NodeConfig, problem: (key: NodeKey, text: string) => void, warn: (text: string) => void): void {
   checkNames(config, problem);
   warnOfNoEffect(config, warn);
-  for (const listener of listenersOf(config)) {
-    checkCertificates(listener, configOfListener(config, listener.name), problem);
-    for (const address of listener.addresses) if (!isLoopback(address.host)) warnIfUnprotected(listener, address, config, warn);
-  }
-  warnOfOpenRegistry(config, warn);
-}
-
-/** The registry's listener has the TLS of http.listeners, but requires authentication also if grpc.listeners does. */
-function warnOfOpenRegistry(config: NodeConfig, warn: (text: string) => void): void {
-  const address = config.schemaRegistryListeners.find(({ host }) => !isLoopback(host));
-  if (address === undefined) return;
-  const opens = `schema.registry.listeners opens ${formatAddress(address)} to the network`;
-  const fix = "set http.security.protocol=SASL_SSL, keep it inside a network you trust, or bind 127.0.0.1";
-  if (!httpApiRequiresAuthentication(config))
-    warn(`${opens} WITHOUT AUTHENTICATION: whoever reaches it can read and change schemas; ${fix}`);
-  else if (!speaksTls(config.httpSecurityProtocol))
-    warn(`${opens} WITHOUT ENCRYPTION: passwords and tokens can be read on the way; ${fix}`);
+  for (const listener of listenersOf(config)) checkCertificates(listener, configOfListener(config, listener.name), problem);
 }
 
 /** The Kafka listeners, and Ottla's three other listeners: for gRPC clients, for other nodes, and for HTTP. */
 function listenersOf(config: NodeConfig): CheckedListener[] {
-  const clientListenerRisk = "read and write all records";
-  const kafka = config.listeners.map((listener): CheckedListener => ({
-    name: listener.name,
+  const kafka = config.listeners.map(({ name }): CheckedListener => ({
+    name,
     setting: "listeners",
-    addressSetting: "listeners",
-    protocol: config.listenerSecurityProtocolMap.get(listener.name) ?? "PLAINTEXT",
-    addresses: [listener],
-    risk: clientListenerRisk,
+    protocol: config.listenerSecurityProtocolMap.get(name) ?? "PLAINTEXT",
   }));
-  const { grpcListeners, grpcSecurityProtocol, httpListeners, httpSecurityProtocol, nodeListeners, nodeSecurityProtocol } = config;
   return [
     ...kafka,
-    {
-      name: "grpc",
-      setting: "grpcSecurityProtocol",
-      addressSetting: "grpc.listeners",
-      protocol: grpcSecurityProtocol,
-      addresses: grpcListeners,
-      risk: clientListenerRisk,
-    },
-    {
-      name: "node",
-      setting: "nodeSecurityProtocol",
-      addressSetting: "node.listeners",
-      protocol: nodeSecurityProtocol,
-      addresses: nodeListeners,
-      risk: "take part in the cluster as if it were a node of it",
-    },
-    {
-      name: "http",
-      setting: "httpSecurityProtocol",
-      addressSetting: "http.listeners",
-      protocol: httpSecurityProtocol,
-      addresses: httpListeners,
-      risk: "read health and metrics",
-    },
+    { name: "grpc", setting: "grpcSecurityProtocol", protocol: config.grpcSecurityProtocol },
+    { name: "node", setting: "nodeSecurityProtocol", protocol: config.nodeSecurityProtocol },
+    { name: "http", setting: "httpSecurityProtocol", protocol: config.httpSecurityProtocol },
   ];
 }
 
@@ -143,21 +93,4 @@ function checkCertificates(
       setting,
       `${usesProtocol} and check certificates, which requires the certificate of their CA; set ${prefix}ssl.truststore.location`,
     );
-}
-
-function warnIfUnprotected(
-  { name, addressSetting, protocol, risk }: CheckedListener,
-  address: Address,
-  config: NodeConfig,
-  warn: (text: string) => void,
-): void {
-  const opens = `${addressSetting} opens ${formatAddress(address)} to the network`;
-  const alternatives = "keep it inside a network you trust, or bind 127.0.0.1";
-  if (protocol === "PLAINTEXT")
-    warn(
-      `${opens} WITHOUT ENCRYPTION OR AUTHENTICATION: whoever reaches it can ${risk}; secure it (docs/operations/security.md), ${alternatives}`,
-    );
-  // With SSL, only a certificate authenticates a client. The listener for nodes always requires one.
-  if (protocol === "SSL" && name !== "node" && configOfListener(config, name).sslClientAuth !== "required")
-    warn(`${opens} WITHOUT AUTHENTICATION: whoever reaches it can ${risk}; set ssl.client.auth=required, ${alternatives}`);
 }

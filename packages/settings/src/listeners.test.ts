@@ -61,9 +61,7 @@ test("a listener that other machines can reach causes a warning", () => {
 
 test("a listener that authenticates without encryption causes a warning of its own", () => {
   const warnings = load({ listeners: "SASL_PLAINTEXT://:9092" }).warnings.join();
-  expect(warnings).toContain(
-    "authenticates clients WITHOUT ENCRYPTION: passwords and tokens (PLAIN) and all records can be read in transit",
-  );
+  expect(warnings).toContain("WITHOUT ENCRYPTION: the requests, with their records, passwords and tokens, can be read in transit");
   expect(warnings).not.toContain("OR AUTHENTICATION");
   expect(load({ "sasl.enabled.mechanisms": "GSSAPI,PLAIN" }).warnings.join()).toContain("GSSAPI is not supported");
 });

@@ -9,7 +9,8 @@ export interface NamedListener extends Address {
   readonly name: string;
 }
 
-const DEFAULT_NAME = "PLAINTEXT";
+/** The name of a listener whose entry has none. */
+export const DEFAULT_NAME = "PLAINTEXT";
 
 /** A setting with a list of listeners as in Kafka: `NAME://host:port`, separated by commas. An entry without a name is called PLAINTEXT. */
 export function listeners(options: { use: "listen" | "advertise"; defaultText: string; doc: string }): Setting<readonly NamedListener[]> {

@@ -1,6 +1,7 @@
 import { ConfigError } from "./config-error.ts";
 import { checkCombinations } from "./cross-checks.ts";
 import { withDerivedDefaults } from "./derived-defaults.ts";
+import { withDerivedSecurity } from "./derived-security.ts";
 import { nodeSettings, type NodeConfig, type NodeKey } from "./node-settings.ts";
 import { InvalidValue, dottedName, type Setting } from "./setting.ts";
 import { configOfListener, type ListenerSettings, listenerOfVariable, listenerSetting } from "./per-listener.ts";
@@ -71,11 +72,12 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
     );
   }
   if (problems.length > 0) throw new ConfigError(problems);
-  const config = withDerivedDefaults({ ...(values as unknown as NodeConfig), ofListeners });
+  const given = withDerivedDefaults({ ...(values as unknown as NodeConfig), ofListeners });
+  const config = withDerivedSecurity(given, (key) => setBy.get(key)?.value);
   const whereOf = (key: NodeKey): string => setBy.get(key)?.where ?? "default";
   const format = (key: NodeKey): string => (nodeSettings[key] as Setting<unknown>).format(config[key]);
   checkCombinations(
-    config,
+    { given, config },
     (key, text) => problems.push({ name: dottedName(key), value: format(key), source: whereOf(key), text }),
     (text) => warnings.add(text),
   );

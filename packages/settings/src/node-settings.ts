@@ -26,6 +26,11 @@ export const nodeSettings = {
 export interface NodeConfig extends ValuesOf<typeof nodeSettings> {
   /** Settings that apply to one listener instead of the general ones, by its name in lower case. Read them with `configOfListener`. */
   readonly ofListeners: ReadonlyMap<string, ListenerSettings>;
+  /**
+   * Whether the HTTP API requires a login, and the listener for nodes rejects every peer, because another listener requires a login and
+   * nobody has set their own protocol.
+   */
+  readonly inheritsLogin: { readonly http: boolean; readonly node: boolean };
 }
 
 export type NodeKey = keyof typeof nodeSettings;

@@ -1,3 +1,4 @@
+import type { SecurityProtocol } from "./listeners.ts";
 import { saslSettings } from "./node/sasl.ts";
 import { tlsSettings } from "./node/tls.ts";
 import type { NodeConfig } from "./node-settings.ts";
@@ -52,6 +53,11 @@ export function listenerOfVariable(written: string, listeners: readonly { readon
 export function clientAuthOf(config: NodeConfig, name: string): NodeConfig["sslClientAuth"] {
   const own = config.ofListeners.get(name.toLowerCase())?.sslClientAuth;
   return own ?? (config.listenerSecurityProtocolMap.get(name) === "SASL_SSL" ? "none" : config.sslClientAuth);
+}
+
+/** Whether a listener rejects clients that have neither a password, nor a token, nor a certificate. */
+export function requiresLogin(config: NodeConfig, { name, protocol }: { name: string; protocol: SecurityProtocol }): boolean {
+  return protocol.startsWith("SASL_") || (protocol === "SSL" && clientAuthOf(config, name) === "required");
 }
 
 /** The node's configuration with the overrides of one listener applied.

@@ -54,6 +54,8 @@ export class SecuredNode implements AsyncDisposable {
         "ssl.principal.mapping.rules": "RULE:^CN=(.*)$/$1/",
         "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
         "sasl.oauthbearer.jwks.endpoint.url": pathToFileURL(join(directory, "keys.json")).href,
+        "sasl.oauthbearer.expected.issuer": "https://issuer.example",
+        "sasl.oauthbearer.expected.audience": "ottla",
         "sasl.initial.users": Object.values(users)
           .map((user) => `${user}=${password}`)
           .join(),
@@ -100,7 +102,10 @@ async function createCertificates(directory: string, ...more: readonly string[])
 /** @returns a token for the user, and the keys by which a node knows that it is genuine */
 async function issueToken(user: string): Promise<{ keySet: string; token: string }> {
   const { publicKey, privateKey } = await generateKeyPair("ES256");
-  const claims = new SignJWT({ sub: user, scope: "kafka" }).setProtectedHeader({ alg: "ES256", kid: "one" });
+  const claims = new SignJWT({ sub: user, iss: "https://issuer.example", aud: "ottla", scope: "kafka" }).setProtectedHeader({
+    alg: "ES256",
+    kid: "one",
+  });
   return {
     keySet: JSON.stringify({ keys: [{ ...(await exportJWK(publicKey)), kid: "one", alg: "ES256" }] }),
     token: await claims.setIssuedAt().setExpirationTime("1h").sign(privateKey),

@@ -27,7 +27,12 @@ interface Rig {
 async function rigOf(config: Partial<NodeConfig> = {}, logger = silentLogger): Promise<Rig> {
   const host = memoryHost();
   const { clock } = host;
-  const whole = testConfig({ saslOauthbearerJwksEndpointUrl: "https://issuer.example/keys", ...config });
+  const whole = testConfig({
+    saslOauthbearerJwksEndpointUrl: "https://issuer.example/keys",
+    saslOauthbearerExpectedIssuer: "https://issuer.example",
+    saslOauthbearerExpectedAudience: ["ottla"],
+    ...config,
+  });
   const read = async (_: string, signal: AbortSignal): Promise<string> => {
     rig.reads++;
     if (rig.hangs) await new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
@@ -58,7 +63,7 @@ function tokenOf(
   kid: string | null = "one",
 ): Promise<string> {
   const nowSeconds = Math.floor(clock.wallMs() / 1000);
-  return new SignJWT({ sub: "alice", exp: nowSeconds + 300, ...claims })
+  return new SignJWT({ sub: "alice", iss: "https://issuer.example", aud: "ottla", exp: nowSeconds + 300, ...claims })
     .setProtectedHeader({ alg: "ES256", ...(kid !== null && { kid }) })
     .sign(key);
 }
@@ -84,6 +89,7 @@ test("tokens are checked against the configured subject claim, issuer, audience 
     [{ email: undefined }, "sasl.oauthbearer.sub.claim.name"],
     [{ email: "*" }, "a special meaning in ACLs"],
     [{ iss: "https://other.example" }, "sasl.oauthbearer.expected.issuer"],
+    [{ iss: undefined }, 'no claim "iss"; sasl.oauthbearer.expected.issuer requires it'],
     [{ aud: "web" }, "sasl.oauthbearer.expected.audience"],
     [{ aud: undefined }, 'no claim "aud"; sasl.oauthbearer.expected.audience requires it'],
     [{ exp: undefined }, 'no claim "exp"; every token must have an expiry time'],

@@ -61,8 +61,8 @@ export class TokenVerifier {
         clockTolerance: this.#config.saslOauthbearerClockSkewSeconds,
         // oxlint-disable-next-line no-restricted-globals -- the time is that of the host's clock, and jose takes it as a Date
         currentDate: new Date(this.#clock.wallMs()),
-        ...(issuer === "" ? {} : { issuer }),
-        ...(audience.length === 0 ? {} : { audience: [...audience] }),
+        issuer,
+        audience: [...audience],
       });
     } catch (error) {
       if (error instanceof errors.JWTExpired) throw refusal(`its token has expired; ${advice["exp"]}`);

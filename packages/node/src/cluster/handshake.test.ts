@@ -25,6 +25,7 @@ async function nodeTwo() {
     clusterId: () => "cluster-a",
     clientAddresses: () => clients.bootstrap,
     onOtherCluster: (_, text) => void warnings.push(text),
+    onUnsecuredPeer() {},
     onFailed() {},
   });
   await nodes.open();

@@ -8,6 +8,7 @@ import {
   NetworkError,
   type Service,
   type Session,
+  sessionRejection,
 } from "@ottla/host";
 import { formatAddress, isLoopback, type pb, services } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
@@ -32,6 +33,8 @@ export interface NodeListenersOptions {
   /** Called when a node of another cluster mistakes this node for a member of that cluster.
    * @param text what is wrong, and what to correct */
   onOtherCluster(peer: string, text: string): void;
+  /** Called when a peer is rejected because nobody has chosen how nodes authenticate. */
+  onUnsecuredPeer(peer: string, text: string): void;
   /** Called with an unexpected error of one call. */
   onFailed(error: unknown): void;
 }
@@ -122,7 +125,12 @@ export class NodeListeners {
   }
 
   #accept(service: Service, session: Session): ReturnType<Service["accept"]> {
-    const { config } = this.#options;
+    const { config, onUnsecuredPeer } = this.#options;
+    if (config.inheritsLogin.node) {
+      const text = `Node ${config.nodeId} requires a login of its clients, so it admits no other nodes until you set node.security.protocol on it: to SSL (docs/operations/security.md), or to PLAINTEXT if only the nodes can reach node.listeners`;
+      onUnsecuredPeer(session.peer, text);
+      throw sessionRejection("CLUSTER_AUTHORIZATION_FAILED", text);
+    }
     if (config.nodeSecurityProtocol === "SSL")
       checkNodeCertificate(session.certificate, Number(session.attributes["ottla-node-id"]), service.name);
     // The peer is answered with the attributes of the handshake and those of the service.

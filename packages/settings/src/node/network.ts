@@ -19,7 +19,7 @@ export const networkSettings = {
   listeners: listeners({
     use: "listen",
     defaultText: "PLAINTEXT://127.0.0.1:9092; a free port when grpc.listeners is set to another port than 9093",
-    doc: "Where Kafka's clients connect: NAME://host:port, as in Kafka. For each broker, a client is given the address of the listener with the same name as the one it connected to. Loopback by default, because the default listener has neither encryption nor authentication; SSL://:9092 opens it to the network with TLS. Port 0 picks a free port.",
+    doc: "Where Kafka's clients connect: NAME://host:port, as in Kafka. For each broker, a client is given the address of the listener with the same name as the one it connected to. Loopback by default, because the default listener has neither encryption nor authentication; SSL://:9092 opens it to the network with TLS. The default listener, like any entry without a name, requires a login if another listener does. Port 0 picks a free port.",
   }),
   advertisedListeners: listeners({
     use: "advertise",
@@ -43,7 +43,7 @@ export const networkSettings = {
   }),
   grpcSecurityProtocol: oneOf(SECURITY_PROTOCOLS, {
     default: "PLAINTEXT",
-    doc: "The protocol of grpc.listeners, by Kafka's names: SSL is TLS, and the names with SASL require clients to authenticate. With PLAINTEXT or SASL_PLAINTEXT, a node that has ssl.keystore.location accepts connections with and without TLS, so that clients can migrate one by one.",
+    doc: "The protocol of grpc.listeners, by Kafka's names: SSL is TLS, and the names with SASL require clients to authenticate. With PLAINTEXT or SASL_PLAINTEXT, a node that has ssl.keystore.location accepts connections with and without TLS, so that clients can migrate one by one. If it is not set and another listener requires a login, gRPC gets the protocol and the certificate of that listener. On the network it also gets SSL if all Kafka listeners have it.",
   }),
   grpcAdvertisedListeners: addresses({
     default: [],
@@ -74,7 +74,7 @@ export const networkSettings = {
   }),
   httpSecurityProtocol: oneOf(SECURITY_PROTOCOLS, {
     default: "PLAINTEXT",
-    doc: "The protocol of http.listeners, as with grpc.security.protocol. /healthz and /readyz answer without authentication.",
+    doc: "The protocol of http.listeners, as with grpc.security.protocol. /healthz and /readyz answer without authentication. If it is not set and another listener requires a login, so do the HTTP API and the schema registry.",
   }),
   schemaRegistryListeners: addresses({
     default: [],
@@ -98,7 +98,7 @@ export const networkSettings = {
   }),
   nodeSecurityProtocol: oneOf(["PLAINTEXT", "SSL"], {
     default: "PLAINTEXT",
-    doc: "The protocol between the nodes of the cluster. SSL is mutual TLS: a peer is refused unless its certificate contains the node id that it claims (URI urn:ottla:node:ID). With PLAINTEXT, two nodes still use TLS if both have ssl.keystore.location and ssl.truststore.location. So a cluster migrates in two rolling restarts: first add the certificates, then set SSL.",
+    doc: "The protocol between the nodes of the cluster. SSL is mutual TLS: a peer is refused unless its certificate contains the node id that it claims (URI urn:ottla:node:ID). With PLAINTEXT, two nodes still use TLS if both have ssl.keystore.location and ssl.truststore.location. So a cluster migrates in two rolling restarts: first add the certificates, then set SSL. If another listener requires a login, it must be set before the node can have peers.",
   }),
   nodeAdvertisedListeners: addresses({
     default: [],

@@ -61,12 +61,12 @@ export const saslSettings = {
   saslOauthbearerExpectedIssuer: string({
     default: "",
     allowEmpty: true,
-    doc: "The issuer (iss) that tokens must have. If empty, any token signed with a known key is accepted.",
+    doc: "The issuer (iss) that tokens must have. Required with sasl.oauthbearer.jwks.endpoint.url.",
   }),
   saslOauthbearerExpectedAudience: list({
     default: [],
-    defaultText: "(any)",
-    doc: "Tokens must be issued for one of these audiences (aud).",
+    defaultText: "(none)",
+    doc: "Tokens must be issued for one of these audiences (aud). Required with sasl.oauthbearer.jwks.endpoint.url.",
   }),
   saslOauthbearerExpectedScope: list({
     default: [],

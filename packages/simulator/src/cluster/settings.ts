@@ -20,6 +20,8 @@ export const login = { user: "program", password: "simulated-password", saslMech
 export function saslSettings(sessionMs: number): Settings {
   return {
     "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT",
+    "grpc.security.protocol": "PLAINTEXT",
+    "node.security.protocol": "PLAINTEXT",
     "sasl.initial.users": `${login.user}=${login.password}`,
     "connections.max.reauth.ms": sessionMs,
   };

@@ -9,7 +9,7 @@ export type Environment = CommandContext["env"];
  */
 export const imageDefaults = {
   OTTLA_DATA_DIR: "/data",
-  OTTLA_LISTENERS: "PLAINTEXT://0.0.0.0:9092",
+  OTTLA_LISTENERS: "0.0.0.0:9092",
   OTTLA_GRPC_LISTENERS: "0.0.0.0:9093",
   OTTLA_HTTP_LISTENERS: "0.0.0.0:9094",
 } as const;

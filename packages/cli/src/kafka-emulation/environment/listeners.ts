@@ -1,5 +1,7 @@
+import { isLoopback } from "@ottla/protocol";
 import { UsageError } from "../../exit-codes.ts";
 import { controllerListenerNames, type KafkaVariables, protocolsOf } from "./kafka-variables.ts";
+import { securedInternalListener } from "./node-security.ts";
 
 interface Listener {
   readonly name: string;
@@ -39,7 +41,7 @@ export function configureListeners(kafka: KafkaVariables, nodePort: number | nul
   if (kafka.get("listener.security.protocol.map") === undefined && listeners.length > 0)
     // Kafka's default map, plus PLAINTEXT_HOST, which the image of Apache Kafka also accepts without an entry in the map.
     kafka.set("listener.security.protocol.map", [...standardNames.map((name) => `${name}:${name}`), "PLAINTEXT_HOST:PLAINTEXT"].join(","));
-  secureGrpc(kafka, listeners);
+  keepInternalNetworkOpen(kafka, listeners);
   return moveCollidingPorts(kafka, [...listeners.map(({ port }) => Number(port)), ...(nodePort === null ? [] : [nodePort])]);
 }
 
@@ -85,42 +87,16 @@ function format({ name, host, port }: Listener): string {
 }
 
 /**
- * Secures the gRPC listener if all of Kafka's listeners are secured, so that clients cannot use gRPC to get around their authentication.
+ * A file with a PLAINTEXT listener beside a secured one has chosen to trust the network of its containers. What Kafka does through that
+ * listener needs Ottla's own ports: the tools use gRPC, and the brokers the listener for nodes. So these ports get the same choice.
  */
-function secureGrpc(kafka: KafkaVariables, listeners: readonly Listener[]): void {
+function keepInternalNetworkOpen(kafka: KafkaVariables, listeners: readonly Listener[]): void {
   const protocols = protocolsOf(kafka);
-  // Listeners on loopback addresses are ignored, unless there are no others.
-  const reachable = listeners.filter(({ host }) => !/^(localhost|127\..*|\[?::1\]?)$/.test(host));
-  const names = (reachable.length > 0 ? reachable : listeners).map(({ name }) => name);
-  const usedProtocols = names.map((name) => protocols.get(name) ?? "PLAINTEXT");
-  if (usedProtocols.length === 0 || usedProtocols.includes("PLAINTEXT")) return;
-  // gRPC requires SASL if any listener does. It uses TLS if all listeners do, or if one of them has only TLS and no SASL.
-  // For example, SASL_SSL and SASL_PLAINTEXT give SASL_PLAINTEXT, but SSL and SASL_PLAINTEXT give SASL_SSL.
-  const encrypts =
-    usedProtocols.every((protocol) => protocol.endsWith("SSL")) || !usedProtocols.every((protocol) => protocol.startsWith("SASL"));
-  const requiresSasl = usedProtocols.some((protocol) => protocol.startsWith("SASL"));
-  kafka.setOttlaIfUnset(
-    "OTTLA_GRPC_SECURITY_PROTOCOL",
-    `${requiresSasl ? "SASL_" : ""}${encrypts ? "SSL" : requiresSasl ? "PLAINTEXT" : ""}`,
-  );
-  if (!encrypts) return;
-  const encrypted = names.filter((name) => protocols.get(name)?.endsWith("SSL")).map((name) => tlsSettingsOf(kafka, name));
-  // gRPC copies the TLS settings of a listener that does not require client certificates, or else those of the first encrypted one.
-  const leastStrict = encrypted.find((tls) => (tls.get("client.auth") ?? kafka.get("ssl.client.auth")) !== "required") ?? encrypted[0];
-  for (const [name, value] of leastStrict ?? [])
-    kafka.setOttlaIfUnset(`OTTLA_LISTENER_NAME_GRPC_SSL_${name.toUpperCase().replaceAll(".", "_")}`, value);
-}
-
-/** The TLS settings that one listener overrides, keyed by what follows `listener.name.NAME.ssl.` in their names. */
-function tlsSettingsOf(kafka: KafkaVariables, listener: string): ReadonlyMap<string, string> {
-  const normalized = (name: string): string => name.toLowerCase().replaceAll(/[._-]+/g, ".");
-  return new Map(
-    kafka.names.flatMap((name) => {
-      const [, owner, setting] = /^listener\.name\.(.+)\.ssl\.(client\.auth|(?:key|keystore|truststore)\..+)$/.exec(normalized(name)) ?? [];
-      const value = kafka.get(name);
-      return owner === normalized(listener) && setting !== undefined && value !== undefined ? [[setting, value] as const] : [];
-    }),
-  );
+  const isPlaintext = ({ name }: Listener): boolean => protocols.get(name) === "PLAINTEXT";
+  const isOpen = (each: Listener): boolean => isPlaintext(each) && !isLoopback(each.host.replace(/^\[|\]$/g, ""));
+  if (!listeners.some(isOpen) || listeners.every(isPlaintext)) return;
+  kafka.setOttlaIfUnset("OTTLA_GRPC_SECURITY_PROTOCOL", "PLAINTEXT");
+  if (securedInternalListener(kafka) === null) kafka.setOttlaIfUnset("OTTLA_NODE_SECURITY_PROTOCOL", "PLAINTEXT");
 }
 
 /** Moves the gRPC and HTTP listeners off ports that are taken.

@@ -344,12 +344,28 @@ test("where a listener has settings of its own for certificates, the one for gRP
   });
 });
 
-test("gRPC requires client certificates from the node's truststore only if every Kafka listener requires them", async () => {
+test("gRPC requires client certificates from the node's truststore if a Kafka listener requires them", async () => {
   const env = { ...certified, KAFKA_SSL_KEYSTORE_LOCATION: "/secrets/tea.pem", KAFKA_SSL_TRUSTSTORE_LOCATION: "/secrets/ca.pem" };
   const { config } = await nodeWith(env);
   expect([config.sslTruststoreLocation, clientAuthOf(config, "grpc")]).toEqual(["/secrets/ca.pem", "required"]);
   const beside = await nodeWith({ ...env, KAFKA_ADVERTISED_LISTENERS: "TEA_HOST://localhost:9092,OPEN://tea:19092" });
-  expect(clientAuthOf(beside.config, "grpc")).toBe("none");
+  expect(clientAuthOf(beside.config, "grpc")).toBe("required");
+});
+
+test("the image's own Kafka listener requires the login of gRPC", async () => {
+  const { config } = await nodeWith({ OTTLA_GRPC_SECURITY_PROTOCOL: "SASL_PLAINTEXT" });
+  expect(config.listeners.map(({ name }) => config.listenerSecurityProtocolMap.get(name))).toEqual(["SASL_PLAINTEXT"]);
+});
+
+test("a file with an open listener for its containers keeps gRPC and the nodes' port open to them", async () => {
+  const { config } = await nodeWith({
+    ...withPasswords,
+    KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: "0@tea:9093,1@milk:9093",
+    KAFKA_CFG_LISTENERS: "CLIENT://:9092,CONTROLLER://:9093,INSIDE://:29092",
+    KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP: "CONTROLLER:PLAINTEXT,CLIENT:SASL_PLAINTEXT,INSIDE:PLAINTEXT",
+    KAFKA_CFG_INTER_BROKER_LISTENER_NAME: "INSIDE",
+  });
+  expect(config).toMatchObject({ grpcSecurityProtocol: "PLAINTEXT", inheritsLogin: { http: true, node: false } });
 });
 
 test("the map of protocols may have spaces around its colons, as in Kafka", async () => {
