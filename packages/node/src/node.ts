@@ -9,6 +9,7 @@ import { FatalSignal } from "./fatal.ts";
 import type { Health } from "./http/http-listener.ts";
 import { type NodeInspector, NodeComponents } from "./components.ts";
 import { checkPrincipalRules } from "./tls/principal-rules.ts";
+import { restrictDataDirectory } from "./private-data.ts";
 
 /** Settings by their dotted names, as in a file: `{ "data.dir": "/var/lib/ottla", "grpc.listeners": "127.0.0.1:0" }`. */
 export type Settings = Readonly<Record<string, string | number | boolean>>;
@@ -109,6 +110,7 @@ export class Node implements AsyncDisposable {
     const processId = uuidFromBytes(host.random.uuid());
     let components: NodeComponents;
     try {
+      if (options.host === undefined) await restrictDataDirectory(host.disk, directory.path, logger);
       const isNewNode = directory.clusterId === null;
       checkPrincipalRules(loaded, isNewNode, logger);
       components = await NodeComponents.start({ host, loaded, logger, logLevel, fatal, directory, processId }, options.inspector ?? {});

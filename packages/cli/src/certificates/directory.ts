@@ -87,7 +87,8 @@ export class CertificateDirectory {
 
   async #createAuthority(): Promise<Authority> {
     const { authority, key } = await Authority.create();
-    await makeDirectories(this.path);
+    // Other users need the certificate of the CA. Each file with a key is private by itself.
+    await makeDirectories(this.path, 0o755);
     await writeFile(this.authorityKeyFile, key, { mode: 0o600, flag: "wx" });
     await writeFile(this.authorityFile, authority.certificate, { flag: "wx" });
     return authority;

@@ -50,7 +50,7 @@ export class ControlServer implements AsyncDisposable {
     const bootstrap = cluster.nodes.map(({ plan }) => plan.grpc);
     // Commands in other terminals read this file to find the socket and the gRPC addresses of the nodes.
     const controlFile: ControlFile = { pid: process.pid, socket: socketPath, bootstrap };
-    await writeFile(controlFilePath(dataDir), `${JSON.stringify(controlFile)}\n`);
+    await writeFile(controlFilePath(dataDir), `${JSON.stringify(controlFile)}\n`, { mode: 0o600 });
     return new ControlServer(server, socketPath, dataDir);
   }
 

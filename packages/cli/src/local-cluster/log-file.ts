@@ -11,14 +11,14 @@ export class LogFile {
   constructor(path: string) {
     this.#path = path;
     this.#bytes = existsSync(path) ? statSync(path).size : 0;
-    this.#stream = createWriteStream(path, { flags: "a" });
+    this.#stream = createWriteStream(path, { flags: "a", mode: 0o600 });
   }
 
   write(chunk: Uint8Array): void {
     if (this.#bytes > maxBytes) {
       this.#stream.end();
       renameSync(this.#path, `${this.#path}.1`);
-      this.#stream = createWriteStream(this.#path, { flags: "a" });
+      this.#stream = createWriteStream(this.#path, { flags: "a", mode: 0o600 });
       this.#bytes = 0;
     }
     this.#bytes += chunk.byteLength;

@@ -5,9 +5,9 @@ import { hasCode } from "./errors.ts";
 /**
  * Creates a directory and its missing parents. The option `recursive` of Node.js is not used, because it never returns where no directory
  * can be created, such as in /proc.
- * @param mode the mode of the new directories
+ * @param mode the mode of the new directories; by default only their owner has access
  */
-export async function makeDirectories(directory: string, mode = 0o777): Promise<void> {
+export async function makeDirectories(directory: string, mode = 0o700): Promise<void> {
   const make = (): Promise<void> => fs.promises.mkdir(directory, { mode });
   try {
     await make().catch(async (error: unknown) => {

@@ -27,7 +27,10 @@ const flags: Record<OpenMode, number> = {
   "create-new": O_RDWR | O_CREAT | O_EXCL,
 };
 
-/** The file system of this machine. On Windows it must be wrapped in a `WindowsDisk` to provide the guarantees of {@link Disk}. */
+/**
+ * The file system of this machine. Only the owner has access to the files and directories that it creates. On Windows it must be wrapped in
+ * a `WindowsDisk` to provide the guarantees of {@link Disk}.
+ */
 export class NodeDisk implements Disk {
   readonly #directorySyncs = new Limiter(MAX_DIRECTORY_SYNCS);
   /** Finds the unit in which a file system counts its blocks, which `statfs` does not always report. */
@@ -39,7 +42,7 @@ export class NodeDisk implements Disk {
     // With more partitions than open files, every write reopens its segment. The thread pool would take thirty times as long for that.
     const isQuick = mode === "write" && !background && this.#latencies.read.isFast;
     return withDiskError("open", file, async () => {
-      const fd = isQuick ? timed(this.#latencies.read, 0, () => fs.openSync(file, flags[mode])) : await open(file, flags[mode], 0o644);
+      const fd = isQuick ? timed(this.#latencies.read, 0, () => fs.openSync(file, flags[mode])) : await open(file, flags[mode], 0o600);
       return new NodeFile(file, fd, this.#latencies, { background, closesQuickly: isQuick });
     });
   }
@@ -113,7 +116,7 @@ async function withDiskError<T>(operation: string, file: string, run: () => Prom
 /** Creates a directory with mode 0700, or restricts an existing directory to that mode.
  * @throws DiskError EACCES if another user owns the directory, or the symbolic link to it */
 async function makePrivate(directory: string): Promise<void> {
-  await makeDirectories(directory, 0o700);
+  await makeDirectories(directory);
   const uid = process.getuid?.();
   if (uid === undefined) return; // on Windows a directory inherits the access rights of its parent
   const [found, link] = [await fs.promises.stat(directory), await fs.promises.lstat(directory)];

@@ -16,15 +16,13 @@ import {
 import { assertObjectKey, isObjectKey } from "../../object-key.ts";
 import { hasCode } from "../disk/errors.ts";
 import { makeDirectories } from "../disk/make-directories.ts";
+import { restrictToOwner } from "../owner-only.ts";
 
 const DEADLINE_MS = 120_000;
 /** The folder of the files that are being written. Its name is not a key. */
 const UPLOADS = ".uploads";
 /** After this time, an unfinished upload counts as abandoned. */
 const ABANDONED_MS = 3_600_000;
-/** The group has access as far as the umask allows, because the nodes that share a directory may run as different users. */
-const FILE_MODE = 0o660;
-const FOLDER_MODE = 0o770;
 /** How many files are measured or removed under one deadline. */
 const BATCH_FILES = 200;
 const RENAME_TRIES = 5;
@@ -41,6 +39,11 @@ export class DirectoryStore implements ObjectStore {
   readonly #root: string;
   readonly #disk: Disk;
   readonly #clock: Clock;
+  /** Only the owner has access, unless the umask is 007: that is how nodes of different users share a directory through their group. */
+  readonly #isForGroup = (process.umask() & 0o077) === 0o007;
+  readonly #folderMode = this.#isForGroup ? 0o770 : 0o700;
+  /** The folders directly below the root that have been made private. */
+  readonly #restricted = new Set<string>();
   /** Null until the first upload has created the directory. */
   #sweptAtMs: number | null = null;
 
@@ -55,9 +58,10 @@ export class DirectoryStore implements ObjectStore {
     const file = this.#pathOf(key);
     await this.#request(`write ${key}`, signal, async () => {
       await this.#prepareUploads();
+      await this.#restrictTopFolder(key);
       const temporary = path.join(this.#root, UPLOADS, randomUUID());
       try {
-        await writeDurably(temporary, parts);
+        await writeDurably(temporary, parts, this.#folderMode & 0o666);
         await this.#moveIntoPlace(temporary, file);
       } catch (error) {
         await fs.unlink(temporary).catch(() => {}); // a later sweep tries again
@@ -138,7 +142,7 @@ export class DirectoryStore implements ObjectStore {
   async #prepareUploads(): Promise<void> {
     const uploads = path.join(this.#root, UPLOADS);
     if (this.#sweptAtMs === null) {
-      await makeDirectories(uploads, FOLDER_MODE);
+      await makeDirectories(uploads, this.#folderMode);
       await this.#disk.syncDirectory(path.dirname(this.#root)).catch(() => {}); // a parent that existed before may be unreadable
     } else if (this.#clock.monotonicMs() - this.#sweptAtMs < ABANDONED_MS) return;
     this.#sweptAtMs = this.#clock.monotonicMs();
@@ -149,10 +153,20 @@ export class DirectoryStore implements ObjectStore {
     }
   }
 
+  /** An earlier release gave the group access to the store. */
+  async #restrictTopFolder(key: string): Promise<void> {
+    const folder = this.#foldersOf(key).at(-1);
+    if (this.#isForGroup || folder === undefined || this.#restricted.has(folder)) return;
+    // Ottla never created a root that is open to everybody. Such a root, a mount point for example, may hold other people's files.
+    if (((await fs.stat(this.#root)).mode & 0o007) === 0) await restrictToOwner(this.#root);
+    await restrictToOwner(folder);
+    this.#restricted.add(folder);
+  }
+
   async #moveIntoPlace(temporary: string, file: string): Promise<void> {
     for (let tries = 1; ; tries++) {
       try {
-        await makeDirectories(path.dirname(file), FOLDER_MODE);
+        await makeDirectories(path.dirname(file), this.#folderMode);
         return await this.#disk.rename(temporary, file);
       } catch (error) {
         // A deletion may remove the folder while it is still empty.
@@ -197,8 +211,8 @@ export class DirectoryStore implements ObjectStore {
   }
 }
 
-async function writeDurably(file: string, parts: readonly Uint8Array[]): Promise<void> {
-  const handle = await fs.open(file, "wx", FILE_MODE);
+async function writeDurably(file: string, parts: readonly Uint8Array[], mode: number): Promise<void> {
+  const handle = await fs.open(file, "wx", mode);
   try {
     const { bytesWritten } = parts.length === 0 ? { bytesWritten: 0 } : await handle.writev(parts);
     // A short write has no error. Writing the rest finishes it, or tells the reason.
