@@ -6,7 +6,7 @@ import { type LoadedConfig, loadNodeConfig } from "@ottla/settings";
 import type { Job } from "kubernetes-types/batch/v1.js";
 import type { NetworkPolicy } from "kubernetes-types/networking/v1.js";
 import { beforeAll, describe, expect, test } from "vitest";
-import { type KubernetesObject, render, renderDocumented, serviceOf, statefulSetOf, whyNotRendered } from "./manifests.ts";
+import { type KubernetesObject, render, renderDocumented, renderText, serviceOf, statefulSetOf, whyNotRendered } from "./manifests.ts";
 import { type Pod, podOf, podOfJob } from "./pod.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
@@ -135,6 +135,13 @@ describe.skipIf(why !== null)(`the manifests for Kubernetes${why === null ? "" :
       const ports = statefulSetOf(objects).spec?.template.spec?.containers[0]?.ports ?? [];
       expect(ports.filter(({ containerPort }) => !open.includes(containerPort)).map(({ name }) => name)).toEqual(["node"]);
     }
+  });
+
+  test("the component outside can be applied only to a secured cluster", () => {
+    const outsideOf = (cluster: string) => () =>
+      renderText(`resources: [ottla/deploy/kubernetes/${cluster}]\ncomponents: [ottla/deploy/kubernetes/outside]`);
+    expect(outsideOf("base")).toThrow("outside-needs-secure");
+    for (const cluster of ["secure", "cert-manager"]) expect(outsideOf(cluster)).not.toThrow();
   });
 
   test("every port and volume that is named exists", () => {

@@ -35,13 +35,16 @@ export function render(directory: string): KubernetesObject[] {
 /** What the kustomizations in the manual give. */
 export function renderDocumented(): KubernetesObject[][] {
   const page = ["kubernetes.md", "restore-containers.md"].map((name) => readFileSync(join(root, "docs/operations", name), "utf8")).join("");
+  return [...page.matchAll(/^```yaml\n(# kustomization\.yaml\n.*?)^```/gms)].map(([, text = ""]) => renderText(text));
+}
+
+/** What a kustomization gives that has the repository in its folder `ottla`. */
+export function renderText(kustomization: string): KubernetesObject[] {
   const directory = mkdtempSync(join(tmpdir(), "ottla-kustomization-"));
   try {
     symlinkSync(root, join(directory, "ottla"));
-    return [...page.matchAll(/^```yaml\n(# kustomization\.yaml\n.*?)^```/gms)].map(([, text = ""]) => {
-      writeFileSync(join(directory, "kustomization.yaml"), text);
-      return render(directory);
-    });
+    writeFileSync(join(directory, "kustomization.yaml"), kustomization);
+    return render(directory);
   } finally {
     rmSync(directory, { recursive: true });
   }

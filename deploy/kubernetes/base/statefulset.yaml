@@ -77,7 +77,7 @@ spec:
             - name: OTTLA_LISTENERS
               value: INTERNAL://0.0.0.0:9092
             - name: OTTLA_LISTENER_SECURITY_PROTOCOL_MAP
-              value: INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT
+              value: INTERNAL:PLAINTEXT
             # With the namespace, because clients may be in another one.
             - name: OTTLA_ADVERTISED_LISTENERS
               value: INTERNAL://$(POD_NAME).ottla.$(POD_NAMESPACE).svc:9092

@@ -5,6 +5,14 @@ kind: Component
 resources:
   - services.yaml
 patches:
+  # The load balancers would open a cluster without logins to the internet. So this fails unless your resources are `secure` or `cert-manager`.
+  - target:
+      kind: StatefulSet
+      name: ottla
+    patch: |
+      - op: test
+        path: /metadata/annotations/outside-needs-secure
+        value: satisfied
   - path: statefulset.yaml
   # Changes something only in the cluster with cert-manager.
   - target:

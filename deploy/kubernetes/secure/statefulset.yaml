@@ -2,6 +2,9 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: ottla
+  annotations:
+    # The component `outside` cannot be applied without this.
+    outside-needs-secure: satisfied
 spec:
   template:
     spec:
