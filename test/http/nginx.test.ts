@@ -87,6 +87,15 @@ describe.skipIf(nginx === undefined)("behind nginx, if it is installed", () => {
     await expect(text(response)).rejects.toMatchObject({ code: "ECONNRESET" });
   });
 
+  test.skipIf(process.platform !== "linux")("a plain proxy_pass over HTTP/1.1 does not count as a local program", async () => {
+    // What nginx sends by default from 1.29.7 on.
+    const { url, startNode } = await proxy(`proxy_http_version 1.1; proxy_set_header Connection ""; ${BARE}`, "local");
+    await using node = await startNode();
+    const response = await request(url, "/api/");
+    expect([response.statusCode, await text(response)]).toEqual([403, expect.stringContaining("nginx")]);
+    expect([await statusOf(url, "/readyz"), await statusOf(`http://${node.http}`, "/api/")]).toEqual([200, 200]);
+  });
+
   test("with api.conf, an EventSource outlasts a restart", async () => {
     const { url, startNode } = await proxy(include("api.conf"));
     await using first = await startNode();

@@ -81,7 +81,7 @@ test("connections are closed, on every listener, once their certificates are rev
   const observed = {
     hostNames: [],
     origins: [],
-    api: { refusal: () => null, handle: () => Promise.resolve() },
+    api: { refusal: () => Promise.resolve(null), handle: () => Promise.resolve() },
     refusal: async () => null,
     health: () => ({ live: true, serving: true, ready: true, reasons: [] }),
     samples: () => [],

@@ -7,6 +7,7 @@ import { httpApiScope, memoryBudget } from "@ottla/settings";
 import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient } from "./http-listener.ts";
 import { type RequestSender, HttpUsers } from "./http-users.ts";
+import { LocalProxies } from "./local-proxies.ts";
 import type { NodeRegistry } from "./node-registry.ts";
 
 export const REGISTRY_PATH = "/registry";
@@ -28,6 +29,7 @@ const FORWARDED = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwar
 export class HttpApi {
   readonly #environment: NodeEnvironment;
   readonly #users: HttpUsers;
+  readonly #proxies: LocalProxies;
   readonly #failed: (error: unknown) => void;
   /** Loaded with the first request: most nodes never get one. */
   #gateway: Promise<Gateway> | null = null;
@@ -37,6 +39,7 @@ export class HttpApi {
   constructor(environment: NodeEnvironment, broker: () => Broker | null, registry: NodeRegistry, failed: (error: unknown) => void) {
     this.#environment = environment;
     this.#users = new HttpUsers(environment, broker, registry);
+    this.#proxies = new LocalProxies(environment.host.clock);
     this.#failed = failed;
   }
 
@@ -49,7 +52,7 @@ export class HttpApi {
   }
 
   /** Returns why `http.api.enable` forbids a request, as text for its sender; null if it is allowed. */
-  refusal({ headers, httpVersion }: IncomingMessage, client: HttpClient): string | null {
+  async refusal({ headers, httpVersion, socket }: IncomingMessage, client: HttpClient): Promise<string | null> {
     const { loaded } = this.#environment;
     // The scope says who may use the API: everybody ("true"), nobody ("false"), or this machine only ("local").
     const scope = httpApiScope(loaded);
@@ -60,12 +63,14 @@ export class HttpApi {
     if (scope === "false")
       return `The HTTP API is off by default when http.listeners is set; ${fix}, or http.api.enable=local for programs on this machine`;
     // From here on the scope is "local". A proxy on this machine would make remote requests look local, so requests that show signs of one
-    // are rejected. This only catches mistakes: a proxy need not leave any sign.
+    // are rejected.
     const proxy = FORWARDED.find((name) => headers[name] !== undefined);
     if (proxy !== undefined) return `The HTTP API does not accept requests that a proxy has forwarded (header ${proxy}); ${fix}`;
     // By default nginx adds none of these headers. Before 1.29.7 it forwards requests as HTTP/1.0.
     if (httpVersion === "1.0") return `The HTTP API does not accept HTTP/1.0 requests, which proxies such as nginx send; ${fix}`;
-    return isLoopback(client.host) ? null : `The HTTP API accepts requests only from this machine; ${fix}`;
+    if (!isLoopback(client.host)) return `The HTTP API accepts requests only from this machine; ${fix}`;
+    const program = await this.#proxies.nameAt(socket);
+    return program === null ? null : `The HTTP API does not accept requests from the proxy ${program}, or from its user; ${fix}`;
   }
 
   async handle(request: IncomingMessage, response: ServerResponse, url: URL, client: HttpClient): Promise<void> {

@@ -11,7 +11,7 @@ const observed: HttpListenerContext = {
   health: () => ({ live: true, serving: true, ready: true, reasons: [] }),
   samples: () => [],
   onError: () => {},
-  api: { refusal: () => "off", handle: () => Promise.resolve() },
+  api: { refusal: () => Promise.resolve("off"), handle: () => Promise.resolve() },
 };
 
 /** Sends a request line as it is, which fetch would correct before, and returns the status of the answer. */

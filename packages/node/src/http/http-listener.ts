@@ -202,7 +202,7 @@ async function answerApi(
   { api }: HttpListenerContext,
   client: HttpClient,
 ): Promise<void> {
-  const refusal = api.refusal(request, client);
+  const refusal = await api.refusal(request, client);
   if (refusal === null) return api.handle(request, response, url, client);
   request.resume();
   reply(response, 403, `${refusal}\n`);

@@ -62,7 +62,7 @@ export const networkSettings = {
   }),
   httpApiEnable: oneOf(["auto", "local", "true", "false"], {
     default: "auto",
-    doc: "Which clients may use the HTTP API under /api. local: only programs on this machine. A proxy on this machine is one of them, and opens the API to its own clients unless it adds a header such as X-Forwarded-For. true: everybody who can reach http.listeners, with the same ACLs, quotas and authentication as on the other listeners. auto: like local, but like false if http.listeners is set, because that port may have been opened only for metrics. If grpc.listeners requires authentication, so does the API.",
+    doc: "Which clients may use the HTTP API under /api. local: only programs on this machine. Requests that a proxy has forwarded are rejected. true: everybody who can reach http.listeners, with the same ACLs, quotas and authentication as on the other listeners. auto: like local, but like false if http.listeners is set, because that port may have been opened only for metrics. If grpc.listeners requires authentication, so does the API.",
   }),
   httpApiReadOnly: bool({
     default: false,

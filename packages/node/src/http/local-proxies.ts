@@ -1,0 +1,89 @@
+// A plain proxy_pass of nginx 1.29.7 or later forwards a request exactly as curl would send it. Only the process at the other end of the
+// connection tells them apart, and Linux shows that in /proc.
+import { readdirSync, readFileSync } from "node:fs";
+import { readdir, readFile, readlink } from "node:fs/promises";
+import type { Socket } from "node:net";
+import type { Clock } from "@ottla/host";
+
+/** The proxies that add no forwarding header by default. */
+const PROXY_NAME = /^(nginx|openresty|haproxy)/;
+/** How long the name of a process is remembered. It changes when the process executes another program, or its id is reused. */
+const NAMES_MAX_AGE_MS = 10_000;
+
+/** Finds out whether a proxy on this machine has opened a connection. */
+export class LocalProxies {
+  readonly #clock: Clock;
+  readonly #bySocket = new WeakMap<Socket, Promise<string | null>>();
+  /** The names of the machine's processes, by process id. */
+  readonly #names = new Map<string, string>();
+  #namesSinceMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The name of the proxy at the other end of a loopback connection; null for another program, and if the system does not tell. */
+  nameAt(socket: Socket): Promise<string | null> {
+    let name = this.#bySocket.get(socket);
+    if (name === undefined) this.#bySocket.set(socket, (name = this.#find(socket)));
+    return name;
+  }
+
+  async #find({ remotePort = 0, localPort = 0 }: Socket): Promise<string | null> {
+    const proxies = process.platform === "linux" ? this.#runningProxies() : [];
+    const peer = proxies.length === 0 ? undefined : await findSocket(remotePort, localPort);
+    if (peer === undefined) return null;
+    for (const [pid, name] of proxies) if (await hasSocket(pid, peer)) return name;
+    return null;
+  }
+
+  /** Reads synchronously, because these files are in memory and the thread pool belongs to the logs. */
+  #runningProxies(): [pid: string, name: string][] {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#namesSinceMs > NAMES_MAX_AGE_MS) {
+      this.#names.clear();
+      this.#namesSinceMs = nowMs;
+    }
+    for (const pid of unlessUnreadable(() => readdirSync("/proc")) ?? [])
+      if (/^\d+$/.test(pid) && !this.#names.has(pid))
+        this.#names.set(pid, unlessUnreadable(() => readFileSync(`/proc/${pid}/comm`, "utf8").trim()) ?? "");
+    return [...this.#names].filter(([, name]) => PROXY_NAME.test(name));
+  }
+}
+
+interface PeerSocket {
+  readonly uid: string;
+  readonly inode: string;
+}
+
+/** The socket of this machine that is connected from one port to another. */
+async function findSocket(fromPort: number, toPort: number): Promise<PeerSocket | undefined> {
+  const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
+  // The columns are: slot, local address, remote address, four more, uid, timeout, inode. A socket that no process holds has the inode 0.
+  const row = new RegExp(`^ *\\d+: \\w+:${hex(fromPort)} \\w+:${hex(toPort)}(?: +\\S+){4} +(\\d+) +\\S+ +([1-9]\\d*)`, "m");
+  for (const table of ["/proc/net/tcp", "/proc/net/tcp6"]) {
+    const [, uid, inode] = row.exec(await readFile(table, "utf8").catch(() => "")) ?? [];
+    if (uid !== undefined && inode !== undefined) return { uid, inode };
+  }
+  return undefined;
+}
+
+/** The sockets of another user's process cannot be listed. Then every socket of that user counts as the proxy's. */
+async function hasSocket(pid: string, { uid, inode }: PeerSocket): Promise<boolean> {
+  const read = (file: string): Promise<string> => readFile(`/proc/${pid}/${file}`, "utf8").catch(() => "");
+  if (/^Uid:\s+\d+\s+(\d+)/m.exec(await read("status"))?.[1] !== uid) return false;
+  const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => null);
+  // The master process of nginx runs as root and forwards nothing, so it says nothing about root's own requests.
+  if (descriptors === null) return !(await read("cmdline")).includes("master process");
+  for (const each of descriptors) if ((await readlink(`/proc/${pid}/fd/${each}`).catch(() => "")) === `socket:[${inode}]`) return true;
+  return false;
+}
+
+/** A process may end at any time, and /proc may be hidden. */
+function unlessUnreadable<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch {
+    return null;
+  }
+}
