@@ -19,7 +19,9 @@ export function parseKeyValues(option: string, texts: readonly string[]): Map<st
   const entries = new Map<string, string>();
   for (const text of texts) {
     const equals = text.indexOf("=");
-    if (equals < 1) throw new UsageError(`${option} is "${text}"; expected name=value, such as retention.ms=3600000`);
+    // Whatever follows the name may be a secret.
+    if (equals < 1)
+      throw new UsageError(`${option} is "${text.replace(/[^\w.-].*/s, "…")}"; expected name=value, such as retention.ms=3600000`);
     entries.set(text.slice(0, equals), text.slice(equals + 1));
   }
   return entries;

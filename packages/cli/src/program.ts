@@ -93,6 +93,8 @@ export function createProgram(context: CommandContext): Command {
       // A closed pipe, as with `| head`, is not an error.
       writeOut: (text) => void context.terminal.write(text).catch(() => {}),
       writeErr: (text) => context.terminal.error(text),
+      // An unknown option may be a guess such as --password=SECRET.
+      outputError: (text, write) => write(text.replace(/^(error: unknown option '[^=\n]*)=.*'/s, "$1'")),
     })
     .addHelpText(
       "after",

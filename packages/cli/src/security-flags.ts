@@ -1,6 +1,7 @@
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { type Command, Option } from "commander";
+import { withoutCredentials } from "@ottla/protocol";
 import { readCredentialFile } from "./credential-files.ts";
 import { UsageError } from "./exit-codes.ts";
 import type { CommandContext } from "./invocation.ts";
@@ -159,7 +160,9 @@ export function fileReaderOf(flag: string, path: string | undefined, variable: s
     try {
       return decodeValue(readCredentialFile(file)).replace(/[\r\n]+$/, "");
     } catch (error) {
-      throw new UsageError(`Cannot read the file of ${path === undefined ? variable : flag}: ${messageOf(error)}`);
+      // Somebody may have written the secret in place of its file.
+      const why = /password|token|key/.test(flag) ? messageOf(error).replace(/, \w+ '.*/s, "") : withoutCredentials(messageOf(error));
+      throw new UsageError(`Cannot read the file of ${path === undefined ? variable : flag}: ${why}`);
     }
   };
 }

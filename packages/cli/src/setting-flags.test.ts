@@ -16,7 +16,7 @@ test("a negative value after a space is a value, not a flag", () => {
 
 test("a word that is not a flag, and a flag that is given twice, are refused by name", () => {
   expect(() => parseSettingFlags(["data"])).toThrow('"data" is not a setting');
-  expect(() => parseSettingFlags(["--node-id", "1", "--node.id", "2"])).toThrow('--node.id is given twice, with "1" and "2"');
+  expect(() => parseSettingFlags(["--node-id", "1", "--node.id", "2"])).toThrow("--node.id is given twice");
 });
 
 test("a flag without a value is rejected if its setting is not a boolean, also when another flag follows", () => {

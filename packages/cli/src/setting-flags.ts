@@ -1,3 +1,4 @@
+import { withoutCredentials } from "@ottla/protocol";
 import { nodeSettingRows } from "@ottla/settings";
 import { UsageError } from "./exit-codes.ts";
 
@@ -10,8 +11,12 @@ export function parseSettingFlags(args: readonly string[]): Record<string, strin
   const flags = new Map<string, string>();
   for (let at = 0; at < args.length; at += 1) {
     const arg = args[at] ?? "";
-    if (!arg.startsWith("--") || arg.length === 2)
-      throw new UsageError(`"${arg}" is not a setting; settings are flags, such as --data-dir ./data`);
+    if (!arg.startsWith("--") || arg.length === 2) {
+      // A word after a value may be the rest of a password that has a space in it.
+      const previous = [...flags.keys()].at(-1);
+      const what = previous === undefined ? `"${withoutCredentials(arg)}"` : `The word after the value of --${previous}`;
+      throw new UsageError(`${what} is not a setting; settings are flags, such as --data-dir ./data`);
+    }
     const equals = arg.indexOf("=");
     const name = (equals < 0 ? arg : arg.slice(0, equals)).slice(2).replaceAll("-", ".");
     let value = equals < 0 ? undefined : arg.slice(equals + 1);
@@ -21,8 +26,7 @@ export function parseSettingFlags(args: readonly string[]): Record<string, strin
       at += 1;
     }
     if (value === undefined) throwUnlessBoolean(arg, name);
-    if (flags.has(name))
-      throw new UsageError(`--${name} is given twice, with "${flags.get(name)}" and "${value ?? "true"}"; pass it only once`);
+    if (flags.has(name)) throw new UsageError(`--${name} is given twice; pass it only once`);
     flags.set(name, value ?? "true");
   }
   return Object.fromEntries(flags);

@@ -1,3 +1,6 @@
+import { withoutCredentials } from "@ottla/protocol";
+import { HIDDEN } from "./secret.ts";
+
 export interface ConfigProblem {
   /** The name of the setting, such as `log.segment.bytes`. */
   readonly name: string;
@@ -13,7 +16,8 @@ export class ConfigError extends Error {
   override readonly name = "ConfigError";
   readonly problems: readonly ConfigProblem[];
 
-  constructor(problems: readonly ConfigProblem[]) {
+  constructor(found: readonly ConfigProblem[]) {
+    const problems = found.map(hideCredentials);
     const lines = problems.map(({ name, value, source, text }) => `${name}=${value} (${source}) ${text}`);
     super(
       problems.length === 1
@@ -22,4 +26,14 @@ export class ConfigError extends Error {
     );
     this.problems = problems;
   }
+}
+
+/** Any setting may get a value with credentials by mistake, and the text of the problem may quote parts of that value. */
+function hideCredentials(problem: ConfigProblem): ConfigProblem {
+  const value = withoutCredentials(problem.value);
+  if (value === problem.value) return problem;
+  const words = /[\p{L}\d]+/gu;
+  const shown = new Set(value.match(words));
+  const hidden = new Set(problem.value.match(words)?.filter((word) => !shown.has(word)));
+  return { ...problem, value, text: problem.text.replace(words, (word) => (hidden.has(word) ? HIDDEN : word)) };
 }

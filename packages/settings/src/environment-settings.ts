@@ -1,4 +1,3 @@
-import { editDistance, nearestName } from "@ottla/protocol";
 import { ValueNotFound, valueOfFile } from "./external-values.ts";
 import { ignoredKafkaSetting } from "./kafka-names.ts";
 import {
@@ -6,9 +5,9 @@ import {
   type CollectedSettings,
   describeUnknown,
   type Entry,
+  isNearlySetting,
   isSetting,
   trackSecretFiles,
-  settingNames,
   shownValue,
 } from "./setting-entries.ts";
 import type { ConfigSources } from "./sources.ts";
@@ -51,9 +50,7 @@ export function addEnvironment(
  * KAFKA_HEAP_OPTS, so only names very similar to a setting are reported.
  */
 function warnOfMisspelling({ name, where }: Entry, prefix: "KAFKA_" | "KAFKA_CFG_", { warnings }: CollectedSettings): void {
-  const nearest = nearestName(name, settingNames);
-  const isSimilar = nearest !== null && editDistance(name, nearest) <= 2;
-  if (prefix === "KAFKA_CFG_" || isSimilar) warnings.add(`${where} is ignored: ${name} ${describeUnknown(name)}`);
+  if (prefix === "KAFKA_CFG_" || isNearlySetting(name)) warnings.add(`${where} is ignored: ${name} ${describeUnknown(name)}`);
 }
 
 const serviceHostOrPort = /^(?:.+_)?SERVICE_(?:HOST|PORT(?:_.+)?)$/;

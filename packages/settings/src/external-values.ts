@@ -34,6 +34,7 @@ export function valueOfFile(path: string, readFile: ReadFile | undefined): strin
   try {
     return readFile(path).replace(/[\r\n]+$/, "");
   } catch (error) {
+    if (error instanceof ValueNotFound) throw error;
     throw new ValueNotFound(`names the file ${path}, which cannot be read: ${messageOf(error)}`);
   }
 }

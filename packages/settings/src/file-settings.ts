@@ -1,7 +1,8 @@
 import { resolveReferences, ValueNotFound } from "./external-values.ts";
+import { ignoredKafkaSetting } from "./kafka-names.ts";
 import { parseProperties, type Property, unescape } from "./properties.ts";
 import { HIDDEN } from "./secret.ts";
-import { addEntry, type CollectedSettings, isSecret, isSetting, trackSecretFiles, shownValue } from "./setting-entries.ts";
+import { addEntry, type CollectedSettings, isNearlySetting, isSecret, isSetting, trackSecretFiles, shownValue } from "./setting-entries.ts";
 import type { ConfigSources } from "./sources.ts";
 
 /** Adds the settings of a `.properties` file. */
@@ -9,11 +10,15 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
   const lines = new Map<string, number>();
   for (const property of parseProperties(file.text)) {
     const { name, line } = property;
+    const where = `${file.path} line ${line}`;
+    if (!looksLikeSetting(property)) {
+      collected.problems.push({ name: HIDDEN, value: HIDDEN, source: where, text: MALFORMED_LINE });
+      continue;
+    }
     // A value may be a reference, `${file:…}` or `${env:…}`. Each file that holds a secret is noted in `collected.secretFiles`: either the
     // file that the reference names, or this file if the secret is written in it.
     const { value, problem } = readValue(property, (text) => resolveReferences(text, env, trackSecretFiles(name, readFile, collected)));
     if (isSecret(name) && !/\$\{(file|env):/.test(property.rawValue)) collected.secretFiles.add(file.path);
-    const where = `${file.path} line ${line}`;
     const earlierLine = lines.get(name);
     if (earlierLine !== undefined)
       collected.warnings.add(`${name} is set twice in ${file.path}, on lines ${earlierLine} and ${line}: line ${line} applies`);
@@ -23,14 +28,23 @@ export function addFile(file: { path: string; text: string }, { env = {}, readFi
   }
 }
 
+const MALFORMED_LINE =
+  "is not a setting, and is not shown because it may be part of a secret; write name=value, and end a line with \\ if its value continues on the next";
+
+/** A line that has lost the backslash before it, or its `=`, has a part of a password or key where its name should be. */
+function looksLikeSetting({ name, value }: Property): boolean {
+  if (isSetting(name) || ignoredKafkaSetting(name) !== null) return true;
+  return (value !== "" && /^[a-z]+([._-][a-z]+)+$/.test(name)) || isNearlySetting(name);
+}
+
 /** Reads the value of a property. Values of unknown settings and of ignored Kafka settings are not checked. */
 function readValue({ name, value, rawValue, problem }: Property, resolve: (text: string) => string): { value: string; problem?: string } {
-  if (problem !== undefined) return { value, problem };
+  // The description of a problem quotes part of the value, so a secret gets a generic description.
+  const shown = (text: string): string => (shownValue({ name, value }) === HIDDEN ? HIDDEN_PROBLEM : text);
+  if (problem !== undefined) return { value, problem: shown(problem) };
   if (!isSetting(name)) return { value };
   const read = readWrittenValue(rawValue);
-  // The description of the problem quotes part of the value, so a secret gets a generic description.
-  if ("problem" in read)
-    return { value: rawValue, problem: shownValue({ name, value: read.problem }) === HIDDEN ? HIDDEN_PROBLEM : read.problem };
+  if ("problem" in read) return { value: rawValue, problem: shown(read.problem) };
   try {
     return { value: resolve(unescape(read.text)) };
   } catch (error) {

@@ -66,17 +66,17 @@ test("OTTLA_ wins over KAFKA_CFG_ and that over KAFKA_, with a warning if the va
 
 test("an unknown name in a file, a flag or an OTTLA_ variable is an error with its place and the most similar name", () => {
   expect(refusal(file("# ours\n\nlog.segmant.bytes = 5"))).toBe(
-    "Configuration error: log.segmant.bytes=5 (server.properties line 3) is not a setting; did you mean log.segment.bytes?",
+    "Configuration error: log.segmant.bytes=[hidden] (server.properties line 3) is not a setting; did you mean log.segment.bytes?",
   );
   expect(refusal(flags("segment.ms=5"))).toContain("is not a setting; did you mean log.roll.ms?");
   expect(refusal(flags("num-partition=5"))).toContain("(flag --num-partition) is not a setting; did you mean num.partitions?");
   expect(refusal({ env: { OTTLA_DATADIR: "/x" } })).toBe(
-    "Configuration error: datadir=/x (environment variable OTTLA_DATADIR) is not a setting; did you mean data.dir?",
+    "Configuration error: datadir=[hidden] (environment variable OTTLA_DATADIR) is not a setting; did you mean data.dir?",
   );
   expect(refusal({ env: { OTTLA_KAFKA_LISTENERS: ":9092" } })).toContain("did you mean listeners?");
   expect(refusal(flags("kafka.advertised-listener=a:1"))).toContain("did you mean advertised.listeners?");
   expect(refusal(flags("retention.ms=5"))).toContain("did you mean log.retention.ms?");
-  expect(refusal(flags("quux=5"))).toBe("Configuration error: quux=5 (flag --quux) is not a setting");
+  expect(refusal(flags("quux=5"))).toBe("Configuration error: quux=[hidden] (flag --quux) is not a setting");
 });
 
 test("the value of a misspelt password setting is not shown", () => {
@@ -150,7 +150,7 @@ test("variables that Kubernetes sets for services named ottla, ottla-1 or kafka 
   const { config, warnings } = loadNodeConfig({ env });
   expect([config.nodeId, warnings]).toEqual([7, []]);
   expect(refusal({ env: { ...env, OTTLA_LISTENER: "PLAINTEXT://:9092" } })).toBe(
-    "Configuration error: listener=PLAINTEXT://:9092 (environment variable OTTLA_LISTENER) is not a setting; did you mean listeners?",
+    "Configuration error: listener=[hidden] (environment variable OTTLA_LISTENER) is not a setting; did you mean listeners?",
   );
 });
 
@@ -183,7 +183,7 @@ test("every problem is listed at once", () => {
   const message = refusal({ ...file("log.segment.bytes=12\nfoo.bar=1\ngrpc.listeners=nowhere\n"), env: { OTTLA_NODE_ID: "one" } });
   expect(message.split("\n")).toEqual([
     "4 configuration errors:",
-    "  foo.bar=1 (server.properties line 2) is not a setting",
+    "  foo.bar=[hidden] (server.properties line 2) is not a setting",
     "  node.id=one (environment variable OTTLA_NODE_ID) must be a whole number from 0 to 2147483647, written in digits without a unit",
     '  grpc.listeners=nowhere (server.properties line 3) has the entry "nowhere", which is not host:port; write host:port, such as 127.0.0.1:9093',
     "  log.segment.bytes=12 (server.properties line 1) must be a whole number from 1024 to 2147483647",

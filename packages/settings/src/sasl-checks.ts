@@ -30,6 +30,8 @@ function checkKeysUrl(text: string, problem: (key: NodeKey, text: string) => voi
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || !["https:", "http:", "file:"].includes(url.protocol))
     return problem("saslOauthbearerJwksEndpointUrl", "must be a URL that begins with https:// or file:///");
+  if (url.username !== "" || url.password !== "")
+    return problem("saslOauthbearerJwksEndpointUrl", "must not contain a user or password; the keys for tokens are public");
   if (url.protocol === "http:" && url.hostname !== "[::1]" && !isLoopback(url.hostname))
     warn(
       "sasl.oauthbearer.jwks.endpoint.url is not encrypted: an attacker who replaces the keys in transit can authenticate as anybody; use https",

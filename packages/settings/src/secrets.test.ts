@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
 import { describe, expect, test } from "vitest";
 import { describeNodeConfig } from "./describe.ts";
@@ -50,7 +51,7 @@ describe("a value can stand elsewhere", () => {
     const { config } = loadNodeConfig({ env: { OTTLA_SSL_KEY_PASSWORD_FILE: "/run/secrets/key" }, readFile });
     expect(config.sslKeyPassword.reveal()).toBe(SECRET);
     expect(refusal({ env: { OTTLA_SSL_KEY_PASSWORD_FILE: "/missing" }, readFile })).toContain(
-      "(environment variable OTTLA_SSL_KEY_PASSWORD_FILE) names the file /missing, which cannot be read: ENOENT",
+      "(environment variable OTTLA_SSL_KEY_PASSWORD_FILE) names a file that cannot be read",
     );
   });
 
@@ -90,4 +91,27 @@ test("the first users stand in a file with a line or a comma between them", () =
     { user: "bob", password: "four" },
     { user: "carol", password: "five" },
   ]);
+});
+
+test.each<ConfigSources>([
+  file(`sasl.inital.users=admin=${SECRET}`),
+  file(`ssl.key.pasword=${SECRET}`),
+  file(`ssl.key.password=\n${SECRET}`),
+  file(`ssl.key.password${SECRET}`),
+  file(`sasl.jaas.config=PlainLoginModule required\n  user_ann="${SECRET}";`),
+  file(`ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nMIIE${SECRET}/x==\n-----END PRIVATE KEY-----`),
+  file(`ssl.key.password=\\u${SECRET}`),
+  file(`ssl.key.pasword=\\u${SECRET}`),
+  file(`log.level=info ssl.key.password=${SECRET}`),
+  file(`listeners=SASL_SSL://ann:${SECRET}@host:9092`),
+  file(`controller.quorum.bootstrap.servers=ann:${SECRET}@host`),
+  file(`sasl.oauthbearer.jwks.endpoint.url=https://ann:${SECRET}@login.example/keys`),
+  file(`sasl.oauthbearer.jwks.endpoint.url=login.example/keys?key=${SECRET}`),
+  { env: { OTTLA_ADMIN_PW: SECRET } },
+  { env: { OTTLA_SSL_KEY_LOCATION: `-----BEGIN PRIVATE KEY-----\n${SECRET}` } },
+  { env: { OTTLA_SSL_KEYSTORE_CERTIFICATE_CHAIN: `-----BEGIN PRIVATE KEY-----\n${SECRET}` } },
+  { env: { OTTLA_SASL_INITIAL_USERS_FILE: `admin=${SECRET}` }, readFile: (path) => readFileSync(path, "utf8") },
+  { flags: { "initial-users": `admin=${SECRET}` } },
+])("the error for %j shows no part of the secret", (sources) => {
+  expect(refusal(sources)).not.toContain(SECRET.slice(0, 4));
 });

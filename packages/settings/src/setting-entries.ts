@@ -1,6 +1,6 @@
-import { didYouMean } from "@ottla/protocol";
+import { didYouMean, editDistance, nearestName } from "@ottla/protocol";
 import type { ConfigProblem } from "./config-error.ts";
-import type { ReadFile } from "./external-values.ts";
+import { type ReadFile, ValueNotFound } from "./external-values.ts";
 import { ignoredKafkaSetting } from "./kafka-names.ts";
 import { nodeSettings } from "./node-settings.ts";
 import { listenerSetting } from "./per-listener.ts";
@@ -43,6 +43,12 @@ export function isSetting(name: string): boolean {
   return settingNames.has(name) || listenerSetting(name) !== null;
 }
 
+/** Whether a name differs from that of a setting only by a typing mistake. */
+export function isNearlySetting(name: string): boolean {
+  const nearest = nearestName(name, settingNames);
+  return nearest !== null && editDistance(name, nearest) <= 2;
+}
+
 /**
  * Adds an entry, replacing any earlier one of the same name. An unknown name is recorded as a problem, an ignored Kafka setting as a
  * warning.
@@ -71,11 +77,12 @@ export function describeUnknown(name: string): string {
   return `is not a setting${isSetting(brokerName) ? `; did you mean ${brokerName}?` : didYouMean(bare, settingNames)}`;
 }
 
-/** The value for messages, which are logged: hidden if it is a secret, or if an unknown setting may be a misspelt password or a URL
- * with credentials. */
+/** The value for messages, which are logged. It is hidden if it is a secret, and if the name is unknown: that may be a misspelt secret. */
 export function shownValue({ name, value }: Pick<Entry, "name" | "value">): string {
+  const isKnown = isSetting(name) || (!name.startsWith("listener.name.") && ignoredKafkaSetting(name) !== null);
   const mayHaveCredentials = /remote.?storage/i.test(name) && /[:@?]/.test(value);
-  return isSecret(name) || mayHaveCredentials || /password|secret|jaas|credential|token|\.key$/.test(name) ? HIDDEN : value;
+  const isHidden = !isKnown || isSecret(name) || mayHaveCredentials || /pass(word|phrase)|secret|jaas|credential|token|\.key$/.test(name);
+  return isHidden ? HIDDEN : value;
 }
 
 export function isSecret(name: string): boolean {
@@ -86,11 +93,18 @@ const secretNames: ReadonlySet<string> = new Set(
   Object.entries(nodeSettings).flatMap(([key, { type }]) => (type === "password" ? [key, dottedName(key)] : [])),
 );
 
-/** If the setting is a secret, wraps `readFile` so that each file it reads is added to `secretFiles`. */
+/**
+ * If the setting is a secret, wraps `readFile` so that each file it reads is added to `secretFiles`. Its error does not show the path,
+ * because somebody may have written the secret in place of the path.
+ */
 export function trackSecretFiles(name: string, readFile: ReadFile | undefined, { secretFiles }: CollectedSettings): ReadFile | undefined {
   if (readFile === undefined || !isSecret(name)) return readFile;
   return (path) => {
     secretFiles.add(path);
-    return readFile(path);
+    try {
+      return readFile(path);
+    } catch (error) {
+      throw new ValueNotFound(`names a file that cannot be read (${(error as { code?: string }).code ?? "no error code"})`);
+    }
   };
 }

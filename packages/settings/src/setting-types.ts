@@ -90,6 +90,9 @@ export function string(options: { default: string; allowEmpty: boolean; doc: str
     doc: options.doc,
     parse(text) {
       if (text.trim() === "" && !options.allowEmpty) throw new InvalidValue(`must be ${allowed}`);
+      // Plain strings appear in logs and in DescribeConfigs.
+      if (text.includes("PRIVATE KEY-----"))
+        throw new InvalidValue("must not contain a private key; write the key in ssl.keystore.key, or name its file in ssl.key.location");
       if (text.includes("\0")) throw new InvalidValue("must not contain a NUL character");
       return text.trim();
     },

@@ -1,4 +1,4 @@
-import { ProtocolError } from "@ottla/protocol";
+import { ProtocolError, withoutCredentials } from "@ottla/protocol";
 
 /** The numbers of the value types in Kafka's DescribeConfigs response. */
 export const valueTypes = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7, password: 9 } as const;
@@ -48,7 +48,7 @@ export function checkValue(kind: string, name: string, setting: Setting<unknown>
     setting.parse(value, () => {});
   } catch (error) {
     if (!(error instanceof InvalidValue)) throw error;
-    throw new ProtocolError("INVALID_CONFIG", `${kind} ${name}=${value} ${error.message}`, { cause: error });
+    throw new ProtocolError("INVALID_CONFIG", `${kind} ${name}=${withoutCredentials(value)} ${error.message}`, { cause: error });
   }
 }
 

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
 import { messageOf } from "@ottla/host";
-import { shellQuote } from "@ottla/protocol";
+import { shellQuote, withoutCredentials } from "@ottla/protocol";
 import { parseProperties } from "@ottla/settings";
 import { readCredentialFile } from "../credential-files.ts";
 import { UsageError } from "../exit-codes.ts";
@@ -168,7 +168,7 @@ function readBytes(path: string, failure: string): Buffer {
   try {
     return readCredentialFile(path);
   } catch (error) {
-    throw new UsageError(`${failure}: ${messageOf(error)}`);
+    throw new UsageError(`${failure}: ${withoutCredentials(messageOf(error))}`);
   }
 }
 

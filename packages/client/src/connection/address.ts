@@ -1,4 +1,5 @@
 import type { Address } from "@ottla/runtime";
+import { withoutCredentials } from "@ottla/protocol";
 import { OptionError } from "../errors.ts";
 import { describeValue } from "../options.ts";
 import { traitsOf } from "../transport/traits.ts";
@@ -16,6 +17,13 @@ export function parseBootstrap(bootstrap: string | readonly string[], protocol: 
     throw new OptionError(
       "bootstrap",
       `The option bootstrap is missing (it is ${describeValue(given)}): give the address of a broker, such as "localhost:${DEFAULT_PORT}". If it comes from an environment variable, set that variable`,
+    );
+  // This comes before the split, because a password may contain a comma.
+  const withSecret = [given].flat().find((each) => typeof each === "string" && withoutCredentials(each) !== each) as string | undefined;
+  if (withSecret !== undefined)
+    throw new OptionError(
+      "bootstrap",
+      `Cannot use bootstrap entry ${describeValue(withoutCredentials(withSecret))}: it must be host:port; give credentials as the options user and password`,
     );
   const entries = typeof given === "string" ? given.split(",") : Array.isArray(given) ? given : [given];
   const [first, ...rest] = entries.map((entry: unknown) => parseAddress(entry, traitsOf(protocol).defaultPort));

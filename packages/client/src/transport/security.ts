@@ -96,7 +96,10 @@ export function parseSecurity(options: SecurityOptions & { readonly protocol?: P
   }
   // gRPC sends "user:password"; SASL has no such limit.
   if (typeof user !== "string" || user === "" || (user.includes(":") && !traitsOf(options.protocol ?? null).usesSasl))
-    throw new OptionError("user", `Cannot use user: ${describeValue(user)}: it must be the name of a user, without a colon`);
+    throw new OptionError(
+      "user",
+      `Cannot use user: ${describeValue(user).replace(/:.*/s, ':[hidden]"')}: it must be the name of a user, without a colon`,
+    );
   if (typeof password !== "string" && typeof password !== "function")
     throw new OptionError(
       "password",

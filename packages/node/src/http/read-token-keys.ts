@@ -1,6 +1,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "@ottla/host";
+import { withoutCredentials } from "@ottla/protocol";
 
 const BYTES_MAX = 1024 * 1024;
 const REDIRECTS_MAX = 5;
@@ -18,7 +19,7 @@ export async function readTokenKeys(url: string, signal: AbortSignal): Promise<s
   const response = await request(url, signal);
   if (!response.ok) {
     await response.body?.cancel();
-    throw new Error(`${url} responded with ${response.status} ${response.statusText}`);
+    throw new Error(`${withoutCredentials(url)} responded with ${response.status} ${response.statusText}`);
   }
   const chunks: Uint8Array[] = [];
   let bytes = 0;
@@ -47,11 +48,11 @@ async function request(url: string, signal: AbortSignal): Promise<Response> {
     const next = new URL(location, at);
     if (next.protocol !== "https:" && next.protocol !== at.protocol)
       throw new Error(
-        `${url} redirects from ${at.protocol}// to ${next.protocol}//, where the keys could be forged; configure their https URL directly`,
+        `${withoutCredentials(url)} redirects from ${at.protocol}// to ${next.protocol}//, where the keys could be forged; configure their https URL directly`,
       );
     at = next;
   }
-  throw new Error(`${url} redirects more than ${REDIRECTS_MAX} times`);
+  throw new Error(`${withoutCredentials(url)} redirects more than ${REDIRECTS_MAX} times`);
 }
 
 /** `fetch` only says that it failed; the reason is in the error's `cause`. */
@@ -66,5 +67,5 @@ function unreachable({ origin }: URL, error: unknown): Error {
 }
 
 function tooLarge(url: string): Error {
-  return new Error(`${url} has more than ${BYTES_MAX} bytes, which is too large for a key set`);
+  return new Error(`${withoutCredentials(url)} has more than ${BYTES_MAX} bytes, which is too large for a key set`);
 }

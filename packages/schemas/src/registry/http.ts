@@ -84,7 +84,7 @@ function shown(url: URL): string {
 function parseUrl(text: string): URL {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url?.protocol === "http:" || url?.protocol === "https:") return url;
-  const withoutPassword = JSON.stringify(text)?.replace(/[^/"]*@/g, "");
+  const withoutPassword = JSON.stringify(text)?.replace(/^("(?:\w+:\/\/)?).*@/s, "$1");
   throw new OptionError("schemaRegistry", `${withoutPassword} is not the URL of a schema registry: write it as http://registry:8081`);
 }
 

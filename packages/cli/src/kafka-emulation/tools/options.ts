@@ -1,3 +1,4 @@
+import { withoutCredentials } from "@ottla/protocol";
 import { UsageError } from "../../exit-codes.ts";
 
 /**
@@ -16,7 +17,8 @@ export class ToolOptions {
     for (let at = 0; at < args.length; at += 1) {
       // Matches -name, --name and --name=value.
       const [, written, , attached] = /^--?([a-z][\w.-]*)(=(.*))?$/s.exec(args[at] ?? "") ?? [];
-      if (written === undefined) throw new UsageError(`"${args[at]}" is not an option of this command; its options are ${namesOf(table)}`);
+      if (written === undefined)
+        throw new UsageError(`"${withoutCredentials(args[at] ?? "")}" is not an option of this command; its options are ${namesOf(table)}`);
       const name = fullName(written, table);
       const kind = table[name];
       if (typeof kind === "object") throw new UsageError(`--${name} is not supported: ${kind.instead}`);

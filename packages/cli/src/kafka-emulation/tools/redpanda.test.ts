@@ -55,7 +55,7 @@ test("nodes with IP addresses get different ids", () => {
 });
 
 test.each([
-  [["--set", "redpanda.enable_sasl=true"], /enable_sasl=true is refused/],
+  [["--set", "redpanda.enable_sasl=true"], /enable_sasl is refused/],
   [["--config", "/x.yaml"], /--config is refused/],
   [["--unheard-of"], /not a flag of redpanda start/],
 ])("%j is rejected, because ignoring it would silently change the behavior", (flags, message) => {

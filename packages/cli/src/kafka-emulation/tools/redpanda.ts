@@ -49,7 +49,8 @@ export function redpandaEnvironment(
   for (let at = 0; at < words.length; at += 1) {
     const [, name = "", , attached] = /^--?([\w-]+)(=(.*))?$/.exec(words[at] ?? "") ?? [];
     const meaning = flags[name];
-    if (meaning === undefined) throw new UsageError(`"${words[at]}" is not a flag of redpanda start that Ottla supports`);
+    if (meaning === undefined)
+      throw new UsageError(`"${words[at]?.replace(/=.*/s, "")}" is not a flag of redpanda start that Ottla supports`);
     if (typeof meaning === "object" && "refused" in meaning) throw new UsageError(`--${name} is refused: ${meaning.refused}`);
     const next = words[at + 1];
     const nextIsValue = attached === undefined && !withoutValue.has(name) && next !== undefined && !next.startsWith("--");
@@ -151,7 +152,7 @@ function settingsOf(given: readonly string[]): Record<string, string> {
       if (variable !== undefined) return [[variable, value]];
       if (harmless.test(name) || (name === "enable_sasl" && value === "false")) return [];
       throw new UsageError(
-        `--set ${text} is refused: Ottla has no such setting, and ignoring it may not be safe; docs/reference/settings.md lists Ottla's settings`,
+        `--set ${text.replace(/=.*/s, "")} is refused: Ottla has no such setting, and ignoring it may not be safe; docs/reference/settings.md lists Ottla's settings`,
       );
     }),
   );

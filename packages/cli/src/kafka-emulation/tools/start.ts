@@ -20,7 +20,8 @@ async function start(env: CommandContext["env"], context: CommandContext): Promi
 export async function serverStart(args: readonly string[], context: CommandContext): Promise<void> {
   const words = args.filter((word) => word !== "-daemon" && word !== "--override");
   const unknown = words.find((word) => word.startsWith("-"));
-  if (unknown !== undefined) throw new UsageError(`${unknown} is not supported; use kafka-server-start FILE --override name=value`);
+  if (unknown !== undefined)
+    throw new UsageError(`${unknown.replace(/=.*/s, "")} is not supported; use kafka-server-start FILE --override name=value`);
   const file = words.find((word) => !word.includes("="));
   const overrides = words.filter((word) => word !== file);
   // The settings of the file become KAFKA_… variables too.

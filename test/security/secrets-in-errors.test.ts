@@ -1,0 +1,37 @@
+import { Ottla } from "@ottla/client";
+import { messageOf } from "@ottla/host";
+import { expect, test } from "vitest";
+import { run } from "../../packages/cli/src/program.ts";
+
+const SECRET = "hunter2";
+
+test.each([
+  ["start", "--sasl-initial-users", "ann=one", `bob=${SECRET}`],
+  ["start", "--ssl-key-password", SECRET, "--ssl-key-password", SECRET],
+  ["topic", "list", `--password=${SECRET}`],
+  ["topic", "list", "--user", "ann", "--password-file", SECRET],
+  ["topic", "list", "--tls-key", `-----BEGIN PRIVATE KEY-----${SECRET}`],
+  ["topic", "list", "-b", `sasl_ssl://ann:${SECRET}@127.0.0.1:1`],
+  ["config", "alter", "--node", "1", "--set", `ssl.key.password:${SECRET}`],
+  ["kafka", "kafka-topics", "--list", `sasl.password=${SECRET}`],
+])("the error of ottla %s %s %s does not show the secret", { tags: "slow" }, async (...args) => {
+  let printed = "";
+  const terminal = { interactive: false, write: async () => {}, error: (text: string) => void (printed += text) };
+  expect(await run(args, { terminal, env: {}, signal: new AbortController().signal })).toBe(2);
+  expect(printed).not.toContain(SECRET);
+});
+
+test.each([
+  { bootstrap: `kafka://ann:${SECRET}@broker:9092` },
+  { bootstrap: `ann:${SECRET},x@broker:9092` },
+  { bootstrap: `Endpoint=sb://bus.example/;SharedAccessKey=${SECRET}` },
+  { bootstrap: "broker", user: `ann:${SECRET}` },
+])("the error for the client options %j does not show the secret", (options) => {
+  let message = SECRET;
+  try {
+    void new Ottla(options);
+  } catch (error) {
+    message = messageOf(error);
+  }
+  expect(message).not.toContain(SECRET);
+});
