@@ -168,14 +168,44 @@ test("quotas are copied, and users are listed", () =>
     expect(await target.admin.listQuotas()).toEqual(await source.admin.listQuotas());
   }));
 
-test("ACLs are copied, and one that the source revokes is named", () =>
+const READ = { operation: "read", resourceType: "topic", resource: "shop.", prefixed: true } as const;
+
+test("an ACL or user that the source removes is removed in the standby, but not what its operator and the mirror need", () =>
   withOrders({ source: SECURED, target: SECURED }, async (both, source, target) => {
-    const acl = { principal: "User:ann", operation: "read", resourceType: "topic", resource: "shop.", prefixed: true } as const;
-    await source.admin.createAcls([acl]);
+    const administers = { principal: "User:operator", operation: "alter", resourceType: "cluster", resource: "kafka-cluster" } as const;
+    const copied = ["User:ann", "User:ANONYMOUS"].map((principal) => ({ ...READ, principal }));
+    const usersNamed = (...names: string[]) => names.map((name) => ({ name, password: "a long password" }));
+    const principals = async () => (await target.admin.describeAcls()).acls.map(({ principal }) => principal).toSorted();
+    await source.admin.createAcls([...copied, administers]);
+    await source.admin.setPasswords(usersNamed("ann", "operator"));
+    await target.admin.createAcls([administers, { ...READ, principal: "User:auditor" }]);
+    await target.admin.setPasswords(usersNamed("ann", "auditor", "operator"));
+    await startAndCatchUp(both);
+    await both.until(async () => expect(await principals()).toContain("User:ann"));
+    await both.pause(1_000);
+
+    // The mirror is down while the source changes.
+    both.kill();
+    await source.admin.deleteAcls([...copied, administers]);
+    await source.admin.deleteUsers(["ann", "operator"]);
     both.start();
-    await both.until(async () => expect((await target.admin.describeAcls()).acls).toMatchObject([acl]));
+    await both.until(async () => expect((await target.admin.listUsers()).map(({ name }) => name)).toEqual(["auditor", "operator"]));
+    expect(await principals()).toEqual(["User:ANONYMOUS", "User:auditor", "User:operator"]);
+    await untilStatus(both, { notes: [expect.stringMatching(/Only the target.*User:auditor/)] });
+  }));
+
+test("once a topic has moved to the target, an ACL that the source removes stays there", () =>
+  withOrders({ source: SECURED, target: SECURED }, async (both, source, target) => {
+    const acl = { ...READ, principal: "User:ann" };
+    await source.admin.createAcls([acl]);
+    await startAndCatchUp(both);
+    await both.finish();
+    both.kill();
+    await source.admin.createTopic({ name: "later", partitions: 1 });
     await source.admin.deleteAcls([acl]);
-    await untilStatus(both, { notes: [expect.stringMatching(/Only the target.*User:ann/)] });
+    both.start();
+    await untilNotice(both, "Only the target has these ACLs");
+    expect((await target.admin.describeAcls()).acls).toMatchObject([acl]);
   }));
 
 test("a source that sends nothing for its last offsets has compacted them, or is reported", () =>

@@ -1,14 +1,17 @@
-// Copies ACLs and quotas, and compares users. Nothing is ever removed from the target, because an entry that an operator has added there
-// cannot be told from a copied entry.
+// Copies ACLs and quotas, and compares users. ACLs and users that the source removes are removed in the target too.
 import type { Acl, Quota } from "@ottla/client";
 import { aclToWire, errorOfResponse } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
+import { Revocations } from "./revocations.ts";
 import type { Route } from "./route.ts";
+import type { Pair } from "./topics/pairs.ts";
 
 const ITEMS_PER_REQUEST = 500;
 
 type Mode = "copy" | "compare";
+/** Resolves to null if the round changes nothing. */
+type ReadRevocations = () => Promise<Revocations | null>;
 
 export interface AccessReport {
   /** Sentences about what an operator may have to do by hand. */
@@ -17,20 +20,25 @@ export interface AccessReport {
   readonly failures: string[];
 }
 
-export async function followAccess(route: Route, mode: Mode): Promise<AccessReport> {
+export async function followAccess(route: Route, mode: Mode, pairs: readonly Pair[]): Promise<AccessReport> {
   const report: AccessReport = { notes: [], failures: [] };
-  for (const [what, follow] of Object.entries({ ACLs: followAcls, quotas: followQuotas, users: compareUsers }))
+  let read: Promise<Revocations> | undefined;
+  const revocations = (): Promise<Revocations | null> =>
+    mode === "compare" ? Promise.resolve(null) : (read ??= Revocations.read(route, pairs));
+  for (const [what, follow] of Object.entries({ ACLs: followAcls, quotas: followQuotas, users: followUsers }))
     try {
-      report.notes.push(...(await follow(route, mode)));
+      report.notes.push(...(await follow(route, mode, revocations)));
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      if (what === "users" || error.error === "UNSUPPORTED_VERSION") report.notes.push(`Cannot list the ${what}: ${error.message}`);
+      if (what === "users" || error.error === "UNSUPPORTED_VERSION")
+        report.notes.push(`Cannot ${what === "users" ? "compare" : "list"} the ${what}: ${error.message}`);
       else report.failures.push(`Cannot ${mode} the ${what} (pass --no-acls to skip them): ${error.message}`);
     }
   return report;
 }
 
-async function followAcls({ source, target }: Route, mode: Mode): Promise<string[]> {
+async function followAcls({ source, target }: Route, _: Mode, readRevocations: ReadRevocations): Promise<string[]> {
+  const revocations = await readRevocations();
   const original = await source.admin.describeAcls({}, source.limits);
   if (!original.enabled) return [];
   const copy = await target.admin.describeAcls({}, target.limits);
@@ -39,8 +47,7 @@ async function followAcls({ source, target }: Route, mode: Mode): Promise<string
       "The source has an authorizer and the target has none, so its ACLs are not copied and every client may do everything: set authorizer.class.name",
     ];
   const missing = without(original.acls, copy.acls, aclText);
-  const extra = without(copy.acls, original.acls, aclText).map(aclText);
-  const notes = extra.length === 0 ? [] : [`Only the target has these ACLs; delete those that the source has revoked: ${extra.join("; ")}`];
+  const notes: string[] = [];
   const freezing = original.acls.filter(({ deny, operation }) => deny && (operation === "write" || operation === "all")).map(aclText);
   if (freezing.length > 0)
     notes.push(
@@ -48,7 +55,20 @@ async function followAcls({ source, target }: Route, mode: Mode): Promise<string
     );
   const foreign = original.acls.filter(({ principal }) => !principal.startsWith("User:")).map(aclText);
   if (foreign.length > 0) notes.push(`These ACLs have no effect in the target, whose principals are all users: ${foreign.join("; ")}`);
-  if (mode === "compare") return missing.length === 0 ? notes : [...notes, `ACLs that are not copied yet: ${missing.length}`];
+  if (revocations === null) {
+    if (missing.length > 0) notes.push(`ACLs that are not copied yet: ${missing.length}`);
+  } else {
+    await revocations.rememberAcls(original.acls);
+    await createAcls(target, missing);
+  }
+  const revoked = (await revocations?.revokeAcls(original.acls, copy.acls)) ?? [];
+  if (revoked.length > 0)
+    notes.push(`Deleted these ACLs in the target, because the source has revoked them: ${revoked.map(aclText).join("; ")}`);
+  const extra = without(copy.acls, [...original.acls, ...revoked], aclText).map(aclText);
+  return extra.length === 0 ? notes : [`Only the target has these ACLs: ${extra.join("; ")}`, ...notes];
+}
+
+async function createAcls(target: Route["target"], missing: readonly Required<Acl>[]): Promise<void> {
   // Deny rules go first, so that an allow rule is never in force without the deny rules that restrict it.
   for (const rules of [missing.filter(({ deny }) => deny), missing.filter(({ deny }) => !deny)])
     for (const some of splitBySize(rules, ITEMS_PER_REQUEST, () => 1)) {
@@ -57,7 +77,6 @@ async function followAcls({ source, target }: Route, mode: Mode): Promise<string
       const { outcomes } = await target.cluster.call("createAcls", { case: "createAcls", value }, target.limits);
       for (const outcome of outcomes) if (outcome.errorCode !== 0) throw errorOfResponse(outcome);
     }
-  return notes;
 }
 
 async function followQuotas({ source, target }: Route, mode: Mode): Promise<string[]> {
@@ -74,10 +93,18 @@ async function followQuotas({ source, target }: Route, mode: Mode): Promise<stri
   return [];
 }
 
-async function compareUsers({ source, target }: Route): Promise<string[]> {
-  const missing = without(await source.admin.listUsers(source.limits), await target.admin.listUsers(target.limits), ({ name }) => name);
-  const names = missing.map(({ name }) => JSON.stringify(name)).join(", ");
-  return names === "" ? [] : [`Passwords cannot be read, so create these users in the target with \`ottla user set\`: ${names}`];
+async function followUsers({ source, target }: Route, _: Mode, readRevocations: ReadRevocations): Promise<string[]> {
+  const revocations = await readRevocations();
+  const namesIn = async ({ admin, limits }: Route["target"]): Promise<string[]> => (await admin.listUsers(limits)).map(({ name }) => name);
+  const [original, copy] = [await namesIn(source), await namesIn(target)];
+  const deleted = (await revocations?.followUsers(original, copy)) ?? [];
+  const missing = without(original, copy, (name) => name);
+  const note = (text: string, names: readonly string[]): string[] =>
+    names.length === 0 ? [] : [`${text}: ${names.map((name) => JSON.stringify(name)).join(", ")}`];
+  return [
+    ...note("Passwords cannot be read, so create these users in the target with `ottla user set`", missing),
+    ...note("Deleted these users in the target, because the source has deleted them", deleted),
+  ];
 }
 
 function aclText({ deny, principal, operation, resourceType, resource, prefixed, host }: Required<Acl>): string {

@@ -148,7 +148,7 @@ export class Mirror {
   async followAccess(): Promise<void> {
     this.#report("hidden groups", await warnOfHiddenGroups(this.route.source));
     if (!this.#options.copiesAccess) return;
-    const { notes, failures } = await followAccess(this.route, "copy");
+    const { notes, failures } = await followAccess(this.route, "copy", this.topics.pairs);
     this.#report("access", notes);
     if (failures.length > 0) throw new MirrorError("INCOMPLETE", failures.join("; "));
   }

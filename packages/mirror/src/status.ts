@@ -50,7 +50,7 @@ export async function status(route: Route, { copiesAccess } = { copiesAccess: tr
   const groups = await assessGroups(route, withoutCopiedBack(pairs, topics));
   const defaults = new Set(copying.flatMap(({ source, target }) => leftOutDefaults(source, target)));
   const leftOut = route.source.topicNames.filter((name) => !route.includes(name)).sort();
-  const access = copiesAccess ? await followAccess(route, "compare") : { notes: [], failures: [] };
+  const access = copiesAccess ? await followAccess(route, "compare", pairs) : { notes: [], failures: [] };
   const notes = [
     ...(leftOut.length === 0
       ? []

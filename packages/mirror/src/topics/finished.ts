@@ -47,6 +47,17 @@ export async function forgetFinished(target: Side, pairs: readonly Pair[]): Prom
   await write(target, tombstones);
 }
 
+/** Whether the target has a topic that was finished, by this mirror or one for other topics. Then applications use the target. */
+export async function hasFinishedTopics(target: Side, pairs: readonly Pair[]): Promise<boolean> {
+  if (pairs.some(({ state }) => state === "finished")) return true;
+  if (!target.topicNames.includes(FINISHED_TOPIC)) return false;
+  const others = new Set(target.topicNames);
+  for (const { name } of pairs) others.delete(name);
+  for await (const { value } of recordsOfTopic(target, FINISHED_TOPIC))
+    if (value !== null && others.has(asBuffer(value).toString())) return true;
+  return false;
+}
+
 async function onceFinished(target: Side, pairs: readonly Pair[]): Promise<Topic[]> {
   const uncopied = pairs.flatMap((pair) => (pair.state === "new" ? pair.source : []));
   if (uncopied.length === 0 || !target.topicNames.includes(FINISHED_TOPIC)) return [];
