@@ -5,10 +5,10 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Ottla } from "@ottla/client";
-import { run } from "@ottla/streams";
+import { type App, run } from "@ottla/streams";
 import { perMinute } from "../sales-per-minute/sales.ts";
 import { openShop, sell } from "../sales-per-minute/shop.ts";
-import { pageFor } from "./page.ts";
+import { page } from "./page.ts";
 
 const bootstrap = process.env.OTTLA_BOOTSTRAP ?? "localhost:9093";
 const stop = new AbortController();
@@ -32,8 +32,12 @@ async function main(): Promise<void> {
     signal: stop.signal,
     stateDirectory: process.env.STATE,
   });
-  const page = pageFor(new URL(`http://${app.address}`).port);
-  const server = createServer((_, response) => response.setHeader("content-type", "text/html; charset=utf-8").end(page));
+  const server = createServer((request, response) => {
+    if (request.url !== "/sales") return void response.setHeader("content-type", "text/html; charset=utf-8").end(page);
+    void recentSales(app)
+      .catch((error: Error) => ({ error: error.message }))
+      .then((answer) => response.setHeader("content-type", "application/json").end(JSON.stringify(answer)));
+  });
   await once(server.listen(port, "localhost"), "listening");
   console.log(`Look at http://localhost:${(server.address() as AddressInfo).port}`);
   try {
@@ -42,4 +46,11 @@ async function main(): Promise<void> {
     server.close();
     server.closeAllConnections();
   }
+}
+
+/** The sales of each country and minute in the last ten minutes, from all processes of the application. */
+async function recentSales(app: App): Promise<{ results: object[] }> {
+  const results: object[] = [];
+  for await (const [{ key }, value] of app.store(perMinute).all({ from: "-10m" })) results.push({ key, value });
+  return { results };
 }

@@ -1,6 +1,5 @@
-/** The whole page. It needs nothing from elsewhere but the answers of the program.
- * @param port where the program answers, on the host that has the page */
-export const pageFor = (port: string): string => `<!doctype html>
+/** The whole page. It needs nothing from elsewhere but the answers of the program. */
+export const page = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
@@ -22,8 +21,6 @@ export const pageFor = (port: string): string => `<!doctype html>
 </table>
 <p role="status">Loading …</p>
 <script type="module">
-  const store = new URL("/stores/sales?from=-10m", location.href);
-  store.port = "${port}";
   const [body, status] = [document.querySelector("tbody"), document.querySelector("[role=status]")];
 
   function show(results) {
@@ -48,7 +45,7 @@ export const pageFor = (port: string): string => `<!doctype html>
 
   for (;;) {
     try {
-      const response = await fetch(store, { signal: AbortSignal.timeout(10_000) });
+      const response = await fetch("/sales", { signal: AbortSignal.timeout(10_000) });
       const { results, error } = await response.json();
       if (error !== undefined) throw new Error(error);
       show(results);

@@ -18,9 +18,7 @@ test("two pages show all sales, and one goes on when the other program stops", a
   /** How many sales the page of a program shows. */
   const shown = async ({ output }: Program): Promise<number> => {
     const url = /http:\S+/.exec(output)?.[0] ?? "";
-    const port = /store\.port = "(\d+)"/.exec(await (await fetch(url)).text())?.[1];
-    const response = await fetch(`http://localhost:${port}/stores/sales?from=-10m`, { headers: { origin: url } });
-    expect(response.headers.get("access-control-allow-origin")).toBe(url);
+    const response = await fetch(`${url}/sales`);
     const { results } = (await response.json()) as Answer;
     return results.reduce((sum, { value }) => sum + value.count, 0);
   };

@@ -97,8 +97,9 @@ describe.concurrent("examples", () => {
       await program.printed(/^\d\d:\d\d [A-Z]{2}: \d+ orders, \d+ €$/m);
       await stop(program);
       await using dashboard = await start("sales-dashboard/main.ts", "0");
-      const port = /store\.port = "(\d+)"/.exec(await pageOf(dashboard))?.[1];
-      await expect.poll(async () => (await fetch(`http://localhost:${port}/stores/sales?from=-10m`)).text()).toContain('"count"');
+      await dashboard.printed(/Look at http/);
+      const url = /http:\S+/.exec(dashboard.output)?.[0] ?? "";
+      await expect.poll(async () => (await fetch(`${url}/sales`)).text()).toContain('"count"');
       await stop(dashboard);
     }
     await using _ = await borrow(/^(orders|payments)$/, "cashiers");

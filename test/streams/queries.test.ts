@@ -2,7 +2,7 @@ import { get, type IncomingMessage } from "node:http";
 import { join } from "node:path";
 import { Ottla, string, topic } from "@ottla/client";
 import { type App, type Program, run, stream, tumbling } from "@ottla/streams";
-import { type Logger, silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/host";
 import { TestNode } from "@ottla/testbed";
 import { expect, test } from "vitest";
 
@@ -13,7 +13,7 @@ const letters = "abcdefghijkl".split("");
 
 interface StartOptions {
   readonly listen?: number | string | null;
-  readonly logger?: Logger;
+  readonly listenSecret?: string | false;
   readonly program?: Program;
 }
 
@@ -35,11 +35,12 @@ async function counting() {
     frequent,
     perMinute,
     busy,
-    start: ({ listen = 0, logger = silentLogger, program = [counts, frequent, busy] }: StartOptions = {}): Promise<App> =>
+    start: ({ listen = 0, listenSecret, program = [counts, frequent, busy] }: StartOptions = {}): Promise<App> =>
       run(program, {
         bootstrap: node.bootstrap,
         id: "counting",
-        logger,
+        logger: silentLogger,
+        listenSecret,
         ...(listen === null ? {} : { listen }),
         stateDirectory: join(node.directory, `state-${processes++}`),
       }),
@@ -125,9 +126,6 @@ test("pages and services ask by HTTP", async () => {
   }
   expect((await ask("/stores", { method: "DELETE" })).status).toBe(405);
   const { port } = new URL(`http://${one.address}`);
-  const allowed = async (origin: string): Promise<string | null> =>
-    (await ask("/stores", { headers: { origin } })).headers.get("access-control-allow-origin");
-  expect([await allowed("http://127.0.0.1:8080"), await allowed("https://example.com")]).toEqual(["http://127.0.0.1:8080", null]);
   const { statusCode } = await new Promise<IncomingMessage>((resolve, reject) =>
     get({ port, path: "/stores", headers: { host: "example.com" } }, (response) => resolve(response.resume())).once("error", reject),
   );
@@ -154,14 +152,47 @@ test("a port in use fails the start, and a query fails with advice if another pr
   await expect(Promise.all(letters.map((letter) => silent.store(rig.counts).get(letter)))).rejects.toThrow(/Set the option listen/);
 });
 
-test("a listener that others reach is opened with a warning", async () => {
+test("a listener beyond loopback needs a secret of 16 characters, which no error shows", async () => {
   await using rig = await counting();
-  const warnings: string[] = [];
-  await using app = await rig.start({
-    listen: "0.0.0.0:0",
-    logger: { ...silentLogger, warn: (_, text) => void warnings.push(text) },
-  });
-  expect(warnings).toEqual([expect.stringContaining(`opens ${app.address} to the network WITHOUT ENCRYPTION`)]);
+  await expect(rig.start({ listen: "0.0.0.0:0" })).rejects.toThrow(/Cannot listen on 0.0.0.0:0 without the option listenSecret/);
+  await expect(rig.start({ listenSecret: "pencil" })).rejects.toThrow(/^Cannot use listenSecret: (?!.*pencil).*at least 16/);
+});
+
+test("with a secret, only processes and clients that know it read the tables", async () => {
+  await using rig = await counting();
+  const listenSecret = "a-long-enough-secret";
+  await using one = await rig.start({ listenSecret });
+  await using other = await rig.start({ listenSecret });
+  await rig.send(letters);
+  await expect.poll(() => other.status.partitions.length).toBeGreaterThan(0);
+  await expect.poll(async () => (await entriesOf(one.store(rig.counts).all())).length).toBe(letters.length);
+  const statusOf = async (path: string, init: RequestInit): Promise<number> => (await fetch(`http://${one.address}${path}`, init)).status;
+  expect([
+    await statusOf("/stores/counts", {}),
+    await statusOf("/stores/counts", { headers: { authorization: "Bearer another-long-secret" } }),
+    await statusOf("/processes/1", { method: "POST", body: "{}" }),
+    await statusOf("/stores/counts", { headers: { authorization: `Bearer ${listenSecret}`, "x-forwarded-for": "192.0.2.1" } }),
+  ]).toEqual([401, 401, 401, 200]);
+});
+
+test("without a secret, web pages and proxies cannot read the tables on loopback", async () => {
+  await using rig = await counting();
+  await using app = await rig.start();
+  for (const headers of [{ origin: "http://127.0.0.1:8080" }, { origin: "https://example.com" }, { "x-forwarded-for": "192.0.2.1" }]) {
+    const response = await fetch(`http://${app.address}/stores`, { headers });
+    expect([response.status, response.headers.get("access-control-allow-origin")]).toEqual([403, null]);
+  }
+});
+
+test.each([false, "a-long-enough-secret"] as const)("with listenSecret: %s, CORS allows pages of the same host", async (listenSecret) => {
+  await using rig = await counting();
+  await using app = await rig.start({ listenSecret });
+  const allowed = async (origin: string): Promise<unknown[]> => {
+    const { ok, headers } = await fetch(`http://${app.address}/stores`, { method: "OPTIONS", headers: { origin } });
+    return [ok, headers.get("access-control-allow-origin"), headers.get("access-control-allow-headers")];
+  };
+  expect(await allowed("http://127.0.0.1:8080")).toEqual([true, "http://127.0.0.1:8080", "authorization"]);
+  expect(await allowed("https://example.com")).toEqual([true, null, null]);
 });
 
 test("a query fails with the reason if another process runs a version of the program without that table", async () => {

@@ -1,7 +1,6 @@
 import { OptionError, type OttlaOptions, type SecurityOptions } from "@ottla/client";
-import type { Address } from "@ottla/host";
 import { type Duration, toMs } from "./program/duration.ts";
-import { parseListen } from "./query-address.ts";
+import { type ListenSettings, listenSettings } from "./query-address.ts";
 
 /**
  * What happens with a record that fails: `stop` ends the program with the error, `skip` drops the record, and a dead-letter topic gets a
@@ -62,6 +61,11 @@ export interface RunOptions extends Pick<
    * default no port is opened, and `app.store` reads only the partitions of this process.
    */
   readonly listen?: number | string;
+  /**
+   * The secret that queries must send as `Authorization: Bearer SECRET`: at least 16 characters, and the same in all processes. Without
+   * it, `listen` takes only a loopback address, and rejects web pages and proxies. `false` lets everybody read who can connect.
+   */
+  readonly listenSecret?: string | false | undefined;
   /** Ends the program like `close`. */
   readonly signal?: AbortSignal;
 }
@@ -92,6 +96,7 @@ const knownOptions: Readonly<Record<keyof RunOptions, true>> = {
   commitInterval: true,
   idleAfter: true,
   listen: true,
+  listenSecret: true,
   signal: true,
 };
 
@@ -113,7 +118,7 @@ export interface RunSettings {
   readonly commitMs: number;
   /** Infinity without the option `idleAfter`. */
   readonly idleMs: number;
-  readonly listen: Address | null;
+  readonly listen: ListenSettings | null;
   readonly requestTimeoutMs: number;
   readonly standbys: number;
 }
@@ -130,6 +135,7 @@ export function runSettings({
   commitInterval = 100,
   idleAfter,
   listen,
+  listenSecret,
   requestTimeoutMs = 30_000,
   standbys = 0,
 }: RunOptions): RunSettings {
@@ -165,7 +171,7 @@ export function runSettings({
     inputLimits: maxDecompressedBytes === undefined ? {} : { maxDecompressedBytes },
     commitMs,
     idleMs: idleAfter === undefined ? Infinity : toMs("idleAfter", idleAfter, MIN_DURATION_MS),
-    listen: listen === undefined ? null : parseListen(listen),
+    listen: listen === undefined ? null : listenSettings(listen, listenSecret),
     requestTimeoutMs,
     standbys,
   };

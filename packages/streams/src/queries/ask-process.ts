@@ -1,5 +1,7 @@
 import { type Agent, type IncomingMessage, request } from "node:http";
 import { type Clock, deadline } from "@ottla/host";
+import type { ListenSettings } from "../query-address.ts";
+import { authorizationOf } from "./access.ts";
 import { PROCESS_PATH, RefusedError } from "./wire.ts";
 
 /** The request times out when the other process sends nothing for this long. */
@@ -10,14 +12,23 @@ const MAX_LINE_CHARACTERS = 256 * 1024 * 1024;
 export interface QueryProcessOptions {
   readonly clock: Clock;
   readonly agent: Agent;
+  readonly secret?: ListenSettings["secret"];
   readonly signal: AbortSignal;
 }
 
 /** Sends a table query to another process of the program over HTTP.
  * @returns the lines of the response, as they arrive
  * @throws RefusedError if a retry would not help; other errors if the process is unreachable, times out, or does not have the partitions */
-export async function* queryProcess(address: string, query: string, { clock, agent, signal }: QueryProcessOptions): AsyncGenerator<string> {
-  const headers = { "content-type": "application/json", "content-length": Buffer.byteLength(query) };
+export async function* queryProcess(
+  address: string,
+  query: string,
+  { clock, agent, secret, signal }: QueryProcessOptions,
+): AsyncGenerator<string> {
+  const headers = {
+    "content-type": "application/json",
+    "content-length": Buffer.byteLength(query),
+    ...(typeof secret === "string" && { authorization: authorizationOf(secret) }),
+  };
   const httpRequest = request(`http://${address}${PROCESS_PATH}`, { method: "POST", agent, headers });
   /**
    * Awaits data from the other process with a timeout of {@link MAX_SILENCE_MS}. Time that the caller spends consuming lines does not

@@ -33,6 +33,7 @@ async function send(request: string): Promise<{ status: number; error: string }>
 test.each([
   ["a letter that is not escaped", "GET /stores/per-minute?key=Köln HTTP/1.1\r\n\r\n", 400, /escaped.*K%C3%B6ln/],
   ["a space that is not escaped", "GET /stores/per-minute?key=New York HTTP/1.1\r\n\r\n", 400, /spaces.*escaped/],
+  ["a request as nginx forwards it", "GET /stores HTTP/1.0\r\nhost: 127.0.0.1\r\n\r\n", 403, /proxy.*listenSecret/],
   ["what is no HTTP", "hello\r\n\r\n", 400, /Cannot read the request as HTTP: .*method/],
   ["a path that is too long", `GET /${"a".repeat(20_000)} HTTP/1.1\r\n\r\n`, 431, /too long.*16 KB/],
 ])("%s is answered with what to do", async (_, request, status, error) => {

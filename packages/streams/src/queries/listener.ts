@@ -2,8 +2,10 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse, S
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { OptionError } from "@ottla/client";
-import { type Address, listenAt, type Listening, messageOf } from "@ottla/host";
-import { formatAddress, isLoopback } from "@ottla/protocol";
+import { listenAt, type Listening, messageOf } from "@ottla/host";
+import { formatAddress } from "@ottla/protocol";
+import type { ListenSettings } from "../query-address.ts";
+import { corsHeaders, rejectionOf } from "./access.ts";
 
 const MAX_CONNECTIONS = 1_000;
 /** The idle timeout: a connection without traffic in either direction for this long is closed, because its client has stopped reading. */
@@ -53,17 +55,17 @@ export type QueryHandler = (request: IncomingMessage, url: URL, signal: AbortSig
 export class QueryListener {
   /** The address at which clients reach the listener, as `host:port`. */
   readonly address: string;
-  /** Whether the listener is bound to a loopback address. */
-  readonly isLocal: boolean;
+  readonly #settings: ListenSettings;
   readonly #server: Server;
   readonly #listening: Listening;
   readonly #responses = new Set<ServerResponse>();
   #handler: QueryHandler = () => Promise.reject(new HttpError(503, "The program is starting: try again"));
 
-  private constructor(server: Server, listening: Listening, { host }: Address, hostName: string) {
+  private constructor(server: Server, listening: Listening, settings: ListenSettings, hostName: string) {
+    const { host } = settings;
     this.#server = server;
     this.#listening = listening;
-    this.isLocal = isLoopback(host);
+    this.#settings = settings;
     this.address = formatAddress({ host: host === "0.0.0.0" || host === "::" ? hostName : host, port: listening.port });
     server.on("request", (request, response) => {
       this.#responses.add(response);
@@ -80,7 +82,7 @@ export class QueryListener {
 
   /** @param hostName the name of this machine, for a listener on all its addresses
    * @throws OptionError if the address is in use, or does not belong to this machine */
-  static async open(at: Address, hostName: string): Promise<QueryListener> {
+  static async open(at: ListenSettings, hostName: string): Promise<QueryListener> {
     const server = createServer({ requestTimeout: 10_000, headersTimeout: 10_000, maxHeaderSize: 16 * 1024, keepAlive: true });
     server.maxConnections = MAX_CONNECTIONS;
     server.timeout = IDLE_TIMEOUT_MS;
@@ -114,20 +116,18 @@ export class QueryListener {
       "cache-control": "no-store",
       vary: "origin",
       ...(status === 503 ? { "retry-after": "1" } : {}),
-      ...(isFromSameHost(request) ? { "access-control-allow-origin": request.headers.origin } : {}),
+      ...(status === 401 ? { "www-authenticate": "Bearer" } : {}),
+      ...corsHeaders(request, this.#settings),
     });
     if (type === "application/x-ndjson") response.setTimeout(PROCESS_IDLE_TIMEOUT_MS);
     await pipeline(Readable.from(body), response);
   }
 
   async #handle(request: IncomingMessage, signal: AbortSignal): Promise<QueryResponse> {
-    const { host = "" } = request.headers;
-    // DNS rebinding: a page from the internet can point its own host name at 127.0.0.1, and its browser would let it read the answer.
-    if (this.isLocal && !isLoopback(hostOf(`http://${host}`)))
-      throw new HttpError(
-        403,
-        `This listener accepts only local requests, not requests for the host "${host}": connect to localhost, or open another address with the option listen`,
-      );
+    // A browser asks without the secret whether it may send one.
+    if (request.method === "OPTIONS") return { type: "application/json", body: ["{}\n"] };
+    const rejection = rejectionOf(request, this.#settings);
+    if (rejection !== null) throw new HttpError(rejection.status, rejection.message);
     const path = request.url ?? "/";
     if (!URL.canParse(path, "http://ottla")) throw new HttpError(400, `Cannot read the path ${path}`);
     return await this.#handler(request, new URL(path, "http://ottla"), signal);
@@ -137,18 +137,6 @@ export class QueryListener {
 function errorResponse(error: unknown): QueryResponse {
   const status = error instanceof HttpError ? error.status : 500;
   return { status, type: "application/json", body: [`${JSON.stringify({ error: messageOf(error) })}\n`] };
-}
-
-/**
- * Whether the request's Origin has the same host name as this listener, on any port. Only such pages get the CORS header that lets them
- * read the response.
- */
-function isFromSameHost({ headers: { origin, host = "" } }: IncomingMessage): boolean {
-  return origin !== undefined && hostOf(origin) !== "" && hostOf(origin) === hostOf(`http://${host}`);
-}
-
-function hostOf(url: string): string {
-  return URL.canParse(url) ? new URL(url).hostname.replace(/^\[|\]$/g, "") : "";
 }
 
 /** Builds the raw HTTP response to a request that Node's HTTP parser has rejected; no `ServerResponse` exists in that case. */

@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { Agent } from "node:http";
 import type { Ottla } from "@ottla/client";
-import type { Clock, Logger } from "@ottla/host";
+import type { Clock } from "@ottla/host";
 import type { Plan } from "../program/plan.ts";
 import type { Table } from "../dsl/table.ts";
 import type { Windowed } from "../record.ts";
@@ -25,7 +25,6 @@ export interface QueriesOptions {
   /** The program's topology. */
   readonly plan: Plan;
   readonly clock: Clock;
-  readonly logger: Logger;
   readonly ottla: Ottla;
   /** The tasks that run in this process, with their stores. */
   readonly local: LocalTasks;
@@ -46,17 +45,12 @@ export class Queries implements AsyncDisposable {
   readonly #closing = new AbortController();
 
   constructor(options: QueriesOptions) {
-    const { plan, clock, logger, ottla, local, listener } = options;
+    const { plan, clock, ottla, local, listener } = options;
     const program = options.settings.id;
     this.#options = options;
     setMaxListeners(0, this.#closing.signal); // each query in flight adds an abort listener
     this.#tables = tablesOf(plan);
     this.#owners = new PartitionOwners(ottla.admin(), program);
-    if (listener?.isLocal === false)
-      logger.warn(
-        { program },
-        `The option listen opens ${listener.address} to the network WITHOUT ENCRYPTION OR AUTHENTICATION: anyone who can connect can read the program's tables; keep it inside a network you trust, or give only a port, which listens on this machine alone`,
-      );
     const handlerOptions = { program, tables: this.#tables, local };
     // Other processes of the program send their queries to `PROCESS_PATH`. All other paths are for web pages and services.
     listener?.serve((request, url, signal) =>
@@ -92,7 +86,16 @@ export class Queries implements AsyncDisposable {
   #read(table: NamedTable, query: TableQuery, signal: AbortSignal): AsyncGenerator<Entry> {
     const { clock, local, listener, settings } = this.#options;
     if (listener === null) return queryLocally(table, query, local);
-    const { id: program, requestTimeoutMs: timeoutMs } = settings;
-    return queryAllPartitions(table, query, { program, timeoutMs, clock, local, owners: this.#owners, agent: this.#agent, signal });
+    const { id: program, requestTimeoutMs: timeoutMs, listen } = settings;
+    return queryAllPartitions(table, query, {
+      program,
+      timeoutMs,
+      clock,
+      local,
+      owners: this.#owners,
+      agent: this.#agent,
+      secret: listen?.secret,
+      signal,
+    });
   }
 }

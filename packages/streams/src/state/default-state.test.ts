@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { chmod, mkdir, mkdtemp, readdir, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeHost } from "@ottla/host";
@@ -59,6 +59,24 @@ test("the state that an earlier version has left in the temporary directory is m
   await using state = await open();
   await using other = await open();
   expect([state.name, other.name, other.positionOf(part), used.name]).toEqual(["new", "former", position, "used"]);
+});
+
+test("in a directory that the user supplies, only the program's own folder is restricted, also one that an earlier run has left open", async () => {
+  await using rig = await machine();
+  const [left, fresh] = [join(rig.temporary, "left"), join(rig.temporary, "fresh")];
+  await mkdir(left);
+  for (const directory of [rig.temporary, left]) await chmod(directory, 0o755);
+  for (const directory of [left, fresh]) await (await LevelState.open(host, directory, "new"))[Symbol.asyncDispose]();
+  const modes = await Promise.all([rig.temporary, left, fresh].map(async (directory) => (await stat(directory)).mode & 0o777));
+  expect(modes).toEqual([0o755, 0o700, 0o700]);
+});
+
+test("a state directory that another user has made first is not used", async () => {
+  await using rig = await machine();
+  await mkdir(join(rig.temporary, "sales"));
+  using _ = vi.spyOn(process as { getuid(): number }, "getuid").mockReturnValue((await stat(rig.temporary)).uid + 1);
+  await expect(LevelState.open(host, join(rig.temporary, "sales"), "new")).rejects.toThrow(/belongs to this user.*stateDirectory/);
+  await expect(open()).rejects.toThrow(/belongs to this user.*stateDirectory/);
 });
 
 test("each system has its own place for state", () => {

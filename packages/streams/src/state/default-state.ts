@@ -3,7 +3,7 @@ import path from "node:path";
 import type { Host } from "@ottla/host";
 import { LevelState } from "./level-state.ts";
 import { programDirectory } from "./program-directory.ts";
-import { openUnlessLocked } from "./state-directory.ts";
+import { makePrivateDirectory, openUnlessLocked } from "./state-directory.ts";
 
 /** Name of the directory that holds the states of all programs of a user. */
 const NAME = "ottla-streams";
@@ -26,7 +26,7 @@ export async function openDefaultState({ host, program, newName, onDamaged }: De
   let failure: unknown;
   for (const root of stateRootCandidates(process.platform, process.env))
     try {
-      await host.disk.makeDirectory(root, { isPrivate: true });
+      await makePrivateDirectory(host, root);
       const directory = programDirectory(root, program);
       await moveLegacyStates(host, path.join(tmpdir(), NAME, program), directory).catch(() => {}); // a state that cannot be moved is restored from the cluster
       return await LevelState.open(host, directory, newName, onDamaged);
@@ -65,6 +65,8 @@ function homeOf(env: NodeJS.ProcessEnv): string {
  */
 async function moveLegacyStates({ disk, stores }: DefaultStateOptions["host"], from: string, to: string): Promise<void> {
   if ((await disk.exists(to)) || !(await disk.exists(from))) return;
+  // Throws for a directory of another user, who could keep it open and read what is written to it after the move.
+  await makePrivateDirectory({ disk }, from);
   await disk.makeDirectory(to);
   for (const name of await disk.list(from)) {
     if (!/^\d+$/.test(name)) continue;

@@ -1,7 +1,14 @@
 import path from "node:path";
 import { DiskError, type Host, type StoreOperation } from "@ottla/host";
 import { DamagedStateError, isDamage } from "./damage.ts";
-import { batchKey, RETAINED_BATCH_MARKERS, type StateDirectory, type StateDirectoryHost, openStateDirectory } from "./state-directory.ts";
+import {
+  batchKey,
+  makePrivateDirectory,
+  RETAINED_BATCH_MARKERS,
+  type StateDirectory,
+  type StateDirectoryHost,
+  openStateDirectory,
+} from "./state-directory.ts";
 import { RESTORED_FILE_PREFIX, type RestoredFile, RestoredValues } from "./restored-values.ts";
 import { storePartitionId, type StorePartition, type StorePartitionWrites, type ChangelogPosition, type LocalState } from "./state.ts";
 import type { CommittedEntries } from "./store.ts";
@@ -78,6 +85,7 @@ export class LevelState implements LocalState {
     newName: string,
     onDamaged: (text: string) => void = () => {},
   ): Promise<LevelState> {
+    await makePrivateDirectory(host, directory);
     for (let at = 1; at <= MAX_PROCESSES; at++) {
       const file = path.join(directory, String(at));
       const damaged = (what: string): void => onDamaged(`The state in ${file} was damaged, and is restored from the cluster: ${what}`);

@@ -25,6 +25,18 @@ export interface StateDirectory {
   release(): Promise<void>;
 }
 
+/** Creates a directory that only the user of this process can open, or restricts an existing one.
+ * @throws Error that says what to do, also if another user owns the directory */
+export async function makePrivateDirectory({ disk }: Pick<Host, "disk">, directory: string): Promise<void> {
+  try {
+    await disk.makeDirectory(directory, { isPrivate: true });
+  } catch (cause) {
+    const needed =
+      "It needs a directory with free space that belongs to this user, so that no other user can read it (option stateDirectory)";
+    throw new Error(`Cannot open the state in ${directory}: ${messageOf(cause)}. ${needed}`, { cause });
+  }
+}
+
 /** Locks a directory and opens its store. A damaged store is deleted and replaced by an empty one.
  * @param onDamaged called with a description of the damage, after a damaged store was deleted
  * @returns null if the directory is in use, by another process or within this one */
