@@ -79,6 +79,39 @@ test("a program ends at its first write to a changelog that was created again", 
   await expect(app.finished).rejects.toThrow(/created again, or truncated.*restart the program/);
 });
 
+test("a program does not start after its changelog was deleted while it was stopped", async () => {
+  imitateRedpanda();
+  await using node = await TestNode.start({}, "kafka-3.6");
+  const { ottla, bootstrap, directory } = node;
+  const name = "program-counts-changelog";
+  await ottla.admin().createTopics([letters, counted].map(({ name }) => ({ name, partitions: 1 })));
+  const start = () => run(counts, { bootstrap, id: "program", stateDirectory: join(directory, "state") });
+  await (await start()).close();
+  await ottla.admin().deleteTopics([name]);
+  for (let attempt = 0; attempt < 2; attempt++) await expect(start()).rejects.toMatchObject({ name: "LostTopicError", topic: name });
+});
+
+test("the local state of a removed program is not used by a new one with the same id", async () => {
+  imitateRedpanda();
+  await using node = await TestNode.start({}, "kafka-3.6");
+  const { ottla, bootstrap, directory } = node;
+  const admin = ottla.admin();
+  const start = (machine: string) => run(counts, { bootstrap, id: "program", stateDirectory: join(directory, machine) });
+  const countAnew = async (machine: string, values: readonly string[]): Promise<void> => {
+    await admin.createTopics([letters, counted].map(({ name }) => ({ name, partitions: 1 })));
+    for (const value of values) await ottla.producer().send(letters, { value });
+    await using _ = await start(machine);
+    await ottla.consumer({ assign: [counted], offsetReset: "earliest", count: values.length }).run({ eachRecord() {} });
+  };
+  await countAnew("one", ["a"]);
+  await admin.deleteGroups(["program"]);
+  await admin.deleteTopics(await admin.listTopics());
+  await countAnew("other", ["b", "c"]);
+  await using app = await start("one");
+  await expect.poll(() => app.store(counts).get("c")).toBe(1);
+  expect([await app.store(counts).get("a"), await app.store(counts).get("b")]).toEqual([null, 1]);
+});
+
 describe("the saved offset of an input topic", () => {
   const copies = topic("copies", string());
 

@@ -30,6 +30,7 @@ import { restoreCommand } from "./commands/restore.ts";
 import { withPullVersion } from "./commands/schema-pull.ts";
 import { schemaCommand } from "./commands/schema.ts";
 import { startCommand } from "./commands/start.ts";
+import { streamsCommand } from "./commands/streams.ts";
 import { testCommand } from "./commands/test.ts";
 import { topicCommand } from "./commands/topic.ts";
 import { transactionCommand } from "./commands/transaction.ts";
@@ -42,7 +43,7 @@ import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts
 const commandGroups: Record<string, readonly ((context: CommandContext, program: Command) => Command)[]> = {
   "Run and inspect": [startCommand, clusterCommand, consoleCommand],
   "Topics and records": [topicCommand, produceCommand, consumeCommand, schemaCommand],
-  "Groups and transactions": [groupCommand, offsetsCommand, transactionCommand],
+  "Groups and transactions": [groupCommand, offsetsCommand, streamsCommand, transactionCommand],
   "Scale and configure": [brokerCommand, partitionCommand, controllerCommand, configCommand, featureCommand],
   Security: [certCommand, userCommand, aclCommand, quotaCommand],
   "Backup and recovery": [backupCommand, restoreCommand, recoverCommand],

@@ -2,4 +2,4 @@
 
 export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./binary-types.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
-export { ownerOfStreamTopic, streamTopic } from "./stream-topics.ts";
+export { OWN_TOPIC_PREFIX, ownerOfStreamTopic, type StreamState, streamStateOf, streamTopic, withStreamState } from "./stream-topics.ts";

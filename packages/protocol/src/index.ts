@@ -76,7 +76,11 @@ export {
   ottlaCommand,
   ownerOfStreamTopic,
   shellQuote,
+  OWN_TOPIC_PREFIX,
+  type StreamState,
+  streamStateOf,
   streamTopic,
+  withStreamState,
 } from "./browser.ts";
 export { checkUserName, reservedUserNames, userNameProblem } from "./user-name.ts";
 export { credentialChanges, SCRAM_ITERATIONS, SCRAM_SALT_BYTES, scramKeys, type ScramMechanism, scramMechanisms } from "./scram.ts";

@@ -1,4 +1,4 @@
-// The names of the topics that an application of @ottla/streams creates for itself (docs/internals/formats/streams.md).
+// The names of the topics that an application of @ottla/streams creates for itself, and what tools read of it (docs/internals/formats/streams.md).
 
 const SUFFIXES = { program: "-program", times: "-task-times", offsets: "-task-offsets", changelog: "-changelog" } as const;
 
@@ -12,4 +12,25 @@ export function streamTopic(owner: string, kind: Kind): string {
 /** The inverse of {@link streamTopic}; null for another name. A user's topic may have such a name too. */
 export function ownerOfStreamTopic(name: string, kind: Kind): string | null {
   return name.endsWith(SUFFIXES[kind]) ? name.slice(0, -SUFFIXES[kind].length) : null;
+}
+
+/** An application with state lists its other topics in `ID-program`, each under a key with this prefix. */
+export const OWN_TOPIC_PREFIX = "@topic/";
+
+/**
+ * The state to which an application's committed offset belongs. Reading records again leaves `tables` as they are, but counts the records
+ * twice in `results`: those of aggregations, joins and custom steps.
+ */
+export type StreamState = "tables" | "results";
+
+/** Adds the field that {@link streamStateOf} reads to the metadata of an offset. */
+export function withStreamState(metadata: string, state: StreamState | null): string {
+  if (state === null) return metadata;
+  return `${metadata === "" ? "" : `${metadata};`}streams-state=${state}`;
+}
+
+/** @returns null for an offset that a consumer, a tool, a stateless application or version 0.1 has committed */
+export function streamStateOf(metadata: string): StreamState | null {
+  const fields = metadata.split(";");
+  return (["tables", "results"] as const).find((state) => fields.includes(`streams-state=${state}`)) ?? null;
 }

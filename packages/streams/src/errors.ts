@@ -27,7 +27,7 @@ export class ElsewhereError extends Error {
 }
 
 /**
- * A topic that belongs to the program was deleted: the changelog of a store, or an internal topic between two steps. Further results would
+ * A topic that belongs to the program was deleted: a changelog, an internal topic between two steps, or the list of these. Further results would
  * be wrong.
  */
 export class LostTopicError extends Error {
@@ -36,10 +36,13 @@ export class LostTopicError extends Error {
 
   /** @param evidence `shortened` if only the topic's offsets show the loss */
   constructor(topic: string, id: string, evidence: "deleted" | "shortened" = "deleted") {
+    const recompute = `recompute its results under a new id, or after ${ottlaCommand("streams reset", [id])}`;
+    // Offsets that a tool has committed do not say that they belong to state.
+    const forget = `delete "${streamTopic(id, "program")}", run ${ottlaCommand("group reset-offsets", [id], ["--all-topics", "--to-current"])}`;
     super(
       evidence === "shortened"
-        ? `The topic "${topic}" of program "${id}" has lost records: it was deleted and created again, or truncated by an unclean election or a restore. After a restore of the whole cluster, restart the program. Otherwise run it under a new id to recompute its results; a restart continues without the lost data`
-        : `The topic "${topic}" of program "${id}" was deleted, and the program's results depend on its data. Run the program under a new id to recompute them; to continue without the lost data, delete "${streamTopic(id, "program")}" and restart the program`,
+        ? `The topic "${topic}" of program "${id}" has lost records: it was deleted and created again, or truncated by an unclean election or a restore. After a restore of the whole cluster, restart the program. Otherwise ${recompute}; a restart continues without the lost data`
+        : `The topic "${topic}" of program "${id}" was deleted, and the program's results depend on its data: ${recompute}. To continue without the lost data, ${forget}, and restart the program`,
     );
     this.topic = topic;
   }

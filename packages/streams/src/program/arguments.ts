@@ -1,6 +1,5 @@
 // JavaScript has no compiler to check the arguments of the functions that build a program. Without these checks, a wrong argument would
 // fail only with the first record, or change the results without an error.
-import { inspect } from "node:util";
 import { OptionError } from "@ottla/client";
 import { expectedDuration, parseDuration } from "./duration.ts";
 import { withNearest } from "./unknown-options.ts";
@@ -96,7 +95,8 @@ export function describeArgument(value: unknown): string {
   if (value === undefined) return "missing";
   if (typeof value === "function") return "a function";
   if (Array.isArray(value)) return "a list";
-  if (!isObject(value)) return typeof value === "string" ? JSON.stringify(value) : inspect(value);
+  if (typeof value === "number" || typeof value === "bigint") return String(value);
+  if (!isObject(value)) return JSON.stringify(value);
   const type = (value.constructor as Function | undefined)?.name ?? "Object";
   return type === "Object" ? "an object" : `a ${type}`;
 }

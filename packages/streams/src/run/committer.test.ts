@@ -56,6 +56,7 @@ function counting(clock: Clock, idleMs = Infinity) {
     layout: {
       traits: traitsOf("grpc"),
       savesOffsets: false,
+      state: null,
       inputs: new Map(),
       fullName: ({ topic }) => topic,
       ownTopicIds: new Map(),

@@ -1,5 +1,6 @@
 import type { TopicPartitionOffset } from "@ottla/client";
 import { delay } from "@ottla/host";
+import { withStreamState } from "@ottla/protocol";
 import type { StorePartitionWrites } from "../state/state.ts";
 import type { SharedTime } from "./shared-time.ts";
 import type { Delivery, Send } from "./delivery.ts";
@@ -182,7 +183,7 @@ export class Committer {
     const inputs = tasks.flatMap((running) =>
       running.inputs.flatMap(({ input, name }) =>
         input.position !== input.committed || advanced.has(running)
-          ? [{ input, metadata: running.task.time.sources.metadataOf(name) }]
+          ? [{ input, metadata: withStreamState(running.task.time.sources.metadataOf(name), this.#options.layout.state) }]
           : [],
       ),
     );

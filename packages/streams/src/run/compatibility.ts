@@ -1,10 +1,13 @@
 import { OptionError } from "@ottla/client";
 import { isSameTopicId } from "@ottla/client/internal";
+import { OWN_TOPIC_PREFIX, streamStateOf } from "@ottla/protocol";
 import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "../errors.ts";
 import { checkOffsets } from "./lost-offsets.ts";
+import { checkMovedOffsets } from "./moved-offsets.ts";
+import { SavedOffsets } from "./saved-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
-import { createProgramTopic, programTopic } from "../topics/program-topic.ts";
+import { createProgramTopic, programTopic, readProgramTopic } from "../topics/program-topic.ts";
 import { checkSettingsInForce } from "../topics/settings-in-force.ts";
 import type { ProcessParts } from "../task/process-parts.ts";
 
@@ -13,8 +16,10 @@ import type { ProcessParts } from "../task/process-parts.ts";
  */
 const FORMAT = "1";
 const FORMAT_KEY = "@format";
-/** Prefix of the keys for the topic ids of internal topics and changelogs. */
-const OWN_TOPIC_PREFIX = "@topic/";
+/** Present once a version has run whose committed offsets say that they belong to state. */
+const MARKS_OFFSETS_KEY = "@marks-offsets";
+/** A random id that tells a program from an earlier one with the same id, on a cluster where topic ids do not. */
+const INCARNATION_KEY = "@incarnation";
 /** Prefix of the keys for the ids that the input topics had when the program first read them. */
 const INPUT_TOPIC_PREFIX = "@read/";
 
@@ -24,18 +29,36 @@ export type CompatibilityOptions = Pick<ProcessParts, "ottla" | "clock" | "logge
  * Checks that a program is compatible with the state that earlier runs under the same id have left; otherwise new results would be mixed
  * with old ones. The topic `ID-program` describes that state: what each store contains, and the ids of topics. Stores and topics that are
  * new in this run are added to that topic.
+ * @param newIncarnation the random id to record if the program needs one and has none yet
+ * @returns the program's incarnation; null if it needs none
  * @throws OptionError that names the incompatibility; LostTopicError
  */
-export async function checkCompatibility({ ottla, clock, logger, plan, layout, id }: CompatibilityOptions): Promise<void> {
+export async function checkCompatibility(options: CompatibilityOptions, newIncarnation: () => string): Promise<string | null> {
+  const { ottla, clock, logger, plan, layout, id } = options;
   const stores = plan.stages.flatMap((stage) => stage.stores);
-  if (stores.length === 0) return;
-  const topic = programTopic<string>(id);
+  if (stores.length === 0) return null;
   const created = await createProgramTopic(ottla, id);
   if (layout.traits.mayRestrictTopicSettings) await checkSettingsInForce(ottla.admin(), clock, [created]);
-  const recorded = new Map<string, string>();
-  await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end", expectsOpenTransactions: true });
-  for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);
+  // A process records its state before it commits. So the offsets are fetched first, or its first commit could seem to lack that record.
+  const committed = await ottla.admin().fetchGroupOffsets(id);
+  let recorded = await readProgramTopic(ottla, id);
+  const record = async (entries: readonly (readonly [key: string, value: string])[]): Promise<void> => {
+    const added = entries.flatMap(([key, value]) => (recorded.has(key) ? [] : [{ key, value }]));
+    if (added.length === 0) return;
+    await using producer = ottla.producer();
+    await producer.sendAll(programTopic<string>(id), added);
+  };
+  const ownTopics = Array.from(layout.ownTopicIds, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId] as const);
 
+  if (!recorded.has(FORMAT_KEY)) {
+    // Even if the start fails below, `ottla streams` has to find the topics.
+    await record(ownTopics);
+    const isSaved = committed.length === 0 && layout.savesOffsets;
+    const metadata = isSaved ? await new SavedOffsets(options).allMetadata(layout) : committed.map((each) => each.metadata);
+    recorded = await readProgramTopic(ottla, id);
+    // The offsets outlast the deletion of all topics, and are then the only sign that the program has had state.
+    if (!recorded.has(FORMAT_KEY) && metadata.some((each) => streamStateOf(each) !== null)) throw new LostTopicError(created.name, id);
+  }
   checkStores(stores, recorded, id);
   for (const [name, topicId] of layout.ownTopicIds)
     if (!isSameTopicId(name, recorded.get(OWN_TOPIC_PREFIX + name) ?? topicId, topicId)) throw new LostTopicError(name, id);
@@ -45,18 +68,20 @@ export async function checkCompatibility({ ottla, clock, logger, plan, layout, i
     hasInputIds && !isSameTopicId(name, recorded.get(INPUT_TOPIC_PREFIX + name), layout.externalTopicIds.get(name));
   // Throws if the program has state but its committed offsets are missing, unless all its input topics are new.
   await checkOffsets({ ottla, clock, layout, id, isNew });
+  if (layout.state === "results" && recorded.has(MARKS_OFFSETS_KEY)) await checkMovedOffsets(options, committed);
   warnOfChangedSteps(recorded, plan, id, logger);
 
-  const current = new Map([
+  const lacksTopicIds = [...layout.changelogs.values()].some(({ ends }) => ends !== undefined);
+  const incarnation = lacksTopicIds ? (recorded.get(INCARNATION_KEY) ?? newIncarnation()) : null;
+  await record([
     ...stores.map((store) => [store.name, describeContent(store)] as const),
     [FORMAT_KEY, FORMAT],
-    ...Array.from(layout.ownTopicIds, ([name, topicId]) => [OWN_TOPIC_PREFIX + name, topicId] as const),
+    [MARKS_OFFSETS_KEY, "true"],
+    ...ownTopics,
     ...Array.from(layout.externalTopicIds, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
+    ...(incarnation === null ? [] : [[INCARNATION_KEY, incarnation] as const]),
   ]);
-  const added = [...current].flatMap(([key, value]) => (recorded.has(key) ? [] : [{ key, value }]));
-  if (added.length === 0) return;
-  await using producer = ottla.producer();
-  await producer.sendAll(topic, added);
+  return incarnation;
 }
 
 /** Checks that stores have the format and the content that they had in earlier runs.

@@ -24,7 +24,7 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
   const changedMs = await lastChangeMs(ottla, layout);
   // Another process may have committed the program's first transaction since the check above.
   if (changedMs === null || (await hasOffsets())) return;
-  if (layout.savesOffsets && (await hasSavedOffsets(options))) return;
+  if (layout.savesOffsets && (await new SavedOffsets(options).allMetadata(layout)).length > 0) return;
   const cause = layout.savesOffsets
     ? `The group "${id}" has none, and neither has the topic "${streamTopic(id, "offsets")}"`
     : `The group "${id}" was deleted, or an earlier version of the program was stopped for longer than offsets.retention.minutes`;
@@ -35,17 +35,8 @@ export async function checkOffsets(options: OffsetsOptions): Promise<void> {
     : `admin.resetGroupOffsets(${JSON.stringify(id)}, ${JSON.stringify(inputs)}, { timestamp: ${timestamp} })`;
   throw new OptionError(
     "id", // the option that the error is about
-    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. ${cause}. Run it under a new id to recompute everything, or continue from the time of its last state change: ${reset}`,
+    `Cannot continue program "${id}": the cluster has its state, but its offsets are lost, so it would process all records a second time. ${cause}. Recompute everything under a new id or after ${ottlaCommand("streams reset", [id])}, or continue from the time of its last state change: ${reset}`,
   );
-}
-
-async function hasSavedOffsets(options: OffsetsOptions): Promise<boolean> {
-  const saved = new SavedOffsets(options);
-  await saved.open();
-  const inputs = [...options.layout.inputs].flatMap(([topic, { partitions }]) =>
-    Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
-  );
-  return await saved.hasAny(inputs);
 }
 
 /** The time of the latest record in the changelogs; null if there are no committed ones, "unknown" if the brokers cannot look it up. */

@@ -55,7 +55,8 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     const name = settings.instanceId ?? state.name;
     await checkSameId({ ottla, clock: host.clock, logger, plan, id, name, sessionTimeoutMs, signal: options.signal });
     // Throws if the program does not fit the state that its earlier runs have left.
-    await checkCompatibility({ ottla, clock: host.clock, plan, layout, id, logger });
+    const incarnation = await checkCompatibility({ ottla, clock: host.clock, plan, layout, id, logger }, () => newProcessName(host));
+    if (incarnation !== null) await state.keepOnlyFor(incarnation);
     await warnOfRemovedRecords({ ottla, layout, logger, id }).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
     const read = new Set([...layout.externalTopicIds.keys(), ...Array.from(plan.globalTables, ({ topic }) => topic.name)]);
     if (layout.traits.confirmsCommitBeforeMarkers) await waitForMarkers(ottla.admin(), host.clock, [...read]).catch(() => {}); // best effort, too

@@ -82,8 +82,22 @@ export class SavedOffsets {
     return found;
   }
 
-  async hasAny(partitions: readonly TopicPartition[]): Promise<boolean> {
-    return (await this.#read(partitions)).length > 0;
+  /** The metadata of the saved offsets of all partitions that the program reads. */
+  async allMetadata({ inputs }: Pick<TopicLayout, "inputs">): Promise<string[]> {
+    await this.open();
+    const all = [...inputs].flatMap(([topic, { partitions }]) =>
+      Array.from({ length: partitions }, (_, partition) => ({ topic, partition })),
+    );
+    return (await this.#read(all)).map(({ metadata }) => metadata);
+  }
+
+  /** The saved offsets that certainly are positions in the present logs: the topic's id says so, and the log reaches that far. */
+  async findProven(partitions: readonly TopicPartition[]): Promise<TopicPartitionOffset[]> {
+    await this.open();
+    const saved = (await this.#read(partitions)).filter((each) => !isSameTopicId(each.topic, each.topicId, undefined));
+    if (saved.length === 0) return [];
+    const ends = await this.#options.ottla.admin().listOffsets(saved.map(({ topic, partition }) => ({ topic, partition, at: "latest" })));
+    return saved.filter((each) => ends.some((end) => partitionName(end) === partitionName(each) && end.offset >= each.offset));
   }
 
   /** The metadata of the offset that {@link find} has returned for a partition; empty if there was none. */

@@ -19,6 +19,8 @@ const MAX_PROCESSES = 100;
 const CLEAR_BATCH_SIZE = 1_000;
 /** The key under which the name of the process is stored. */
 const NAME_KEY = Buffer.from("@name");
+/** The key under which {@link LevelState.keepOnlyFor} stores its argument. */
+const INCARNATION_KEY = Buffer.from("@incarnation");
 /** A restore uses a value file (see {@link LevelState}) only if the changelog's end offset is at least this. */
 const MIN_END_OFFSET_FOR_VALUE_FILE = 1_000;
 /** Size from which a write is split into several batches. */
@@ -121,6 +123,14 @@ export class LevelState implements LocalState {
   async rename(name: string): Promise<void> {
     await this.#batch([{ type: "put", key: NAME_KEY, value: Buffer.from(name) }]);
     this.#name = name;
+  }
+
+  /** Deletes the whole state unless it is that of this incarnation of the program: a reset or a removal begins another one. */
+  async keepOnlyFor(incarnation: string): Promise<void> {
+    const stored = await this.#directory.store.get(INCARNATION_KEY);
+    if (stored !== undefined && Buffer.from(stored).toString() === incarnation) return;
+    await this.rebuild();
+    await this.#batch([{ type: "put", key: INCARNATION_KEY, value: Buffer.from(incarnation) }]);
   }
 
   committedEntries(part: StorePartition): CommittedEntries {

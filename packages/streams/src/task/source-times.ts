@@ -9,7 +9,7 @@ import type { Step } from "../program/step.ts";
  * timestamp.
  */
 const HEADER = "ottla.source-time";
-/** The metadata of a committed offset is this prefix, and the source time of each step that reads the partition. */
+/** The first field in the metadata of a committed offset is this prefix, and the source time of each step that reads the partition. */
 const METADATA_PREFIX = "source-time=";
 
 /** The headers of a record for an internal topic. */
@@ -62,7 +62,8 @@ export class SourceTimes {
    */
   restore(topic: string, metadata: string): void {
     const steps = this.#readersOf(topic);
-    const times = metadata.startsWith(METADATA_PREFIX) ? metadata.slice(METADATA_PREFIX.length).split(",") : [];
+    const [field = ""] = metadata.split(";");
+    const times = field.startsWith(METADATA_PREFIX) ? field.slice(METADATA_PREFIX.length).split(",") : [];
     if (times.length === steps.length) for (const [at, step] of steps.entries()) this.advance(step, Number(times[at]));
   }
 

@@ -21,6 +21,7 @@ test(
       const layout = {
         traits: traitsOf("grpc"),
         savesOffsets: false,
+        state: null,
         inputs: new Map(),
         ownTopicIds: new Map(),
         externalTopicIds: new Map(),

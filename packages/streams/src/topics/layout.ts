@@ -1,11 +1,11 @@
 import { type Admin, OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import { streamTopic } from "@ottla/protocol";
+import { type StreamState, streamTopic } from "@ottla/protocol";
 import { type Traits, traitsOf } from "@ottla/client/internal";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
 import { MissingTopicError } from "../errors.ts";
-import { ChangelogEnds } from "./lost-topics.ts";
+import { ChangelogEnds, checkNeverCreated } from "./lost-topics.ts";
 import { ALLOW_FUTURE_TIMESTAMPS, createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
 
@@ -22,6 +22,8 @@ export interface TopicLayout {
    * outdated copy would make it process records twice.
    */
   readonly savesOffsets: boolean;
+  /** What the program's committed offsets say about its state; null if it has none. */
+  readonly state: StreamState | null;
   /**
    * All topics that the program reads, by their full names, each with the stage (sub-topology) that reads it. `name` is the name without
    * the prefix.
@@ -129,6 +131,13 @@ export async function prepareTopics(
     }
     for (const { name } of stage.stores)
       needed.push({ name: streamTopic(prefixed(name), "changelog"), partitions, configs: changelogConfigs });
+    if (traits.mayLackTopicIds)
+      await checkNeverCreated(
+        ottla,
+        id,
+        needed.map(({ name }) => name),
+        listed,
+      );
     const existing = await createOwnTopics(ottla, needed);
     checkPartitionCounts(existing, needed);
     for (const topic of existing) ownTopics.set(topic.name, topic.id);
@@ -144,8 +153,10 @@ export async function prepareTopics(
       changelogs.set(store.name, { name, id: topicId, cluster: admin.knownClusterId, tombstoneRetentionMs, ends, leaderEpochOf });
     }
   }
+  const stores = stages.flatMap((stage) => stage.stores);
   return {
     traits,
+    state: stores.length === 0 ? null : stores.every(({ meaning }) => meaning === "table") ? "tables" : "results",
     savesOffsets: !traits.canKeepOffsets || listed.has(streamTopic(id, "offsets")),
     inputs,
     ownTopicIds: ownTopics,

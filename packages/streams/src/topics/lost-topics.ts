@@ -1,7 +1,9 @@
-import type { Admin, TopicDescription } from "@ottla/client";
+import { type Admin, type Ottla, ProtocolError, type TopicDescription } from "@ottla/client";
 import { type Clock, delay, type Logger, messageOf } from "@ottla/host";
 import { isSameTopicId } from "@ottla/client/internal";
+import { OWN_TOPIC_PREFIX } from "@ottla/protocol";
 import { LostTopicError } from "../errors.ts";
+import { programTopic, readProgramTopic } from "./program-topic.ts";
 
 const CHECK_MS = 10_000;
 
@@ -15,6 +17,28 @@ export function findLostTopic(
   const presentIds = new Map(present.map((topic) => [topic.name, topic.id]));
   for (const [name, topicId] of ownTopicIds) if (presentIds.get(name) !== topicId) return new LostTopicError(name, id);
   return null;
+}
+
+/**
+ * Checks that none of the topics that a program is about to create has existed before. On a cluster without topic ids, nothing would tell
+ * afterwards that it was created again.
+ * @param listed the topics of the cluster
+ * @throws LostTopicError
+ */
+export async function checkNeverCreated(ottla: Ottla, id: string, names: readonly string[], listed: ReadonlySet<string>): Promise<void> {
+  const missing = names.filter((name) => !listed.has(name));
+  if (missing.length === 0 || !listed.has(programTopic(id).name)) return;
+  const recorded = await readProgramTopic(ottla, id);
+  for (const name of missing.filter((each) => recorded.has(OWN_TOPIC_PREFIX + each))) {
+    // A broker's list may be stale while another process creates the topics, so the controller is asked.
+    try {
+      await ottla.admin().createTopic({ name }, { validateOnly: true });
+    } catch (error) {
+      if (!(error instanceof ProtocolError)) throw error;
+      if (error.error === "TOPIC_ALREADY_EXISTS" || error.error === "TOPIC_AUTHORIZATION_FAILED") continue;
+    }
+    throw new LostTopicError(name, id);
+  }
 }
 
 /**

@@ -21,3 +21,11 @@ export async function createProgramTopic(ottla: Ottla, id: string): Promise<OwnT
   await createOwnTopics(ottla, [wanted]);
   return wanted;
 }
+
+/** The latest value of each key. Those of the keys that describe the state are texts. */
+export async function readProgramTopic(ottla: Ottla, id: string): Promise<ReadonlyMap<string, string>> {
+  const recorded = new Map<string, string>();
+  await using consumer = ottla.consumer({ assign: [programTopic<string>(id)], offsetReset: "earliest", until: "end" });
+  for await (const { key, value } of consumer) if (key !== null && value !== null) recorded.set(key, value);
+  return recorded;
+}

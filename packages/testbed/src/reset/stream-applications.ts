@@ -1,8 +1,5 @@
 import type { GroupListing, Ottla, TopicDescription } from "@ottla/client";
-import { streamTopic, ownerOfStreamTopic } from "@ottla/protocol";
-
-/** An application of `@ottla/streams` that has state lists its own topics in `ID-program`, each under a key with this prefix. */
-const OWN_TOPIC_PREFIX = "@topic/";
+import { OWN_TOPIC_PREFIX, streamTopic, ownerOfStreamTopic } from "@ottla/protocol";
 
 /**
  * Deletes the internal topics of stream applications that have stopped. Emptying them is not enough: an application trusts its local state

@@ -1,3 +1,4 @@
+import { ottlaCommand, streamStateOf } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
@@ -26,10 +27,13 @@ interface PartitionOffsets {
   readonly committed: number | null;
   /** The first record at or after the target's time; null if there is none. */
   readonly atTime: number | null;
+  /** The metadata of the committed offset. */
+  readonly metadata: string;
 }
 
 /** Finds the offsets at which the group would resume, and commits nothing.
- * @throws AdminError also for a partition that has no committed offset to shift, or no offset for the target `given` */
+ * @throws AdminError also for a partition that has no committed offset to shift, or no offset for the target `given`, and for an offset of a
+ * stream application that would move back */
 export function planGroupReset(
   cluster: Cluster,
   group: string,
@@ -52,14 +56,19 @@ export function planGroupReset(
     const offsetsOf = await findOffsets(cluster, group, [...chosen.values()], to, limits);
     const failures: Failure[] = [];
     const planned = [...chosen].flatMap(([item, one]) => {
-      const { start, end, committed, atTime } = offsetsOf(one);
-      const offset = to === "given" ? one.offset : offsetFor(to, { start, end, committed, atTime });
+      const { start, end, committed, atTime, metadata } = offsetsOf(one);
+      const offset = to === "given" ? one.offset : offsetFor(to, { start, end, committed, atTime, metadata });
       if (offset === undefined || offset === null) {
         const message = to === "given" ? "no offset is given" : "the group has committed no offset there that could be shifted";
         failures.push({ item, error: "INVALID_REQUEST", message });
         return [];
       }
       const clamped = Math.min(Math.max(offset, start), end);
+      // An offset beyond the end is that of a log that has lost records, and has to be moved back.
+      if (committed !== null && clamped < Math.min(committed, end) && streamStateOf(metadata) === "results") {
+        const message = `the group is a stream application, whose state would count the records twice. To delete that state and compute everything again, run ${ottlaCommand("streams reset", [group])}`;
+        throwFailures(action, [{ item, error: "INVALID_REQUEST", message }]);
+      }
       const topicPartition = { topic: one.topic.name, partition: one.partition };
       return { ...topicPartition, offset: clamped, committed, outside: clamped === offset ? null : offset };
     });
@@ -95,14 +104,16 @@ async function findOffsets(
     hasTime ? listed(to.timestamp) : new Map<SelectedPartition, number>(),
     currentOffsets(cluster, group, limits),
   ]);
-  const committed = new Map(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
+  const committed = new Map(offsets.map((each) => [`${each.topic}-${each.partition}`, each]));
   return (one) => {
     const atTime = times.get(one) ?? -1;
+    const current = committed.get(`${one.topic.name}-${one.partition}`);
     return {
       start: starts.get(one) ?? 0,
       // The record at the target's time may have been written after the end was listed, and must not be clamped to that end.
       end: Math.max(ends.get(one) ?? 0, atTime),
-      committed: committed.get(`${one.topic.name}-${one.partition}`) ?? null,
+      committed: current?.offset ?? null,
+      metadata: current?.metadata ?? "",
       atTime: atTime < 0 ? null : atTime,
     };
   };
@@ -112,7 +123,11 @@ async function findOffsets(
  * Returns the group's committed offsets. A share group commits none, so its start offsets (the first unfinished records) are returned
  * instead.
  */
-async function currentOffsets(cluster: Cluster, group: string, limits: CallLimits): Promise<TopicPartitionOffset[]> {
+async function currentOffsets(
+  cluster: Cluster,
+  group: string,
+  limits: CallLimits,
+): Promise<(TopicPartitionOffset & { readonly metadata?: string })[]> {
   const committed = await fetchGroupOffsets(cluster, group, [], limits);
   const isShareGroup =
     committed.length === 0 &&

@@ -1,0 +1,115 @@
+import { join } from "node:path";
+import { json, string, topic } from "@ottla/client";
+import { type Logger, silentLogger } from "@ottla/host";
+import { run, stream } from "@ottla/streams";
+import { TestNode } from "@ottla/testbed";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { command } from "../../packages/cli/src/commands/command.test.kit.ts";
+
+const orders = topic("sales-orders", string());
+
+describe.each([
+  ["Ottla", undefined],
+  ["Kafka", "kafka-3.6"],
+] as const)("on %s", (_, imitation) => {
+  /** A node on which applications count the records of a topic whose name begins like their own topics. */
+  async function shop() {
+    const node = await TestNode.start({}, imitation);
+    onTestFinished(() => node[Symbol.asyncDispose]());
+    const { ottla, bootstrap, directory } = node;
+    const admin = ottla.admin();
+    await admin.createTopics([orders.name, "totals-of-sales", "totals-of-sales-v2"].map((name) => ({ name, partitions: 1 })));
+    const warnings: string[] = [];
+    const logger: Logger = { ...silentLogger, warn: (_, text) => void warnings.push(text) };
+    const totalsOf = (id: string) => topic(`totals-of-${id}`, json<number>());
+    const start = (id: string) => {
+      const totals = stream(orders).groupBy(() => "all");
+      return run(totals.count().to(totalsOf(id)), { bootstrap, id, stateDirectory: join(directory, "state"), logger });
+    };
+    return {
+      admin,
+      start,
+      warnings,
+      producer: ottla.producer(),
+      order: () => ottla.producer().send(orders, { value: "order" }),
+      /** Runs the application until its output has this many totals. */
+      async totals(id: string, count: number): Promise<unknown[]> {
+        await using _ = await start(id);
+        const found: unknown[] = [];
+        for await (const { value } of ottla.consumer({ assign: [totalsOf(id)], offsetReset: "earliest", count })) found.push(value);
+        return found;
+      },
+      async cli(...args: string[]): Promise<{ code: number; text: string }> {
+        const { code, printed } = command(node, ...args);
+        return { code: await code, text: printed.output + printed.errors };
+      },
+    };
+  }
+
+  test("streams remove deletes the topics and the group of one stopped application, and can be repeated", { tags: "slow" }, async () => {
+    const { admin, cli, order, start, totals } = await shop();
+    await order();
+    await totals("sales-v2", 1);
+    const before = await admin.listTopics();
+    await totals("sales", 1);
+    {
+      await using _ = await start("sales");
+      expect(await cli("streams", "remove", "sales", "--execute")).toEqual({ code: 1, text: expect.stringContaining("is running") });
+    }
+    const { text } = await cli("streams", "remove", "sales");
+    expect(text).toMatch(/sales-count-sales-orders-changelog.*sales-program.*Nothing was deleted.*--execute/s);
+    expect(await admin.listTopics()).toContain("sales-program");
+    // An earlier attempt has stopped halfway.
+    await admin.deleteGroups(["sales"]);
+    await admin.deleteTopics(["sales-count-sales-orders-input"]);
+    for (let attempt = 0; attempt < 2; attempt++) expect((await cli("streams", "remove", "sales", "--execute")).code).toBe(0);
+    expect((await admin.listTopics()).toSorted()).toEqual(before.toSorted());
+    await order();
+    expect(await totals("sales-v2", 2)).toEqual([1, 2]);
+  });
+
+  test("a rewind of the group is refused, and streams reset counts from zero despite the local state", { tags: "slow" }, async () => {
+    const { cli, order, totals } = await shop();
+    await Promise.all([order(), order()]);
+    await totals("sales", 2);
+    const rewind = await cli("group", "reset-offsets", "sales", "--all-topics", "--to-earliest", "--execute");
+    expect(rewind).toEqual({ code: 1, text: expect.stringContaining("ottla streams reset sales") });
+    expect((await cli("streams", "reset", "sales", "--execute")).code).toBe(0);
+    expect(await totals("sales", 4)).toEqual([1, 2, 1, 2]);
+  });
+
+  test("an application notices that another tool has rewound its group", { tags: "slow" }, async () => {
+    const { admin, order, start, totals, warnings } = await shop();
+    await order();
+    await totals("sales", 1);
+    await admin.commitGroupOffsets("sales", [{ topic: orders.name, partition: 0, offset: 0 }]);
+    const outcome = await start("sales").then(
+      (app) => app.close().then(() => warnings.join()),
+      (error: Error) => error.message,
+    );
+    expect(outcome).toMatch(imitation === undefined ? /another tool.*twice/ : /^Cannot continue.*moved back from 1 to 0/);
+  });
+
+  test("an application that has lost all its topics does not start until it is reset", { tags: "slow" }, async () => {
+    const { admin, cli, order, start, totals } = await shop();
+    await order();
+    await totals("sales-v2", 1);
+    await admin.deleteTopics((await admin.listTopics()).filter((name) => name.startsWith("sales-v2")));
+    for (let attempt = 0; attempt < 2; attempt++) await expect(start("sales-v2")).rejects.toMatchObject({ name: "LostTopicError" });
+    expect((await cli("streams", "reset", "sales-v2", "--execute")).code).toBe(0);
+    await order();
+    expect(await totals("sales-v2", 3)).toEqual([1, 1, 2]);
+  });
+
+  test("streams remove leaves a consumer's group and a user's topic alone, whatever their names", { tags: "slow" }, async () => {
+    const { admin, cli, producer } = await shop();
+    await admin.createTopic({ name: "loyalty-program", partitions: 1 });
+    await producer.send("loyalty-program", { key: "ann", value: '{"points":5}' });
+    await admin.commitGroupOffsets("loyalty", [{ topic: "loyalty-program", partition: 0, offset: 1 }]);
+    expect(await cli("streams", "remove", "loyalty", "--execute")).toEqual({
+      code: 1,
+      text: expect.stringContaining("not a stream application"),
+    });
+    expect(await admin.fetchGroupOffsets("loyalty")).toHaveLength(1);
+  });
+});
