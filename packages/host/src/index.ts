@@ -11,6 +11,7 @@ export { MemoryObjectStores, type ObjectFault, type ObjectRequest } from "./memo
 export { MemoryStores } from "./memory/memory-stores.ts";
 export { makeDirectories } from "./node/disk/make-directories.ts";
 export { exposedFiles } from "./node/exposed-files.ts";
+export { FORWARDING_HEADERS, LocalProxies } from "./node/local-proxies.ts";
 export { nodeHost } from "./node/node-host.ts";
 export { restrictToOwner } from "./node/owner-only.ts";
 export { isMissing, readWhole, removeIfExists, replaceFile, withFile, writeWhole } from "./whole-file.ts";

@@ -1,13 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Broker } from "@ottla/broker";
 import type { Gateway, RegistryRequests } from "@ottla/gateway";
-import { type Attributes, NetworkError, type Service, type Session } from "@ottla/host";
+import { FORWARDING_HEADERS, LocalProxies, type Attributes, NetworkError, type Service, type Session } from "@ottla/host";
 import { formatAddress, isLoopback, ProtocolError, services } from "@ottla/protocol";
 import { httpApiScope, memoryBudget } from "@ottla/settings";
 import type { NodeEnvironment } from "../roles.ts";
 import type { HttpClient } from "./http-listener.ts";
 import { type RequestSender, HttpUsers } from "./http-users.ts";
-import { LocalProxies } from "./local-proxies.ts";
 import type { NodeRegistry } from "./node-registry.ts";
 
 export const REGISTRY_PATH = "/registry";
@@ -21,9 +20,6 @@ export interface InspectedRegistry {
   /** Ends its thread, for a node that is dropped without being closed. */
   close(): Promise<void>;
 }
-
-/** Headers that proxies add to the requests that they forward. */
-const FORWARDED = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "via"];
 
 /** Decides who may use the HTTP API below /api and /registry, authenticates them, and passes their requests to the gateway. */
 export class HttpApi {
@@ -64,7 +60,7 @@ export class HttpApi {
       return `The HTTP API is off by default when http.listeners is set; ${fix}, or http.api.enable=local for programs on this machine`;
     // From here on the scope is "local". A proxy on this machine would make remote requests look local, so requests that show signs of one
     // are rejected.
-    const proxy = FORWARDED.find((name) => headers[name] !== undefined);
+    const proxy = FORWARDING_HEADERS.find((name) => headers[name] !== undefined);
     if (proxy !== undefined) return `The HTTP API does not accept requests that a proxy has forwarded (header ${proxy}); ${fix}`;
     // By default nginx adds none of these headers. Before 1.29.7 it forwards requests as HTTP/1.0.
     if (httpVersion === "1.0") return `The HTTP API does not accept HTTP/1.0 requests, which proxies such as nginx send; ${fix}`;

@@ -1,10 +1,7 @@
 import type { IncomingMessage } from "node:http";
-import { hashOf, sameSecret } from "@ottla/host";
+import { FORWARDING_HEADERS, hashOf, type LocalProxies, sameSecret } from "@ottla/host";
 import { isLoopback } from "@ottla/protocol";
 import type { ListenSettings } from "../query-address.ts";
-
-/** Headers that proxies add to the requests that they forward. */
-const FORWARDED = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "via"];
 
 export interface Rejection {
   readonly status: 401 | 403;
@@ -17,7 +14,11 @@ export function authorizationOf(secret: string): string {
 }
 
 /** Why a request may not read the program's tables; null if it may. */
-export function rejectionOf({ headers, httpVersion }: IncomingMessage, { host, secret }: ListenSettings): Rejection | null {
+export async function rejectionOf(
+  { headers, httpVersion, socket }: IncomingMessage,
+  { host, secret }: ListenSettings,
+  proxies: LocalProxies,
+): Promise<Rejection | null> {
   if (typeof secret === "string") {
     // Hashes have one length, so the time of the comparison does not tell the length of the secret either.
     const digest = (text: string): Uint8Array => hashOf("sha256", Buffer.from(text));
@@ -35,7 +36,9 @@ export function rejectionOf({ headers, httpVersion }: IncomingMessage, { host, s
   if (secret === false) return null;
   if (headers.origin !== undefined) return onlyLocal("web pages");
   // By default nginx adds no header, but before 1.29.7 it forwards requests as HTTP/1.0.
-  return httpVersion === "1.0" || FORWARDED.some((name) => headers[name] !== undefined) ? onlyLocal("a proxy") : null;
+  if (httpVersion === "1.0" || FORWARDING_HEADERS.some((name) => headers[name] !== undefined)) return onlyLocal("a proxy");
+  const proxy = await proxies.nameAt(socket);
+  return proxy === null ? null : onlyLocal(`the proxy ${proxy} or its user`);
 }
 
 /** The headers that let a web page read the response. Only pages of the listener's host name get them, on any port. */

@@ -3,6 +3,7 @@ import { get, type IncomingMessage } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { json } from "@ottla/client";
+import { nodeHost } from "@ottla/host";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { stream, tumbling } from "../index.ts";
 import { planOf } from "../program/plan.ts";
@@ -14,7 +15,7 @@ const perMinute = stream("clicks", json()).group().window(tumbling("1m")).count(
 let listener: QueryListener;
 
 beforeAll(async () => {
-  listener = await QueryListener.open({ host: "127.0.0.1", port: 0 }, "localhost");
+  listener = await QueryListener.open({ host: "127.0.0.1", port: 0 }, "localhost", nodeHost().clock);
   const tables = tablesOf(planOf(perMinute));
   listener.serve((request, url) => handlePublicQuery(request, url, { program: "clicks", tables, nowMs: 3_600_000, async *read() {} }));
 });
@@ -42,7 +43,7 @@ test.each([
 
 test("another process may pause while it reads an answer, but the connection of a page is closed", { tags: "slow" }, async () => {
   await using server = {
-    listener: await QueryListener.open({ host: "127.0.0.1", port: 0 }, "localhost"),
+    listener: await QueryListener.open({ host: "127.0.0.1", port: 0 }, "localhost", nodeHost().clock),
     [Symbol.asyncDispose]: () => server.listener.close(),
   };
   const chunk = "x".repeat(1 << 20);

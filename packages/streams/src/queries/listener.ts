@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse, S
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { OptionError } from "@ottla/client";
-import { listenAt, type Listening, messageOf } from "@ottla/host";
+import { type Clock, listenAt, type Listening, LocalProxies, messageOf } from "@ottla/host";
 import { formatAddress } from "@ottla/protocol";
 import type { ListenSettings } from "../query-address.ts";
 import { corsHeaders, rejectionOf } from "./access.ts";
@@ -56,16 +56,18 @@ export class QueryListener {
   /** The address at which clients reach the listener, as `host:port`. */
   readonly address: string;
   readonly #settings: ListenSettings;
+  readonly #proxies: LocalProxies;
   readonly #server: Server;
   readonly #listening: Listening;
   readonly #responses = new Set<ServerResponse>();
   #handler: QueryHandler = () => Promise.reject(new HttpError(503, "The program is starting: try again"));
 
-  private constructor(server: Server, listening: Listening, settings: ListenSettings, hostName: string) {
+  private constructor(server: Server, listening: Listening, settings: ListenSettings, hostName: string, clock: Clock) {
     const { host } = settings;
     this.#server = server;
     this.#listening = listening;
     this.#settings = settings;
+    this.#proxies = new LocalProxies(clock);
     this.address = formatAddress({ host: host === "0.0.0.0" || host === "::" ? hostName : host, port: listening.port });
     server.on("request", (request, response) => {
       this.#responses.add(response);
@@ -82,12 +84,12 @@ export class QueryListener {
 
   /** @param hostName the name of this machine, for a listener on all its addresses
    * @throws OptionError if the address is in use, or does not belong to this machine */
-  static async open(at: ListenSettings, hostName: string): Promise<QueryListener> {
+  static async open(at: ListenSettings, hostName: string, clock: Clock): Promise<QueryListener> {
     const server = createServer({ requestTimeout: 10_000, headersTimeout: 10_000, maxHeaderSize: 16 * 1024, keepAlive: true });
     server.maxConnections = MAX_CONNECTIONS;
     server.timeout = IDLE_TIMEOUT_MS;
     try {
-      return new QueryListener(server, await listenAt(server, at), at, hostName);
+      return new QueryListener(server, await listenAt(server, at), at, hostName, clock);
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       const why =
@@ -126,7 +128,7 @@ export class QueryListener {
   async #handle(request: IncomingMessage, signal: AbortSignal): Promise<QueryResponse> {
     // A browser asks without the secret whether it may send one.
     if (request.method === "OPTIONS") return { type: "application/json", body: ["{}\n"] };
-    const rejection = rejectionOf(request, this.#settings);
+    const rejection = await rejectionOf(request, this.#settings, this.#proxies);
     if (rejection !== null) throw new HttpError(rejection.status, rejection.message);
     const path = request.url ?? "/";
     if (!URL.canParse(path, "http://ottla")) throw new HttpError(400, `Cannot read the path ${path}`);

@@ -39,7 +39,7 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
   try {
     // The listener answers the queries of the program's other processes. They learn its address from the client id, by describing the
     // consumer group.
-    listener = listen && (await QueryListener.open(listen, host.network.hostName));
+    listener = listen && (await QueryListener.open(listen, host.network.hostName, host.clock));
     const clientId = listener === null ? id : clientIdOf(id, listener.address);
     // The client itself is not traced: it also writes changelogs and notes, and sends the output of many records in one call.
     const telemetry = options.opentelemetry === undefined ? null : new Telemetry(options.opentelemetry, host.clock, id);

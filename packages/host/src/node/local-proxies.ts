@@ -3,8 +3,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { readdir, readFile, readlink } from "node:fs/promises";
 import type { Socket } from "node:net";
-import type { Clock } from "@ottla/host";
+import type { Clock } from "@ottla/runtime";
 
+/** Headers that proxies add to the requests that they forward. */
+export const FORWARDING_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "via"];
 /** The proxies that add no forwarding header by default. */
 const PROXY_NAME = /^(nginx|openresty|haproxy)/;
 /** How long the name of a process is remembered. It changes when the process executes another program, or its id is reused. */
