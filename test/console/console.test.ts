@@ -2,6 +2,7 @@ import { AxeBuilder } from "@axe-core/playwright";
 import { Ottla } from "@ottla/client";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { sendBack } from "../../packages/records/src/index.ts";
 import { browserPath } from "./browser.ts";
 import { Browsing, ShownNode } from "./browsing.test.kit.ts";
 
@@ -117,10 +118,11 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     await page.getByText("Healthy").waitFor();
   });
 
-  test("a dead letter tells its reason, and goes back as it was or edited", async () => {
+  test("a dead letter tells its reason, goes back edited or as it was, and is marked as sent", async () => {
     await ottla.admin().createTopics([{ name: "payments" }, { name: "payments-failed" }]);
     await using producer = ottla.producer();
     await producer.send("payments", { key: "ann", value: '{"amount":"7"}' });
+    await producer.send("payments", { key: "ann", value: '{"amount":"8"}' });
     await using consumer = ottla.consumer({ assign: ["payments"], group: "booking", offsetReset: "earliest", until: "end" });
     await consumer.run({
       retry: { attempts: 1 },
@@ -130,16 +132,17 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
       },
     });
     await visit("#/topics/payments-failed");
-    await page.locator(".records .row").click();
+    await page.locator(".records .row", { hasText: "0/0" }).click();
     await page.getByText("booking failed to process this record of payments (partition 0, offset 0) after 1 attempt").waitFor();
     await page.locator(".detail", { hasText: "amount is no number" }).waitFor();
     await page.getByRole("button", { name: "Send back to payments…" }).click();
-    await page.getByRole("dialog").getByText("nor know what ottla topic send-back has sent").waitFor();
     await page.getByRole("dialog").getByLabel("Value").fill('{"amount":7}');
     await page.getByRole("dialog").getByRole("button", { name: "Write record" }).click();
     await page.getByRole("dialog").waitFor({ state: "hidden" });
+    await page.reload();
+    await page.getByRole("button", { name: "Send back again to payments…" }).waitFor();
+    expect(await page.getByRole("img", { name: "sent back" }).count()).toBe(1);
     await page.getByRole("button", { name: "Send 1 dead letter back…" }).click();
-    await page.getByRole("dialog").getByText("nor know what ottla topic send-back has sent").waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Send back" }).click();
     await page.getByRole("dialog").waitFor({ state: "hidden" });
     await using reader = ottla.consumer({ assign: ["payments"], offsetReset: "earliest", until: "end" });
@@ -147,9 +150,13 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     for await (const { key, value, headers } of reader) values.push([key?.toString(), value?.toString(), headers.length]);
     expect(values).toEqual([
       ["ann", '{"amount":"7"}', 0],
-      ["ann", '{"amount":7}', 0],
-      ["ann", '{"amount":"7"}', 0],
+      ["ann", '{"amount":"8"}', 0],
+      ["ann", '{"amount":7}', 1],
+      ["ann", '{"amount":"8"}', 1],
     ]);
+    expect(await sendBack(ottla, "payments-failed", { again: false, force: false, signal: AbortSignal.timeout(30_000) })).toMatchObject({
+      sent: [],
+    });
   });
 
   test("users' text stays text, wherever it is shown", async () => {

@@ -190,8 +190,8 @@ describe.skipIf(browserPath === null)("how records look (skipped without Chromiu
     await button("Send back to payments…");
     await dialog.getByRole("textbox", { name: "Value" }).fill('{"cents":\n8}');
     await submit("Write record");
-    await button("Send 1 dead letter back…");
-    await submit("Send back");
+    await button("Send back again to payments…");
+    await submit("Write record");
     await page.goto(`${shown.url}/#/topics/payments`);
     await button("Write a record");
     await dialog.getByRole("textbox", { name: "Value" }).fill('{"cents":"many"}');

@@ -6,8 +6,10 @@ export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.
 export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
 export { describeSegments } from "./admin/cluster/segments.ts";
 export { DATABASE_MARK, DATABASE_RESET_MARK } from "./admin/groups/group-offsets.ts";
+export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
 export { openTransactionNotice, waitForStableEnds } from "./consumer/stable-ends.ts";
+export { withoutOnlyForMark } from "./consumer/only-for-mark.ts";
 export type { UnreadBatch } from "./consumer/unread-batch.ts";
 export { UnreadRecord } from "./consumer/unread-record.ts";
 export { isSameTopicId } from "./kafka/topic-ids.ts";

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { pageFiles } from "@ottla/console";
 import { type Attributes, forwardAbort, type Host, type Session } from "@ottla/host";
 import { callNames, ProtocolError } from "@ottla/protocol";
+import { findSentBack } from "@ottla/records";
 import { adminMethods, callAdminMethod } from "./admin/administer.ts";
 import { AnswerCache } from "./admin/answer-cache.ts";
 import { closeIfBodyStalls, readJsonBody } from "./http/body.ts";
@@ -20,6 +21,7 @@ import { isReadingCall, isReadingMethod } from "./admin/read-only.ts";
 import { answerRecordCall } from "./record-services.ts";
 import { fail, type Failure, failureOf, refuseMethod, reply, replyWithJson, unexpectedFailure } from "./http/reply.ts";
 import { abortStream, acceptsEvents, askToReconnect } from "./http/streamed-response.ts";
+import { sendBackRecords } from "./writing/send-back.ts";
 import { writeRecords } from "./writing/write-records.ts";
 
 interface GatewayRequest extends BrowserSession {
@@ -72,6 +74,7 @@ const LOGIN_PATH = /^\/api\/log(in|out)$/;
 const ADMIN_PATH = /^\/api\/admin\/([^/]+)$/;
 const RECORDS_PATH = /^\/api\/topics\/([^/]+)\/records$/;
 const PAGE_PATH = /^\/api\/topics\/([^/]+)\/page$/;
+const SEND_BACK_PATH = /^\/api\/topics\/([^/]+)\/send-back$/;
 /** Enough for the cursor of 100,000 partitions. */
 const MAX_PAGE_BODY_BYTES = 1 << 20;
 
@@ -173,6 +176,8 @@ export class Gateway {
     if (topic !== undefined) return this.#answerRecords(decodePathSegment(topic), exchange);
     const pagedTopic = PAGE_PATH.exec(url.pathname)?.[1];
     if (pagedTopic !== undefined) return this.#answerPage(decodePathSegment(pagedTopic), exchange);
+    const deadLetterTopic = SEND_BACK_PATH.exec(url.pathname)?.[1];
+    if (deadLetterTopic !== undefined) return this.#answerSendBack(decodePathSegment(deadLetterTopic), exchange);
     const method = ADMIN_PATH.exec(url.pathname)?.[1];
     if (method !== undefined) return this.#answerAdmin(method, exchange);
     const name = url.pathname.replace(/^\/api\/?/, "");
@@ -239,6 +244,18 @@ export class Gateway {
       throw new ProtocolError("INVALID_REQUEST", 'The body must be {"cursor":"…"}, with the "next" or "previous" of a page');
     const query = new URLSearchParams([...url.searchParams, ["cursor", cursor]]);
     await readRecords({ client, clock: this.#options.host.clock, thread: this.#thread }, topic, request, response, query, signal);
+  }
+
+  async #answerSendBack(topic: string, { request, response, url, caller, client, signal }: Exchange): Promise<void> {
+    if (request.method !== "GET" && request.method !== "POST") return refuseMethod(response, url.pathname, "GET, POST");
+    if (url.search !== "")
+      throw new ProtocolError("INVALID_REQUEST", `${url.pathname} has no parameters; a POST has its options in the body`);
+    caller.requirePermission("read", topic);
+    if (request.method === "GET")
+      return reply(response, 200, { sent: Object.fromEntries(await findSentBack(client.ottla, topic, signal)) });
+    this.#requireWritable("Sending dead letters back");
+    const sending = sendBackRecords({ client, thread: this.#thread }, topic, request, signal);
+    reply(response, 200, await sending.finally(() => this.#answers?.clear()));
   }
 
   /** @throws ProtocolError POLICY_VIOLATION */

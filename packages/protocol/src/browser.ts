@@ -3,3 +3,4 @@
 export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./binary-types.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 export { OWN_TOPIC_PREFIX, ownerOfStreamTopic, type StreamState, streamStateOf, streamTopic, withStreamState } from "./stream-topics.ts";
+export { ONLY_FOR } from "./batch/only-for.ts";

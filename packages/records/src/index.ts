@@ -24,6 +24,8 @@ export { isJson, JsonChecker } from "./json-syntax.ts";
 export { LineRanges } from "./line-ranges.ts";
 export { csvFormat, type RecordFormat, recordFormat } from "./output.ts";
 export { parsePosition, type Position } from "./position.ts";
+export { findSentBack } from "./send-back/memory.ts";
+export { sendBack, type SendBackOptions, type SentBack } from "./send-back/send-back.ts";
 export { throwIfStdinIsDirectory, type Source, type SourceBytes, STANDARD_INPUT } from "./source.ts";
 export { findStartOffsets } from "./start-offsets.ts";
 export { RecordDecoder } from "./record-decoder.ts";

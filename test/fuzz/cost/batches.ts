@@ -74,7 +74,7 @@ async function checkAndRead(batch: Uint8Array): Promise<void> {
   const produced = await verdictOf(async () => checker.tryCheckInline(batch, header) ?? checker.check(batch, header));
   const read = await verdictOf(async () => {
     const opened = await DecompressedBatch.index(clock, header, batch, await openBatch(batch, 0, codecs));
-    await opened.scan(0, 1000, []);
+    await opened.scan(0, 1000, [], { group: "g", topic: "t" });
     const cursor = await openBatch(opened.select([0, header.lastOffset + 1], 0).batch, 0, codecs);
     if (cursor.next() && cursor.headers.length !== cursor.headerCount) throw new Error("headers are missing");
   });

@@ -18,7 +18,7 @@ test("other work runs while megabytes of headers are scanned", { tags: "slow" },
   const found: FoundRecord[] = [];
   const foundMeanwhile = new Promise<number>((resolve) => clock.soon(() => resolve(found.length)));
 
-  expect(await opened.scan(10, 180, found)).toBe(190);
+  expect(await opened.scan(10, 180, found, { group: "g", topic: "t" })).toBe(190);
 
   expect(found.map(({ offset }) => offset)).toEqual(Array.from({ length: 180 }, (_, at) => 10 + at));
   expect(await foundMeanwhile).toBeLessThan(60);

@@ -58,14 +58,15 @@ export class DecompressedBatch {
     return this.#batch.length + (this.#records === this.#batch ? 0 : this.#records.length) + this.#starts.buffer.byteLength;
   }
 
-  /** Adds the records from offset `from` on to `found`, at most `max` of them.
+  /** Adds the records from offset `from` on to `found`, at most `max` of them. Leaves out those for other groups than `reader`.
    * @returns the first offset that was not scanned */
-  async scan(from: number, max: number, found: FoundRecord[]): Promise<number> {
+  async scan(from: number, max: number, found: FoundRecord[], reader: GroupInTopic): Promise<number> {
     const { header } = this;
     const first = this.#indexOf(from);
     const end = Math.min(header.recordCount, first + max);
     const cursor = new RecordCursor({ ...header, recordCount: end - first }, this.#records, this.#startOf(first), this.#startOf(end));
     await walkRecords(this.#clock, cursor, () => {
+      if (cursor.isSkippedBy(reader.group, reader.topic)) return false;
       const { offset, bytes, keyFrom, keyUntil, deliverAtMs } = cursor;
       found.push({ offset, key: keyFrom < 0 ? null : murmur2(bytes.subarray(keyFrom, keyUntil)), notBeforeMs: deliverAtMs });
       return false;
@@ -130,6 +131,11 @@ export class DecompressedBatch {
     }
     return from;
   }
+}
+
+export interface GroupInTopic {
+  readonly group: string;
+  readonly topic: string;
 }
 
 /** Records of one batch for a member. */

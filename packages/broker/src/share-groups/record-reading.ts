@@ -58,10 +58,10 @@ export class ShareRecordReader {
   }
 
   /**
-   * Scans some records of a partition from offset `from`, at most up to `wantedUntil` (exclusive). Control batches and aborted records are
-   * skipped.
+   * Scans some records of a partition from offset `from`, at most up to `wantedUntil` (exclusive). Control batches, aborted records and
+   * records that are addressed to another group are skipped.
    */
-  async find(partition: Partition, isolation: Isolation, from: number, wantedUntil: number): Promise<ScanResult> {
+  async find(group: string, partition: Partition, isolation: Isolation, from: number, wantedUntil: number): Promise<ScanResult> {
     const until = isolation === "read_committed" ? partition.knownOutcomesEnd(from, wantedUntil) : wantedUntil;
     const read = await readRecords(partition, from, until, LOOK_AHEAD_BYTES);
     const visible = read.parts.flatMap((part) => [...batches(part)]).filter(({ header }) => !isHidden(partition, read, isolation, header));
@@ -76,7 +76,7 @@ export class ShareRecordReader {
     for (const { header, bytes } of visible) {
       const batch = this.#cache.get(partition, header.baseOffset) ?? (await this.#open(partition, header, bytes));
       if (batch instanceof UnopenedBatch) unopened.push(batch);
-      const scannedUntil = await batch.scan(from, SCAN_RECORDS_MAX - records.length, records);
+      const scannedUntil = await batch.scan(from, SCAN_RECORDS_MAX - records.length, records, { group, topic: partition.topicName });
       expandedBytes += batch.bytes;
       if (scannedUntil <= header.lastOffset || records.length >= SCAN_RECORDS_MAX || expandedBytes >= SCAN_EXPANDED_BYTES_MAX)
         return resultUntil(scannedUntil);

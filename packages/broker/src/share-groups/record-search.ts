@@ -182,7 +182,7 @@ export class RecordSearch {
     const from = this.#deliveries.firstUnseenOffset;
     const end = this.#readableEnd();
     if (from >= end) return;
-    const { records, until, unopened } = await this.#components.records.find(partition, isolation, from, end);
+    const { records, until, unopened } = await this.#components.records.find(this.#group, partition, isolation, from, end);
     for (const batch of unopened) this.#reportUnopened(batch);
     const wallMs = this.#components.clock.wallMs();
     // Keep no more records than are wanted or fit into the share partition's reserve, whichever is more. Otherwise groups with a large lag

@@ -132,7 +132,7 @@ async function keysOf(
   for (const { offset, length } of wanted)
     for (let at = Math.max(scan.at, offset); at < Math.min(offset + length, endOffset); at = scan.at) {
       const { records, until } = await afterDownloads(clock, clock.monotonicMs() + DOWNLOAD_WAIT_MS, () =>
-        reader.find(partition, isolation, at, endOffset),
+        reader.find(group, partition, isolation, at, endOffset),
       );
       if (until <= at)
         throw new ProtocolError(

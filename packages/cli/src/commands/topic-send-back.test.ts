@@ -36,7 +36,9 @@ test("dead letters go back once, as they were", { tags: "slow" }, async () => {
     output: "TOPIC  SENT BACK\nmails          2\n",
     errors: "Records skipped because no header says where they come from: 1\n",
   });
-  expect(await read("mails")).toBe(["good", "bad", "worse", "bad", "worse"].map((value) => `a=${value} language=en\n`).join(""));
+  const originals = ["good", "bad", "worse"].map((value) => `a=${value} language=en\n`);
+  const copies = ["bad", "worse"].map((value) => `a=${value} language=en,ottla-only-for=mails senders\n`);
+  expect(await read("mails")).toBe([...originals, ...copies].join(""));
   expect((await run("topic", "send-back", "mails-failed", "--json")).output).toBe("[]\n");
   await fail("senders");
   expect(JSON.parse((await run("topic", "send-back", "mails-failed", "--json")).output)).toEqual([{ topic: "mails", records: 2 }]);
@@ -71,4 +73,111 @@ test("a dead letter that has failed again goes back to the topic that it came fr
   await node.ottla.producer().send("bills-failed-again", { value: "unpaid", headers });
   const { output } = await run("topic", "send-back", "bills-failed-again", "--json");
   expect(JSON.parse(output)).toEqual([{ topic: "bills-failed", records: 1 }]);
+});
+
+/** Reads a topic to its end, and returns the values that the group has processed. With `isBroken` they all become dead letters. */
+async function drain(topic: string, group: string, { isBroken = false } = {}): Promise<string[]> {
+  const values: string[] = [];
+  await using consumer = node.ottla.consumer({ group, topics: [topic], until: "end" });
+  await consumer.run({
+    deadLetterTopic: `${topic}-failed`,
+    eachRecord({ value }) {
+      if (isBroken) throw new Error("on purpose");
+      values.push(String(value));
+    },
+  });
+  return values;
+}
+
+async function failIn(topic: string, values: readonly string[], configs: Record<string, string> = {}): Promise<void> {
+  await node.ottla.admin().createTopics([
+    { name: topic, partitions: 1, configs },
+    { name: `${topic}-failed`, partitions: 1 },
+  ]);
+  await node.ottla.producer().sendAll(
+    topic,
+    values.map((value) => ({ key: "ann", value })),
+  );
+  await drain(topic, `${topic}-mail`, { isBroken: true });
+}
+
+test("a dead letter reaches only the group that failed, also after it has failed again", { tags: "slow" }, async () => {
+  await failIn("orders", ["tea"]);
+  expect(await drain("orders", "billing")).toEqual(["tea"]);
+  expect(await run("topic", "send-back", "orders-failed")).toMatchObject({ code: 0, errors: "" });
+  await drain("orders", "orders-mail", { isBroken: true });
+  expect(await drain("orders", "billing")).toEqual([]);
+  expect(await run("topic", "send-back", "orders-failed")).toMatchObject({ code: 0, errors: "" });
+
+  expect(await drain("orders", "orders-mail")).toEqual(["tea"]);
+  expect(await drain("orders", "billing")).toEqual([]);
+  expect(await drain("orders", "starts-later")).toEqual(["tea"]);
+  // The second dead letter has the header too, which means nothing outside of its own topic.
+  expect(await drain("orders-failed", "alerts")).toEqual(["tea", "tea"]);
+  expect(await node.ottla.admin().fetchGroupOffsets("billing")).toMatchObject([{ metadata: "" }]);
+});
+
+test("a share group gets its own dead letter, and not that of another group", { tags: "slow" }, async () => {
+  await failIn("parcels", ["lamp"]);
+  const work = async (shareGroup: string, count: number, { isBroken = false } = {}): Promise<number[]> => {
+    const offsets: number[] = [];
+    const done = new AbortController();
+    await using worker = node.ottla.consumer({ shareGroup, topics: ["parcels"] });
+    await worker.run({
+      signal: done.signal,
+      concurrency: 1,
+      retry: { attempts: 1 },
+      deadLetterTopic: "parcels-failed",
+      eachRecord({ offset }) {
+        if (offsets.push(offset) === count) done.abort();
+        if (isBroken) throw new Error("on purpose");
+      },
+    });
+    return offsets;
+  };
+  await work("packers", 1, { isBroken: true });
+  expect(await run("topic", "send-back", "parcels-failed")).toMatchObject({ code: 0, errors: "" });
+  await node.ottla.producer().send("parcels", { value: "vase" });
+  // Offset 1 is for the consumer group, 2 for the packers, and 3 is a transaction marker.
+  expect(await work("packers", 2)).toEqual([2, 4]);
+  expect(await work("labelers", 2)).toEqual([0, 4]);
+});
+
+test("send-back names a group whose client may not skip the record, and continues with --force", { tags: "slow" }, async () => {
+  await failIn("visits", ["home"]);
+  await node.ottla.admin().commitGroupOffsets("java", [{ topic: "visits", partition: 0, offset: 1 }]);
+  expect(await run("topic", "send-back", "visits-failed")).toMatchObject({ code: 1, errors: expect.stringMatching(/"java".*--force/s) });
+  expect(await drain("visits", "visits-mail")).toEqual([]);
+  expect(await run("topic", "send-back", "visits-failed", "--force")).toMatchObject({ code: 0, errors: expect.stringContaining("java") });
+  expect(await drain("visits", "visits-mail")).toEqual(["home"]);
+});
+
+test("a dead letter whose group is gone goes to every group, and only with --force", { tags: "slow" }, async () => {
+  await failIn("refunds", ["7"]);
+  await node.ottla.admin().deleteGroups(["refunds-mail"]);
+  await drain("refunds", "renamed");
+  expect(await run("topic", "send-back", "refunds-failed")).toMatchObject({ code: 1, errors: expect.stringContaining('"renamed"') });
+  await run("topic", "send-back", "refunds-failed", "--force");
+  expect(await drain("refunds", "renamed")).toEqual(["7"]);
+});
+
+test("an old value goes back to a compacted topic only with --force, and then no group skips it", { tags: "slow" }, async () => {
+  await failIn("prices", ["old"], { "cleanup.policy": "compact" });
+  await node.ottla.producer().send("prices", { key: "ann", value: "new" });
+  expect(await run("topic", "send-back", "prices-failed")).toMatchObject({ code: 1, errors: expect.stringContaining("is compacted") });
+  await run("topic", "send-back", "prices-failed", "--force");
+  expect(await drain("prices", "cache")).toEqual(["old", "new", "old"]);
+});
+
+test("what was sent singly, or by the previous release, stays sent after the group of that release is gone", { tags: "slow" }, async () => {
+  await failIn("fines", ["a", "b", "c", "d"]);
+  const admin = node.ottla.admin();
+  await admin.commitGroupOffsets("ottla-send-back.fines-failed", [{ topic: "fines-failed", partition: 0, offset: 1 }]);
+  await run("topic", "send-back", "fines-failed", "--record", "0/2");
+  await admin.deleteGroups(["ottla-send-back.fines-failed"]);
+  expect((await run("topic", "send-back", "fines-failed", "--record", "0/2")).errors).toContain("--again");
+  expect(await run("topic", "send-back", "fines-failed", "--record", "0/1", "--record", "0/9")).toMatchObject({ code: 1 });
+  await run("topic", "send-back", "fines-failed");
+  await run("topic", "send-back", "fines-failed", "--record", "0/0", "--again");
+  expect(await drain("fines", "fines-mail")).toEqual(["c", "b", "d", "a"]);
 });

@@ -1,32 +1,40 @@
-import type { Ottla } from "@ottla/client";
+import { sendBack } from "@ottla/records";
 import { Command } from "commander";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
+import { collectRepeated } from "../option-values.ts";
 import { formatCount } from "../output/size.ts";
 import { printItems } from "../output/show.ts";
-import { deadLetterOf, originalOf } from "../records/dead-letter.ts";
 
-/** The consumer group whose committed offsets record which dead letters of a topic have been sent back. */
-const groupOf = (topic: string): string => `ottla-send-back.${topic}`;
+interface Options extends ClusterFlags {
+  readonly record: string[];
+  readonly again: boolean;
+  readonly force: boolean;
+}
 
 export function sendBackCommand(context: CommandContext): Command {
   return new Command("send-back")
-    .description("send the records of a dead-letter topic back to the topics that they came from, each once")
+    .description("send the records of a dead-letter topic back to their topics, each once and only to the group that failed")
     .argument("<topic>")
-    .addHelpText(
-      "after",
-      "\nAll groups that read those topics get the records again. A later run sends only the dead letters that have arrived since.\nTo send the last ten again, first run\n  ottla group reset-offsets ottla-send-back.TOPIC --all-topics --shift-by -10 --execute",
-    )
-    .action(async (topic: string, options: ClusterFlags) => {
+    .option("--record <partition/offset>", "only this dead letter, such as 0/17; may be repeated", collectRepeated, [])
+    .option("--again", "with --record: send it even if it was sent back before", false)
+    .option("--force", "send even if other groups may process the records again, or the topic is compacted", false)
+    .addHelpText("after", "\nDead letters that this command or the console has sent back are left out.")
+    .action(async (topic: string, options: Options) => {
       const cluster = clusterOptions(options, context);
       const { signal, terminal } = context;
-      const { sent, skipped, lost } = await withClient(cluster, (ottla) => sendBack(ottla, topic, signal));
-      const rows = Array.from(sent, ([name, records]) => ({ topic: name, records }));
-      await printItems(terminal, cluster.json, rows, {
+      const { record, again, force } = options;
+      const { sent, sentBefore, skipped, lost, risks } = await withClient(cluster, (ottla) =>
+        sendBack(ottla, topic, { records: record.length === 0 ? undefined : record, again, force, signal }),
+      );
+      await printItems(terminal, cluster.json, sent, {
         emptyMessage: `No dead letters in ${topic} are left to send back`,
         columns: [{ title: "TOPIC" }, { title: "SENT BACK", align: "right" }],
         row: (one) => [one.topic, one.records],
       });
+      for (const risk of risks) terminal.error(`Sent because of --force: ${risk}\n`);
+      if (sentBefore > 0)
+        terminal.error(`Dead letters left out because they were sent back before: ${formatCount(sentBefore)}. Add --again to send them\n`);
       if (skipped > 0) terminal.error(`Records skipped because no header says where they come from: ${formatCount(skipped)}\n`);
       if (lost === 0) return;
       terminal.error(
@@ -34,32 +42,4 @@ export function sendBackCommand(context: CommandContext): Command {
       );
       throw new ExitWithCode(exitCodes.failed);
     });
-}
-
-interface SentBack {
-  /** How many records went to each topic. */
-  readonly sent: ReadonlyMap<string, number>;
-  /** How many records lack the headers of a dead letter. */
-  readonly skipped: number;
-  /** How many dead letters contain no copy of the original record, which is also gone from its topic. */
-  readonly lost: number;
-}
-
-async function sendBack(ottla: Ottla, topic: string, signal: AbortSignal): Promise<SentBack> {
-  const sent = new Map<string, number>();
-  let [skipped, lost] = [0, 0];
-  await using letters = ottla.consumer({ group: groupOf(topic), topics: [topic], until: "end", signal });
-  await letters.runExactlyOnce({
-    async eachRecord(record, tx) {
-      const letter = deadLetterOf(record);
-      if (letter === null) return void skipped++;
-      // `isEmpty`: the broker wrote the dead letter without key and value, so the original is read from its topic.
-      const original = letter.isEmpty ? await originalOf(ottla, letter, signal) : record;
-      if (original === null) return void lost++;
-      const headers = letter.isEmpty ? original.headers.map(({ key, value }) => [key, value] as const) : letter.headers;
-      await tx.send(letter.topic, { key: original.key, value: original.value, headers });
-      sent.set(letter.topic, (sent.get(letter.topic) ?? 0) + 1);
-    },
-  });
-  return { sent, skipped, lost };
 }

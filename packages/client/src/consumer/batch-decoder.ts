@@ -48,9 +48,12 @@ export class BatchDecoder {
   /** The first offset that was not decoded, for each batch that is decoded in part. The partition's position may still be before it. */
   readonly #resumeOffsets = new WeakMap<FetchedBatch, number>();
   readonly #wantedBytes: number | null;
+  readonly #group: string | null;
 
-  /** @param wantedBytes if given, batches are decoded together up to this size, in place of `MIN_RECORDS` */
-  constructor(compression: Codecs, maxDecompressedBytes: number, wantedBytes: number | null) {
+  /** @param wantedBytes if given, batches are decoded together up to this size, in place of `MIN_RECORDS`
+   * @param group if given, records that are addressed to another group are skipped */
+  constructor(compression: Codecs, maxDecompressedBytes: number, wantedBytes: number | null, group: string | null) {
+    this.#group = group;
     this.#wantedBytes = wantedBytes;
     this.#compression = compression;
     this.#limits = { maxOutputBytes: maxDecompressedBytes };
@@ -94,8 +97,8 @@ export class BatchDecoder {
         if (partition.generation !== generation) break; // a seek has discarded the buffer meanwhile
         const from = this.firstUndecoded(partition);
         stop = isLazy
-          ? addUnread(partition, batch, cursor, decoded)
-          : addRecords(partition, batch, cursor, { from, isAtRecord: resumed !== null }, decoded);
+          ? addUnread(partition, batch, cursor, this.#group, decoded)
+          : addRecords(partition, batch, cursor, { from, isAtRecord: resumed !== null, group: this.#group }, decoded);
       } catch (cause) {
         // If this call has already removed earlier batches from the buffer, return their records. The next call then fails at this batch.
         if (bytes === 0) throw corruptBatchError(partition, batch.header, cause);
@@ -158,9 +161,9 @@ export class BatchDecoder {
 /** Why no more records of a batch were decoded: there are none, there are enough, or the next one cannot be decoded. */
 type Stop = "end" | "full" | { readonly cause: unknown };
 
-function addUnread(partition: Partition, { header }: FetchedBatch, cursor: RecordCursor, { records }: Decoded): Stop {
+function addUnread(partition: Partition, { header }: FetchedBatch, cursor: RecordCursor, group: string | null, { records }: Decoded): Stop {
   // The whole batch is delivered in place of one record. The cast is safe: the consumer reads only `offset`, which an UnreadBatch has too.
-  records.push(new UnreadBatch(partition, header, cursor) as unknown as RawRecord);
+  records.push(new UnreadBatch(partition, header, cursor, group) as unknown as RawRecord);
   return "end";
 }
 
@@ -173,7 +176,7 @@ function addRecords(
   { topic, partition, codecs, endOffset }: Partition,
   { header: { leaderEpoch } }: FetchedBatch,
   cursor: RecordCursor,
-  { from, isAtRecord }: { readonly from: number; readonly isAtRecord: boolean },
+  { from, isAtRecord, group }: { readonly from: number; readonly isAtRecord: boolean; readonly group: string | null },
   decoded: Decoded,
 ): Stop {
   const { records } = decoded;
@@ -184,6 +187,7 @@ function addRecords(
   for (let hasRecord = isAtRecord || cursor.next(); hasRecord; hasRecord = cursor.next()) {
     const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil, headerCount } = cursor;
     if (offset < from || (endOffset !== null && offset >= endOffset)) continue;
+    if (group !== null && cursor.isSkippedBy(group, topic.name)) continue;
     decoded.nextOffset = offset;
     decoded.items += 1 + headerCount;
     if ((decoded.items > decoded.maxItems && records.length > 0) || records.length >= decoded.maxRecords) return "full";

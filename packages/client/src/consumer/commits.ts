@@ -8,6 +8,7 @@ import type { TransactionRunner } from "../producer/api.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { OffsetRenewal, type StoredOffset } from "./offset-renewal.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
+import { withOnlyForMark, withoutOnlyForMark } from "./only-for-mark.ts";
 import type { Partition } from "./partition.ts";
 import { type CommittedOffset, StaleRenewals } from "./stale-renewals.ts";
 import { TransactionOffsets } from "./transaction-offsets.ts";
@@ -349,7 +350,7 @@ export class Commits {
     const found = new Map<Partition, pb.FetchedOffset>();
     for (const fetched of answer.offsets) {
       const partition = byKey.get(keyOf(uuidFromBytes(fetched.topicId), fetched.partition));
-      if (partition !== undefined) found.set(partition, fetched);
+      if (partition !== undefined) found.set(partition, { ...fetched, metadata: withoutOnlyForMark(fetched.metadata) });
     }
     return found;
   }
@@ -479,7 +480,7 @@ function withEpoch({ partition, offset, metadata = "" }: OffsetToStore): OffsetW
 }
 
 function toOffsetCommit({ partition, offset, leaderEpoch, metadata }: OffsetWithEpoch): pb.OffsetCommit {
-  return { topicId: partition.topic.idBytes, partition: partition.partition, offset, leaderEpoch, metadata };
+  return { topicId: partition.topic.idBytes, partition: partition.partition, offset, leaderEpoch, metadata: withOnlyForMark(metadata) };
 }
 
 function toUnchangedCommits(stored: readonly StoredOffset[]): pb.OffsetCommit[] {

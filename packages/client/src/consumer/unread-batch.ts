@@ -22,11 +22,13 @@ export class UnreadBatch {
   readonly #recordCursor: RecordCursor;
   /** The consumer's position: records before this offset are skipped. */
   readonly #from: number;
+  /** The consumer's group, which skips the records that are addressed to another one. */
+  readonly #group: string | null;
   /** The fields that all records of the batch share. */
   readonly #origin: SharedBatchFields;
 
   /** @internal */
-  constructor(partition: Partition, header: BatchHeader, recordCursor: RecordCursor) {
+  constructor(partition: Partition, header: BatchHeader, recordCursor: RecordCursor, group: string | null) {
     const { bytes } = recordCursor;
     this.offset = header.lastOffset;
     this.recordCount = header.recordCount;
@@ -35,6 +37,7 @@ export class UnreadBatch {
     this.#header = header;
     this.#recordCursor = recordCursor;
     this.#from = partition.position;
+    this.#group = group;
     this.#origin = {
       topic: partition.topic.name,
       partition: partition.partition,
@@ -75,7 +78,7 @@ export class UnreadBatch {
     const recordCursor = this.#recordCursor;
     try {
       do if (!recordCursor.next()) return false;
-      while (recordCursor.offset < this.#from);
+      while (recordCursor.offset < this.#from || (this.#group !== null && recordCursor.isSkippedBy(this.#group, this.#origin.topic)));
       return true;
     } catch (cause) {
       throw corruptBatchError(this.#partition, this.#header, cause);

@@ -1,3 +1,4 @@
+import { ONLY_FOR } from "@ottla/protocol";
 import { request } from "../api.ts";
 import { count } from "../format.ts";
 import { compactJson } from "./json-text.ts";
@@ -46,9 +47,10 @@ export function parseDeadLetter(record: DisplayRecord): DeadLetter | null {
     ]),
   );
   if (!origin["topic"]) return null;
-  // A dead letter that a broker wrote may have only the headers, without the original key and value.
-  if (prefix === KAFKA_PREFIX && key === null && valueKind === "none") return { draft: null, origin };
-  const originalHeaders = headers.filter(([name]) => !name.startsWith(prefix));
+  // A dead letter that a broker wrote may have only the headers, without the original key and value. A stream application omits
+  // what is too large.
+  if (prefix === KAFKA_PREFIX ? key === null && valueKind === "none" : origin["omitted"] !== undefined) return { draft: null, origin };
+  const originalHeaders = headers.filter(([name]) => !name.startsWith(prefix) && name !== ONLY_FOR);
   const draft = { topic: origin["topic"], key, value: contentOf(record), keySchema, valueSchema, headers: originalHeaders, source: record };
   return { draft, origin };
 }
@@ -77,6 +79,11 @@ function lineOf(record: OutgoingRecord): string {
   };
   const headers = record.headers.length === 0 ? [] : [`"headers":${JSON.stringify(record.headers)}`];
   return `{${[...(record.key === null ? [] : membersFor("key")), ...membersFor("value"), ...headers].join()}}`;
+}
+
+/** An edited dead letter, as the HTTP API takes it. */
+export function editOf(record: OutgoingRecord): { line: string; encodeFor?: string } {
+  return { line: lineOf(record), ...(needsEncoding(record) && { encodeFor: record.topic }) };
 }
 
 /**

@@ -15,6 +15,7 @@ import { DELIVER_AT_HEADER } from "./record-fields.ts";
 import type { DisplayRecord } from "./record-store.ts";
 import { RecordValue } from "./record-value.tsx";
 import { SchemaLink } from "./schema-label.tsx";
+import { SentBackContext } from "./send-back.tsx";
 import { placeOf } from "./stored-records.ts";
 
 const FIRST_HEADERS = 20;
@@ -41,7 +42,7 @@ export function RecordDetail({
   const { isNode } = useTarget();
   return (
     <div class="detail">
-      {deadLetter === null ? null : <DeadLetterReason deadLetter={deadLetter} deadLetterTopic={topic} sendBack={sendBack} />}
+      {deadLetter === null ? null : <DeadLetterReason deadLetter={deadLetter} record={record} sendBack={sendBack} />}
       <dl>
         <dt>Position</dt>
         <dd>
@@ -140,14 +141,15 @@ function SchemaFact({
 /** Shows why a record became a dead letter, and offers to send it back to its topic. */
 function DeadLetterReason({
   deadLetter: { draft, origin },
-  deadLetterTopic,
+  record,
   sendBack,
 }: {
   deadLetter: DeadLetter;
-  deadLetterTopic: string;
+  record: DisplayRecord;
   sendBack(draft: OutgoingRecord): void;
 }): JSX.Element {
   const { topic, partition, offset, group, attempts, error } = origin;
+  const isSent = useContext(SentBackContext)(record) && draft !== null;
   const tried = attempts === undefined ? "" : ` after ${plural(Number(attempts), "attempt")}`;
   return (
     <div class="health bad">
@@ -157,12 +159,13 @@ function DeadLetterReason({
         </b>
         <br />
         {group ?? "A program"} failed to process this record of {topic} (partition {partition}, offset {offset}){tried}.
+        {isSent ? " It has been sent back." : ""}
       </p>
       {draft === null ? (
-        <CommandLine text={npxCommand("topic send-back", [deadLetterTopic])} />
+        <CommandLine text={npxCommand("topic send-back", [record.topic])} />
       ) : (
         <button type="button" class="changes" onClick={() => sendBack(draft)}>
-          Send back to {topic}…
+          Send back {isSent ? "again " : ""}to {topic}…
         </button>
       )}
     </div>

@@ -1,15 +1,16 @@
 import type { JSX } from "preact";
-import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useContext, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { timeText } from "../format.ts";
 import { visibleText } from "../visible-text.ts";
 import { withTypes } from "./binary-fields.ts";
 import { ColumnPicker } from "./column-picker.tsx";
-import type { OutgoingRecord } from "./outgoing-record.ts";
+import { type OutgoingRecord, parseDeadLetter } from "./outgoing-record.ts";
 import { type Column, columnOf, RecordCells } from "./record-cells.tsx";
 import { RecordDetail } from "./record-detail.tsx";
 import { titleOf } from "./record-fields.ts";
 import type { DisplayRecord, SchemaLabel } from "./record-store.ts";
 import { SchemaLink } from "./schema-label.tsx";
+import { SentBackContext } from "./send-back.tsx";
 import { placeOf } from "./stored-records.ts";
 import { TypeSelect, useTypeChoice } from "./type-choice.tsx";
 import { useColumns } from "./use-columns.ts";
@@ -37,6 +38,7 @@ export function RecordList({ records, isLive, open, ...rest }: RecordListProps):
 }
 
 function Rows({ records, isFrozen, open, setOpen, sendBack }: Omit<RecordListProps, "isLive"> & { isFrozen: boolean }): JSX.Element {
+  const isSentBack = useContext(SentBackContext);
   const list = useRef<HTMLOListElement>(null);
   const places = useMemo(() => records.map(placeOf), [records]);
   const [focused, setFocused] = useState<string | null>(null);
@@ -125,7 +127,14 @@ function Rows({ records, isFrozen, open, setOpen, sendBack }: Omit<RecordListPro
                 onKeyDown={(event) => move(event, index)}
               >
                 <time>{record.timestamp < 0 ? "" : timeText(record.timestamp)}</time>
-                <span class="place">{place}</span>
+                <span class="place">
+                  {place}
+                  {isSentBack(record) && parseDeadLetter(record)?.draft ? (
+                    <span role="img" aria-label="sent back" title="Sent back">
+                      {" ↩"}
+                    </span>
+                  ) : null}
+                </span>
                 <RecordCells record={typed[index] as DisplayRecord} columns={columns} />
               </button>
               {open === place ? <RecordDetail record={record} types={types} sendBack={sendBack} /> : null}

@@ -15,7 +15,8 @@ import { SaveRecords } from "./save-records.tsx";
 import { SearchForm } from "./search-form.tsx";
 import { looksLikeCondition, searchParameters } from "./search-terms.ts";
 import { useTarget } from "../target.ts";
-import { SendBackDialog, WriteRecordDialog } from "./write-record.tsx";
+import { SendBackDialog, SentBackContext, useSentBack } from "./send-back.tsx";
+import { WriteRecordDialog } from "./write-record.tsx";
 
 /** The records of a topic: a page of a search or a live view, each record in full, and dialogs for producing records. */
 export function RecordsView({ topic }: { topic: string }): JSX.Element {
@@ -39,7 +40,9 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   const isNewestFirst = isLive || query.from === "";
   const oldestFirst = isNewestFirst ? records.toReversed() : records;
   // For each dead letter among the records, the record that would send it back to the topic it came from.
-  const deadLetters = oldestFirst.flatMap((record) => parseDeadLetter(record)?.draft ?? []);
+  const drafts = oldestFirst.flatMap((record) => parseDeadLetter(record)?.draft ?? []);
+  const isSentBack = useSentBack(topic, drafts.length === 0 ? null : round);
+  const deadLetters = drafts.filter(({ source }) => source !== undefined && !isSentBack(source));
   const [outcome, setOutcome] = useState<string | null>(null);
   // A dialog calls this after it has produced records: its message is shown, and the search is repeated.
   const written = (message: string): void => {
@@ -61,7 +64,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   const hasOtherPages = cursors.older !== null || cursors.newer !== null;
   // The CSS class `changes` marks buttons that change data. They are hidden when the console is read-only.
   return (
-    <>
+    <SentBackContext.Provider value={isSentBack}>
       <SearchForm search={query} submit={find} />
       <ErrorMessage text={error} />
       {warning === null ? null : (
@@ -117,9 +120,11 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
         <Pager cursors={cursors} isNewestFirst={isNewestFirst} turn={turnPage} />
       ) : null}
       {draft === null ? null : <WriteRecordDialog draft={draft} close={() => setDraft(null)} written={written} />}
-      {dialog === "sendBack" ? <SendBackDialog letters={deadLetters} close={() => setDialog(null)} written={written} /> : null}
+      {dialog === "sendBack" ? (
+        <SendBackDialog topic={topic} letters={deadLetters} close={() => setDialog(null)} written={written} />
+      ) : null}
       {dialog === "load" ? <LoadFileDialog topic={topic} close={() => setDialog(null)} written={written} /> : null}
-    </>
+    </SentBackContext.Provider>
   );
 }
 

@@ -1,13 +1,13 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useContext, useState } from "preact/hooks";
 import { messageOf } from "../api.ts";
-import { Dialog, ErrorMessage } from "../components.tsx";
-import { plural } from "../format.ts";
+import { Dialog } from "../components.tsx";
 import { formatHeaderLines, parseHeaderLines } from "./header-lines.ts";
 import { indentedJson } from "./json-text.ts";
 import { contentOf, type OutgoingRecord, produceCommand, produceRecords, validateRecord } from "./outgoing-record.ts";
 import type { RecordContent, SchemaLabel } from "./record-store.ts";
 import { SchemaLink } from "./schema-label.tsx";
+import { sendBack, sendBackCommand, SentBackContext, useForce } from "./send-back.tsx";
 import { storedRecords } from "./stored-records.ts";
 import { useRegistryFlags, useTopicSchemas } from "./topic-schemas.ts";
 import { isPending, useLoaded } from "./use-loaded.ts";
@@ -29,7 +29,12 @@ export function WriteRecordDialog({
   close(): void;
   written(message: string): void;
 }): JSX.Element {
-  const isReturned = draft.source !== undefined;
+  const { source } = draft;
+  const isReturned = source !== undefined;
+  const isSentBack = useContext(SentBackContext);
+  // The dialog says so from the start, or the user has not agreed to a second copy.
+  const [again] = useState(isReturned && isSentBack(source));
+  const { force, checkbox, offer } = useForce();
   const isEditable = typeof draft.value === "string" && draft.value.length <= MAX_EDITED_LENGTH;
   const [firstValue] = useState(() => (isEditable && draft.valueSchema !== undefined ? indentedJson(draft.value) : draft.value));
   const [key, setKey] = useState(draft.key);
@@ -39,7 +44,7 @@ export function WriteRecordDialog({
   const [encodes, setEncodes] = useState(!isReturned);
   const [message, setMessage] = useState("");
   const subjects = useTopicSchemas(draft.topic);
-  const stored = useLoaded(async (signal) => (await asStored([draft], signal))[0], draft);
+  const stored = useLoaded((signal) => asStored(draft, signal), draft);
 
   // A decoded dead letter keeps its own schema.
   const offered = isEditable && draft.valueSchema === undefined ? subjects.value?.value : undefined;
@@ -59,6 +64,7 @@ export function WriteRecordDialog({
     valueSchema,
     headers: parseHeaderLines(headers, draft.headers),
   };
+  const isChanged = key !== draft.key || value !== firstValue || headers !== formatHeaderLines(draft.headers) || isTombstone || encodes;
   const jsonError = typeof value === "string" && !isTombstone && /^\s*[[{]/.test(value) ? jsonErrorOf(value) : null;
   const isMalformed = jsonError !== null && valueSchema !== undefined;
   const isChecked = (keySchema ?? valueSchema) !== undefined && (isTombstone || value !== "") && !isMalformed && stored.value !== undefined;
@@ -74,20 +80,27 @@ export function WriteRecordDialog({
   const run = async (): Promise<void> => {
     if (stored.error !== null) throw new Error(stored.error);
     if (isMalformed) throw new Error("Nothing was written, because the value is not valid JSON");
-    written(await produceRecords(draft.topic, [edited]));
+    if (source === undefined) return written(await produceRecords(draft.topic, [edited]));
+    written(await sendBack(source.topic, [source], { again, force }, isChanged ? edited : undefined).catch(offer));
   };
-  const command = produceCommand(draft.topic, [edited], useRegistryFlags());
+  const registryFlags = useRegistryFlags();
+  // No command sends back an edited dead letter.
+  const command = !isReturned
+    ? produceCommand(draft.topic, [edited], registryFlags)
+    : isChanged
+      ? null
+      : sendBackCommand(source.topic, [source], { again, force });
   const offeredSchema = offered ?? offeredForKey;
   return (
     <Dialog
       title={`Write to ${draft.topic}`}
       action="Write record"
-      command={command}
+      {...(command !== null && { command })}
       isBlocked={isPending(stored) || isPending(subjects)}
       run={run}
       close={close}
     >
-      {isReturned ? <DuplicateWarning /> : null}
+      {again ? <p class="reason">This dead letter has been sent back before. Its group will get it once more.</p> : null}
       {typeof key === "string" || key === null ? (
         <label>
           Key; may be empty
@@ -164,18 +177,15 @@ export function WriteRecordDialog({
           delete marker for compacted topics, without content
         </label>
       ) : null}
+      {checkbox}
     </Dialog>
   );
 }
 
-/** The drafts with the keys and values that their dead letters store, in place of decoded ones. */
-async function asStored(drafts: readonly OutgoingRecord[], signal: AbortSignal): Promise<OutgoingRecord[]> {
-  const sources = drafts.flatMap(({ source }) => source ?? []);
-  const stored = await storedRecords(sources, signal);
-  return drafts.map((draft) => {
-    const record = draft.source && stored[sources.indexOf(draft.source)];
-    return record === undefined ? draft : { topic: draft.topic, key: record.key, value: contentOf(record), headers: draft.headers };
-  });
+/** The draft with the key and value that its dead letter stores, in place of decoded ones. */
+async function asStored(draft: OutgoingRecord, signal: AbortSignal): Promise<OutgoingRecord> {
+  const [record] = draft.source === undefined ? [] : await storedRecords([draft.source], signal);
+  return record === undefined ? draft : { topic: draft.topic, key: record.key, value: contentOf(record), headers: draft.headers };
 }
 
 /** A schema takes JSON. Other text is meant as a string. */
@@ -190,49 +200,4 @@ function jsonErrorOf(text: string): string | null {
   } catch (error) {
     return messageOf(error);
   }
-}
-
-/** The dialog that sends dead letters back to the topics that they came from, in the order of `letters`. */
-export function SendBackDialog({
-  letters: shown,
-  close,
-  written,
-}: {
-  letters: readonly OutgoingRecord[];
-  close(): void;
-  written(message: string): void;
-}): JSX.Element {
-  // Dead letters that arrive while the dialog is open are not sent.
-  const [letters] = useState(shown);
-  const stored = useLoaded((signal) => asStored(letters, signal), letters);
-  const topics = [...new Set(letters.map(({ topic }) => topic))];
-  const lettersOf = (topic: string): OutgoingRecord[] => (stored.value ?? []).filter((letter) => letter.topic === topic);
-  const run = async (): Promise<void> => {
-    const outcomes: string[] = [];
-    for (const topic of topics) outcomes.push(await produceRecords(topic, lettersOf(topic)));
-    written(outcomes.join("; "));
-  };
-  return (
-    <Dialog
-      title={`Send ${plural(letters.length, "record")} back to ${topics.join(", ")}`}
-      action="Send back"
-      isBlocked={stored.value === undefined}
-      {...(stored.value && { command: topics.map((topic) => produceCommand(topic, lettersOf(topic))).join("\n") })}
-      run={run}
-      close={close}
-    >
-      <p>The records are written to their original topics again, the oldest first. They also stay in this topic.</p>
-      <ErrorMessage text={stored.error} />
-      <DuplicateWarning />
-    </Dialog>
-  );
-}
-
-function DuplicateWarning(): JSX.Element {
-  return (
-    <p>
-      The console does not remember what it sends back, nor know what <code>ottla topic send-back</code> has sent. Sending a dead letter
-      back again, here or with that command, creates a duplicate.
-    </p>
-  );
 }

@@ -1,4 +1,5 @@
 import type { TopicPartitionOffset } from "@ottla/client";
+import { withoutOnlyForMark } from "@ottla/client/internal";
 import { kafka } from "@ottla/protocol";
 import type { FetchOffsetsPartition } from "../api/admin.ts";
 import { KafkaJSDeleteGroupsError } from "../api/admin-errors.ts";
@@ -45,7 +46,7 @@ export async function fetchOffsets(call: Call, { groupId, topics, resolveOffsets
       partitions: partitions.map((at) => ({
         partition: at.partitionIndex,
         offset: `${at.committedOffset}`,
-        metadata: at.metadata || null,
+        metadata: withoutOnlyForMark(at.metadata ?? "") || null,
       })),
     }));
   });

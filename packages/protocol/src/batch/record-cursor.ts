@@ -1,5 +1,6 @@
 import type { BatchHeader } from "./header.ts";
 import { MIN_RECORD_BYTES } from "./layout.ts";
+import { isForAnotherGroup } from "./only-for.ts";
 import { RecordReader } from "./record-reader.ts";
 import type { Header } from "./record.ts";
 import { DecodeLimitError } from "./unreadable.ts";
@@ -47,6 +48,11 @@ export class RecordCursor {
   /** The time at which share groups may deliver the current record; 0 for immediately. */
   get deliverAtMs(): number {
     return this.#reader.deliverAtMs;
+  }
+
+  /** Whether the current record is addressed to another group than this one, which then skips it. */
+  isSkippedBy(group: string, topic: string): boolean {
+    return this.headerCount > 0 && isForAnotherGroup(this.#reader.onlyFor, topic, group);
   }
 
   /** Decodes the headers of the current record. The cursor can move on even if this throws.

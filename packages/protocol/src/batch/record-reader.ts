@@ -1,10 +1,12 @@
 import { view } from "../bytes.ts";
 import { ProtocolError } from "../errors.ts";
 import { readLenientText } from "../text.ts";
+import { ONLY_FOR } from "./only-for.ts";
 import { DELIVER_AT, type Header } from "./record.ts";
 
 const NO_HEADERS: readonly Header[] = Object.freeze([]);
 const DELIVER_AT_BYTES = Buffer.from(DELIVER_AT);
+const ONLY_FOR_BYTES = Buffer.from(ONLY_FOR);
 const MAX_TIME_DIGITS = 15;
 const DIGIT_ZERO = 48;
 
@@ -26,6 +28,9 @@ export class RecordReader {
    * The time in the first {@link DELIVER_AT} header that the last {@link skipHeaders} has passed; 0 if there is none, or it is not a time.
    */
   deliverAtMs = 0;
+  /** Where the value of the last {@link ONLY_FOR} header is that the last {@link skipHeaders} has passed; -1 if there is none. */
+  #onlyForFrom = -1;
+  #onlyForUntil = -1;
 
   /** @param batch the description of the batch for error messages */
   constructor(bytes: Uint8Array, at: number, end: number, batch: string) {
@@ -50,6 +55,11 @@ export class RecordReader {
   /** The position of the next byte. */
   get at(): number {
     return this.#at;
+  }
+
+  /** The value of the last {@link ONLY_FOR} header that the last {@link skipHeaders} has passed; null if there is none. */
+  get onlyFor(): string | null {
+    return this.#onlyForFrom < 0 ? null : readLenientText(this.#bytes, this.#onlyForFrom, this.#onlyForUntil);
   }
 
   /** Goes to the end of the current record without reading the rest of it. */
@@ -144,17 +154,23 @@ export class RecordReader {
     return { key: readLenientText(this.#bytes, this.#at - keyLength, this.#at), value: this.nullableBytes() };
   }
 
-  /** Checks the structure of the headers without allocating anything, and sets {@link deliverAtMs}. */
+  /** Checks the structure of the headers without allocating anything, and sets {@link deliverAtMs} and {@link onlyFor}. */
   skipHeaders(count: number, observer: HeaderObserver | null = null): void {
     let deliverAtMs = -1;
+    this.#onlyForFrom = -1;
     for (let left = count; left > 0; left--) {
       const keyLength = this.varint();
       this.#skip(keyLength);
       const isDeliverAt = keyLength === DELIVER_AT_BYTES.length && deliverAtMs < 0 && this.#hasJustPassed(DELIVER_AT_BYTES);
+      const isOnlyFor = keyLength === ONLY_FOR_BYTES.length && this.#hasJustPassed(ONLY_FOR_BYTES);
       const keyEnd = this.#at;
       const valueLength = this.skipNullableBytes();
       observer?.onHeader(keyEnd, keyLength, this.#at, valueLength);
       if (isDeliverAt) deliverAtMs = this.#timeJustPassed(valueLength);
+      if (isOnlyFor) {
+        this.#onlyForFrom = valueLength < 0 ? -1 : this.#at - valueLength;
+        this.#onlyForUntil = this.#at;
+      }
     }
     this.deliverAtMs = deliverAtMs < 0 ? 0 : deliverAtMs;
   }

@@ -250,7 +250,7 @@ async function damage(intact: Rig, offsets: number[]) {
 test("a share group stops before a transaction whose marker may be damaged", async () => {
   const { rig } = await withDamage([2]);
   const find = (isolation: Isolation, from: number) =>
-    rig.run(new ShareRecordReader(rig.host, 1 << 20).find(rig.partition, isolation, from, 5));
+    rig.run(new ShareRecordReader(rig.host, 1 << 20).find("g", rig.partition, isolation, from, 5));
   expect(await find("read_committed", 0)).toMatchObject({ records: [{ offset: 0 }], until: 1 });
   await expect(find("read_committed", 1)).rejects.toMatchObject({ details: { damagedOffsets: { fromOffset: 1, untilOffset: 3 } } });
   expect(await find("read_uncommitted", 1)).toMatchObject({ records: [{ offset: 1 }] });

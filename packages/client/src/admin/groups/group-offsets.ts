@@ -1,5 +1,6 @@
 import { uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { withoutOnlyForMark } from "../../consumer/only-for-mark.ts";
 import type { TopicPartition } from "../../records.ts";
 import { requireSuccess } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
@@ -32,7 +33,14 @@ export function fetchGroupOffsets(
       .filter(({ offset }) => offset >= 0)
       .map(({ topicId, partition, offset, leaderEpoch, metadata, commitTimeMs }) => {
         const id = uuidFromBytes(topicId);
-        return { topic: names.get(id) ?? uuidToText(id), partition, offset, leaderEpoch, metadata, commitTimeMs };
+        return {
+          topic: names.get(id) ?? uuidToText(id),
+          partition,
+          offset,
+          leaderEpoch,
+          metadata: withoutOnlyForMark(metadata),
+          commitTimeMs,
+        };
       });
   });
 }

@@ -1,18 +1,23 @@
 import type { Ottla, ReceivedRecord } from "@ottla/client";
+import { ProtocolError } from "@ottla/protocol";
 
 /** The prefixes of the headers that say where a dead letter comes from. Ottla's clients write the first, brokers the second (KIP-1191). */
 const prefixes = ["dead-letter.", "__dlq.errors."] as const;
 
+export type HeaderPair = readonly [name: string, value: string | Uint8Array | null];
+
 /** A record in a dead-letter topic, where a group puts records that it failed to process. */
 export interface DeadLetter {
-  /** The topic, partition and offset of the original record. */
+  /** The topic, partition and offset of the original record. A dead letter that was written by hand may lack the numbers. */
   readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
+  readonly partition: number | null;
+  readonly offset: number | null;
+  /** The group that failed; null for a consumer without one. */
+  readonly group: string | null;
   /** The headers of the original record. */
-  readonly headers: readonly (readonly [string, Buffer | null])[];
-  /** Whether the broker wrote the dead letter without a copy of key and value, so that the original has to be read from its topic. */
-  readonly isEmpty: boolean;
+  readonly headers: readonly HeaderPair[];
+  /** Whether the dead letter has no whole copy of the record, so that the original has to be read from its topic. */
+  readonly lacksOriginal: boolean;
 }
 
 /** Reads the origin of a dead letter from its headers.
@@ -23,12 +28,15 @@ export function deadLetterOf(record: ReceivedRecord): DeadLetter | null {
   const prefix = prefixes.find((each) => last?.key === `${each}topic`);
   if (prefix === undefined) return null;
   const text = (name: string): string => String(record.header(prefix + name) ?? "");
+  const number = (name: string): number | null => (/^\d{1,15}$/.test(text(name)) ? Number(text(name)) : null);
   return {
     topic: text("topic"),
-    partition: Number(text("partition")),
-    offset: Number(text("offset")),
+    partition: number("partition"),
+    offset: number("offset"),
+    group: text("group") || null,
     headers: record.headers.filter(({ key }) => !key.startsWith(prefix)).map(({ key, value }) => [key, value] as const),
-    isEmpty: prefix === "__dlq.errors." && record.key === null && record.value === null,
+    // A broker copies the record only if the group asks for it. A stream application omits what is too large.
+    lacksOriginal: prefix === "__dlq.errors." ? record.key === null && record.value === null : text("omitted") !== "",
   };
 }
 
@@ -38,14 +46,23 @@ export async function originalOf(
   ottla: Ottla,
   { topic, partition, offset }: DeadLetter,
   signal: AbortSignal,
-): Promise<ReceivedRecord | null> {
+): Promise<{ key: Buffer | null; value: Buffer | null; headers: HeaderPair[] } | null> {
+  if (partition === null || offset === null) return null;
   await using consumer = ottla.consumer({
     assign: [{ topic, partition, offset: { offset } }],
     until: "end",
     expectsOpenTransactions: true,
-    offsetReset: "earliest",
+    offsetReset: "none",
     signal,
   });
-  for await (const { records } of consumer.batches()) return records.find((record) => record.offset === offset) ?? null;
+  try {
+    for await (const record of consumer) {
+      if (record.offset !== offset) return null;
+      return { key: record.key, value: record.value, headers: record.headers.map(({ key, value }) => [key, value]) };
+    }
+  } catch (error) {
+    if (!(error instanceof ProtocolError && error.error === "OFFSET_OUT_OF_RANGE")) throw error;
+  }
+  signal.throwIfAborted();
   return null;
 }

@@ -1,0 +1,104 @@
+import { createContext, type JSX } from "preact";
+import { useState } from "preact/hooks";
+import { post, request } from "../api.ts";
+import { Dialog } from "../components.tsx";
+import { count, plural } from "../format.ts";
+import { npxCommand } from "../shell.ts";
+import { editOf, type OutgoingRecord } from "./outgoing-record.ts";
+import type { DisplayRecord } from "./record-store.ts";
+import { placeOf } from "./stored-records.ts";
+import { useLoaded } from "./use-loaded.ts";
+
+type IsSentBack = (record: DisplayRecord) => boolean;
+
+/** Whether a dead letter of the topic that is shown has been sent back. */
+export const SentBackContext = createContext<IsSentBack>(() => false);
+
+const pathOf = (topic: string): string => `api/topics/${encodeURIComponent(topic)}/send-back`;
+
+/** Asks the cluster which dead letters have been sent back. Until it answers none counts as sent, and the server still sends none twice.
+ * @param round null while no dead letter is shown; a new number asks again */
+export function useSentBack(topic: string, round: number | null): IsSentBack {
+  const { value } = useLoaded(async (signal) => {
+    if (round === null) return {};
+    const response = await request(pathOf(topic), { signal });
+    return ((await response.json()) as { sent: Record<number, [from: number, until: number][]> }).sent;
+  }, `${topic} ${round}`);
+  return ({ partition, offset }) => value?.[partition]?.some(([from, until]) => from <= offset && offset < until) === true;
+}
+
+interface SendBackOptions {
+  readonly again: boolean;
+  readonly force: boolean;
+}
+
+export function sendBackCommand(topic: string, letters: readonly DisplayRecord[], { again, force }: SendBackOptions): string {
+  const flags = [...letters.flatMap((each) => ["--record", placeOf(each)]), ...(again ? ["--again"] : []), ...(force ? ["--force"] : [])];
+  return npxCommand("topic send-back", [topic], flags);
+}
+
+/** Sends dead letters of a topic back.
+ * @param edited what to send in place of the only dead letter
+ * @returns a message for the user
+ * @throws Error with the message of the node */
+export async function sendBack(
+  topic: string,
+  letters: readonly DisplayRecord[],
+  options: SendBackOptions,
+  edited?: OutgoingRecord,
+): Promise<string> {
+  const body = JSON.stringify({ records: letters.map(placeOf), ...options, edited: edited && editOf(edited) });
+  const result = (await (await post(pathOf(topic), body)).json()) as { sent: { topic: string; records: number }[]; sentBefore: number };
+  const outcomes = result.sent.map((each) => `Sent back to ${each.topic}: ${count(each.records)}`);
+  return [...outcomes, ...(result.sentBefore > 0 ? [`Left out, because sent back before: ${count(result.sentBefore)}`] : [])].join(". ");
+}
+
+/** The choice to override a refusal. It appears only once an attempt has failed, next to the message that says what the risk is. */
+export function useForce(): { force: boolean; checkbox: JSX.Element | null; offer(error: unknown): never } {
+  const [state, setState] = useState<"hidden" | "off" | "on">("hidden");
+  const checkbox = (
+    <label class="check">
+      <input type="checkbox" checked={state === "on"} onChange={(event) => setState(event.currentTarget.checked ? "on" : "off")} /> Force:
+      send even if other groups may process the records again, or newer values are replaced
+    </label>
+  );
+  return {
+    force: state === "on",
+    checkbox: state === "hidden" ? null : checkbox,
+    offer(error) {
+      if (state === "hidden") setState("off");
+      throw error;
+    },
+  };
+}
+
+/** The dialog that sends dead letters of `topic` back to the topics that they came from. */
+export function SendBackDialog({
+  topic,
+  letters: shown,
+  close,
+  written,
+}: {
+  topic: string;
+  letters: readonly OutgoingRecord[];
+  close(): void;
+  written(message: string): void;
+}): JSX.Element {
+  // Dead letters that arrive while the dialog is open are not sent.
+  const [letters] = useState(shown);
+  const { force, checkbox, offer } = useForce();
+  const sources = letters.flatMap(({ source }) => source ?? []);
+  const options = { again: false, force };
+  return (
+    <Dialog
+      title={`Send ${plural(letters.length, "record")} back to ${[...new Set(letters.map((letter) => letter.topic))].join(", ")}`}
+      action="Send back"
+      command={sendBackCommand(topic, sources, options)}
+      run={async () => written(await sendBack(topic, sources, options).catch(offer))}
+      close={close}
+    >
+      <p>Each record is written to its original topic again, for the group that failed to process it. It also stays in this topic.</p>
+      {checkbox}
+    </Dialog>
+  );
+}

@@ -1,0 +1,60 @@
+import type { IncomingMessage } from "node:http";
+import { Readable } from "node:stream";
+import { inputRecords, sendBack, type SendBackOptions, type SentBack, UsageError } from "@ottla/records";
+import type { ConnectedClient } from "../callers.ts";
+import { readJsonBody } from "../http/body.ts";
+import { urlWording } from "../http/reply.ts";
+import type { ReadingThread } from "../thread/reading-thread.ts";
+import { formatOf, writeOptionsOf } from "./write-format.ts";
+
+const MAX_RECORDS = 10_000;
+
+interface Services {
+  readonly client: ConnectedClient;
+  readonly thread: ReadingThread;
+}
+
+/** A dead letter that the user has changed. */
+interface Edit {
+  /** The record as for `format=json`. */
+  readonly line: string;
+  /** If given, the record is encoded as a write to this topic with `encode` would be. */
+  readonly encodeFor?: string;
+}
+
+/** Serves `POST /api/topics/TOPIC/send-back`.
+ * @throws UsageError, InputError, ProtocolError */
+export async function sendBackRecords(services: Services, topic: string, request: IncomingMessage, signal: AbortSignal): Promise<SentBack> {
+  const { client } = services;
+  const body: Record<string, unknown> = { ...((await readJsonBody(request, signal, client.bodyMemory)) as object) };
+  const { records, again = false, force = false, edited, ...unknown } = body;
+  const isList = Array.isArray(records) && records.length <= MAX_RECORDS && records.every((each) => typeof each === "string");
+  if (!isList || typeof again !== "boolean" || typeof force !== "boolean" || !isEdit(edited) || Object.keys(unknown).length > 0)
+    throw new UsageError(
+      `The body must be {"records":["PARTITION/OFFSET"]} with at most ${MAX_RECORDS} records. It may also have "again":true, "force":true and "edited":{"line":"…"}`,
+    );
+  return await sendBack(client.ottla, topic, { records, again, force, edited: edited && (await parse(services, edited, signal)), signal });
+}
+
+function isEdit(edited: unknown): edited is Edit | undefined {
+  if (edited === undefined) return true;
+  const { line, encodeFor = "", ...unknown }: Record<string, unknown> = { ...(edited as object) };
+  return typeof line === "string" && typeof encodeFor === "string" && Object.keys(unknown).length === 0;
+}
+
+async function parse({ client, thread }: Services, { line, encodeFor }: Edit, signal: AbortSignal): Promise<SendBackOptions["edited"]> {
+  const query = new URLSearchParams(encodeFor === undefined ? "format=json" : "format=json&encode");
+  const { encoding } = writeOptionsOf(query);
+  using encoder =
+    encoding === null || encodeFor === undefined ? null : await thread.encoder({ topic: encodeFor, encoding }, { ...client, signal });
+  const format = { ...formatOf(query, "application/json"), encodes: encoder !== null };
+  const inputs = inputRecords([{ name: "the request", bytes: Readable.from([Buffer.from(line)]) }], format, signal, () => {}, urlWording);
+  let edited: SendBackOptions["edited"];
+  for await (const { record } of encoder?.encodeAll(inputs) ?? inputs) {
+    if (edited !== undefined) throw new UsageError('"line" has more than one record');
+    const { key = null, value, headers = [] } = record;
+    edited = { key, value, headers: Array.isArray(headers) ? headers : Object.entries(headers) };
+  }
+  if (edited === undefined) throw new UsageError('"line" has no record');
+  return edited;
+}

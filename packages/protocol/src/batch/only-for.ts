@@ -1,0 +1,17 @@
+/**
+ * The record header that addresses a record to one group, as when a dead letter is sent back. Other groups skip the record; a consumer
+ * without a group reads it. The value names the topic too, so the header has no effect on a record that a program derives from this one
+ * and writes to another topic with the same headers.
+ */
+export const ONLY_FOR = "ottla-only-for";
+
+/** The value of the header {@link ONLY_FOR}. A topic's name has no spaces. */
+export function onlyForValue(topic: string, group: string): string {
+  return `${topic} ${group}`;
+}
+
+/** Whether a group skips a record of `topic`.
+ * @param onlyFor the value of the record's last {@link ONLY_FOR} header; null if it has none */
+export function isForAnotherGroup(onlyFor: string | null, topic: string, group: string): boolean {
+  return onlyFor !== null && onlyFor.startsWith(`${topic} `) && onlyFor !== onlyForValue(topic, group);
+}

@@ -1,0 +1,224 @@
+// Sends dead letters back to their topics, for `ottla topic send-back` and the console (ADR 0033).
+import type { Ottla, OutgoingRecord, Producer, ReceivedRecord } from "@ottla/client";
+import { limits, ONLY_FOR, onlyForValue, ottlaCommand } from "@ottla/protocol";
+import { advice, option } from "../advice.ts";
+import { InputError, UsageError } from "../errors.ts";
+import { type DeadLetter, deadLetterOf, type HeaderPair, originalOf } from "./dead-letter.ts";
+import {
+  addGroupOffsets,
+  BARRIER,
+  type DeadLetterTopic,
+  describeTopic,
+  firstUnsentOffset,
+  MEMORY_TOPIC,
+  memoryRecord,
+  readMemory,
+  senderIdOf,
+  type SentRanges,
+} from "./memory.ts";
+import { isInRanges, mergeRanges, type OffsetRange } from "./offset-ranges.ts";
+import { cleanupPolicyOf, Routes } from "./routes.ts";
+
+const RECORDS_PER_TRANSACTION = 500;
+/** A transaction holds its records in memory, and the originals of small dead letters can be large. */
+const ORIGINALS_PER_TRANSACTION = 20;
+
+export interface SendBackOptions {
+  /** The dead letters to send, each as PARTITION/OFFSET. All by default. */
+  readonly records?: readonly string[] | undefined;
+  /** Sends `records` even if they were sent before. */
+  readonly again: boolean;
+  /** Sends them even if another group may process them twice, or an old value may replace a newer one. */
+  readonly force: boolean;
+  /** What to send in place of the only one of `records`. */
+  readonly edited?: Content | undefined;
+  readonly signal: AbortSignal;
+}
+
+interface Content extends Pick<OutgoingRecord, "key" | "value"> {
+  readonly headers: readonly HeaderPair[];
+}
+
+export interface SentBack {
+  /** How many records went to each topic. */
+  readonly sent: readonly { readonly topic: string; readonly records: number }[];
+  /** How many of the chosen records were left out because they had been sent before. */
+  readonly sentBefore: number;
+  /** How many records lack the headers of a dead letter. */
+  readonly skipped: number;
+  /** How many dead letters contain no copy of the original record, which is also gone from its topic. */
+  readonly lost: number;
+  /** What `force` has overridden. */
+  readonly risks: readonly string[];
+}
+
+/** Sends dead letters back to the topics that they came from, each once and only to the group that failed.
+ * @throws InputError before anything is sent, if that cannot be promised; UsageError */
+export async function sendBack(ottla: Ottla, topic: string, options: SendBackOptions): Promise<SentBack> {
+  const chosen = options.records === undefined ? null : parsePlaces(options.records);
+  if (options.again && chosen === null) throw new UsageError(advice`${option("again")} needs ${option("record", "PARTITION/OFFSET")}`);
+  if (options.edited !== undefined && options.records?.length !== 1) throw new UsageError("Only one dead letter at a time can be edited");
+  return await new Sending(ottla, await describeTopic(ottla, topic, options.signal), chosen, options).run();
+}
+
+/** For each partition, the offsets. */
+type Places = ReadonlyMap<number, ReadonlySet<number>>;
+
+function parsePlaces(texts: readonly string[]): Places {
+  const places = new Map<number, Set<number>>();
+  for (const text of texts) {
+    const match = /^(\d{1,9})\/(\d{1,15})$/.exec(text);
+    if (match === null) throw new UsageError(`${JSON.stringify(text)} names no record: write PARTITION/OFFSET, such as 0/17`);
+    const partition = Number(match[1]);
+    places.set(partition, (places.get(partition) ?? new Set<number>()).add(Number(match[2])));
+  }
+  return places;
+}
+
+/** The records of one partition that share a transaction. */
+interface Part {
+  readonly partition: number;
+  readonly letters: { readonly record: ReceivedRecord; readonly letter: DeadLetter | null }[];
+}
+
+class Sending {
+  readonly #ottla: Ottla;
+  readonly #topic: DeadLetterTopic;
+  readonly #chosen: Places | null;
+  readonly #options: SendBackOptions;
+  readonly #routes: Routes;
+  readonly #counts = new Map<string, number>();
+  #sent: SentRanges = new Map();
+  #skipped = 0;
+  #lost = 0;
+
+  constructor(ottla: Ottla, topic: DeadLetterTopic, chosen: Places | null, options: SendBackOptions) {
+    this.#ottla = ottla;
+    this.#topic = topic;
+    this.#chosen = chosen;
+    this.#options = options;
+    this.#routes = new Routes(ottla, options.signal);
+  }
+
+  async run(): Promise<SentBack> {
+    const hasWork = (await this.#readMemory(null)).length > 0;
+    let sentBefore = this.#countSentBefore();
+    if ((await this.#check()) > 0 || hasWork) {
+      await this.#ensureMemoryTopic();
+      await using producer = this.#ottla.producer({ transactionalId: senderIdOf(this.#topic.name) });
+      // This transaction fences any other sender for the topic. What the memory says after it stays true until we are fenced ourselves.
+      const barrier = await producer.transaction((tx) => tx.send(MEMORY_TOPIC, BARRIER));
+      for (const partition of await this.#readMemory(barrier.offset)) await this.#commit(producer, partition, [], []);
+      sentBefore = this.#countSentBefore();
+      for await (const part of this.#unsent()) await this.#send(producer, part);
+    }
+    const sent = Array.from(this.#counts, ([topic, records]) => ({ topic, records }));
+    return { sent, sentBefore, skipped: this.#skipped, lost: this.#lost, risks: this.#routes.risks };
+  }
+
+  /** @returns the partitions for which the memory topic lacks something */
+  async #readMemory(barrier: number | null): Promise<number[]> {
+    this.#sent = await readMemory(this.#ottla, this.#topic, barrier, this.#options.signal);
+    return await addGroupOffsets(this.#ottla, this.#topic, this.#sent, this.#options.signal);
+  }
+
+  #isSent(partition: number, offset: number): boolean {
+    return !this.#options.again && isInRanges(this.#sent.get(partition) ?? [], offset);
+  }
+
+  #countSentBefore(): number {
+    return [...(this.#chosen ?? [])].flatMap(([partition, offsets]) => [...offsets].filter((each) => this.#isSent(partition, each))).length;
+  }
+
+  /** Looks at all records before the first is sent, so that a refusal has changed nothing.
+   * @returns their number */
+  async #check(): Promise<number> {
+    let count = 0;
+    for await (const { letters } of this.#unsent()) {
+      count += letters.length;
+      for (const { letter } of letters) if (letter !== null) await this.#routes.of(letter);
+    }
+    const missing = [...(this.#chosen?.values() ?? [])].reduce((sum, { size }) => sum + size, 0) - this.#countSentBefore() - count;
+    if (this.#chosen !== null && missing > 0)
+      throw new InputError(`Nothing was sent back: topic "${this.#topic.name}" lacks ${missing} of the chosen records`);
+    this.#requireNoRisk("Nothing was sent back.");
+    return count;
+  }
+
+  #requireNoRisk(outcome: string): void {
+    const { risks } = this.#routes;
+    if (risks.length > 0 && !this.#options.force)
+      throw new InputError(advice`${outcome} ${risks.join(" ")} To send the dead letters anyway, use ${option("force")}`);
+  }
+
+  async #ensureMemoryTopic(): Promise<void> {
+    const { signal } = this.#options;
+    // The command line loads the client only when it needs it.
+    const { ensureTopic } = await import("@ottla/client/internal");
+    await ensureTopic(this.#ottla.context.cluster, MEMORY_TOPIC, { "cleanup.policy": "compact" }, signal);
+    const policy = await cleanupPolicyOf(this.#ottla, MEMORY_TOPIC, signal);
+    if (policy === null || policy === "compact") return;
+    const fix = ottlaCommand("topic alter", [MEMORY_TOPIC], ["--set", "cleanup.policy=compact"]);
+    throw new InputError(`Nothing was sent back: topic "${MEMORY_TOPIC}" remembers what was sent, and must not expire. Run ${fix}`);
+  }
+
+  /** Reads the records that are to be sent, up to the present end of each partition. */
+  async *#unsent(): AsyncGenerator<Part> {
+    const { signal } = this.#options;
+    for (const { partition } of this.#topic.partitions) {
+      const chosen = this.#chosen?.get(partition);
+      if (this.#chosen !== null && chosen === undefined) continue;
+      const offsets = [...(chosen ?? [])].toSorted((one, other) => one - other);
+      const [first = firstUnsentOffset(this.#sent.get(partition) ?? [])] = offsets;
+      const assign = [{ topic: this.#topic.name, partition, offset: first === 0 ? ("beginning" as const) : first }];
+      await using consumer = this.#ottla.consumer({ assign, until: "end", offsetReset: "earliest", signal });
+      for await (const { records } of consumer.batches()) {
+        const wanted = records.filter(({ offset }) => chosen?.has(offset) !== false && !this.#isSent(partition, offset));
+        const letters = wanted.map((record) => ({ record, letter: deadLetterOf(record) }));
+        const size = letters.some(({ letter }) => letter?.lacksOriginal) ? ORIGINALS_PER_TRANSACTION : RECORDS_PER_TRANSACTION;
+        for (let at = 0; at < letters.length; at += size) yield { partition, letters: letters.slice(at, at + size) };
+        if ((records.at(-1)?.offset ?? 0) >= (offsets.at(-1) ?? Infinity)) break;
+      }
+      signal.throwIfAborted();
+    }
+  }
+
+  async #send(producer: Producer, { partition, letters }: Part): Promise<void> {
+    const outgoing: [string, OutgoingRecord][] = [];
+    for (const { record, letter } of letters) {
+      const copy = letter && (await this.#copyOf(record, letter));
+      if (letter === null) this.#skipped++;
+      else if (copy === null) this.#lost++;
+      else outgoing.push([letter.topic, copy]);
+    }
+    this.#requireNoRisk("Dead letters that arrived just now were not sent back.");
+    // Without a choice, all earlier offsets have been handled too. One range then covers the transaction markers between them.
+    const ranges = letters.map(({ record: { offset } }): OffsetRange => [this.#chosen === null ? 0 : offset, offset + 1]);
+    await this.#commit(producer, partition, ranges, outgoing);
+    for (const [topic] of outgoing) this.#counts.set(topic, (this.#counts.get(topic) ?? 0) + 1);
+  }
+
+  /** @returns null if the original is lost */
+  async #copyOf(record: ReceivedRecord, letter: DeadLetter): Promise<OutgoingRecord | null> {
+    const { edited, signal } = this.#options;
+    const { onlyFor, partitionCount } = await this.#routes.of(letter);
+    const stored = { key: record.key, value: record.value, headers: letter.headers };
+    const content = edited ?? (letter.lacksOriginal ? await originalOf(this.#ottla, letter, signal) : stored);
+    if (content === null) return null;
+    const { key = null, value } = content;
+    const address = onlyFor === null ? [] : [[ONLY_FOR, onlyForValue(letter.topic, onlyFor)] as const];
+    const own = content.headers.filter(([name]) => name !== ONLY_FOR).slice(0, limits.recordHeaders - address.length);
+    // The record returns to the partition that it was read from, which another producer's partitioner may have chosen.
+    const hasSameKey = edited === undefined || (key === null ? record.key === null : record.key?.equals(Buffer.from(key)) === true);
+    const place = hasSameKey && letter.partition !== null && letter.partition < partitionCount && { partition: letter.partition };
+    return { key, value, headers: [...own, ...address], ...place };
+  }
+
+  /** Writes the records, and in the same transaction remembers their dead letters as sent. */
+  async #commit(producer: Producer, partition: number, added: readonly OffsetRange[], records: [string, OutgoingRecord][]): Promise<void> {
+    const ranges = mergeRanges(this.#sent.get(partition) ?? [], added);
+    const all = [...records, [MEMORY_TOPIC, memoryRecord(this.#topic, partition, ranges)] as const];
+    await producer.transaction((tx) => Promise.all(all.map(([topic, record]) => tx.send(topic, record))));
+    this.#sent.set(partition, ranges);
+  }
+}
