@@ -5,7 +5,7 @@ export interface MetadataVersions {
 }
 
 /** The levels that this version of the software supports. The constants below say what each level adds. */
-export const metadataVersions: MetadataVersions = { min: 1, max: 16 };
+export const metadataVersions: MetadataVersions = { min: 1, max: 17 };
 
 /** From this level on consumer groups may have members. */
 export const METADATA_VERSION_WITH_GROUPS = 2;
