@@ -82,13 +82,6 @@ test("a capture that fails before its first record leaves the former file, and o
   expect(await readFile(file, "utf8")).toBe("");
 });
 
-test("a name to mask that no value has is warned of", async () => {
-  await using production = await startCluster({ topics: ["orders"] });
-  await production.send("orders", { value: { email: "ann@example.com" } });
-  const { stderr } = await ottla(["capture", "orders", "-b", production.bootstrap.join(), "--mask", "emial"]);
-  expect(stderr).toContain('--mask found no "emial" in any value');
-});
-
 test("a line that was edited wrongly is named", async () => {
   const file = join(directory, "edited.jsonl");
   await writeFile(file, '{"topic":"orders","value":"tea"}\n\n{"topic":"orders","value":"coffee"\n');

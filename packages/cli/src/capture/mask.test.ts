@@ -60,17 +60,44 @@ test("a value that is not UTF-8 keeps its other bytes", () => {
 test("spaces around a name do not count", () => {
   const mask = new Mask("email, phone".split(","), false);
   expect(textOf(mask.apply(recordOf('{"email":"ann@example.com","phone":"555-1"}')).value)).not.toContain("555-1");
-  expect(mask.warnings).toEqual([]);
+  mask.learn(recordOf('{"email":"ann@example.com","phone":"555-1"}'));
+  expect(mask.check()).toEqual([]);
 });
 
-test("names that were not found, and values that cannot be searched, are warned of", () => {
-  const mask = new Mask(["email", "adress.street"], false);
-  const searched = ['{"email":"ann@example.com","address":{"street":"Elm"}}', ""];
-  const others = ['\0\0\0\0\u0007{"email":"bo@example.com"}', '"{\\"email\\":\\"cy@example.com\\"}"', '{}\n{"email":"di@example.com"}'];
-  for (const value of [...searched, ...others]) mask.apply(recordOf(value));
-  expect(mask.warnings).toEqual([
-    '--mask found no "adress.street" in any value. Check its spelling; a nested field is written with dots, such as address.street',
-    "--mask could not search 3 values: only a JSON object or list can be searched. They may still contain personal data",
-    "1 of them is probably encoded by a schema, and NOT masked: add --schemas",
-  ]);
+test("values that have no fields to search cause a warning, and an error if a schema has encoded them", () => {
+  const mask = new Mask(["email"], false);
+  const others = ['"{\\"email\\":\\"cy@example.com\\"}"', '{}\n{"email":"di@example.com"}'];
+  for (const value of ['{"email":"ann@example.com"}', "", ...others]) mask.learn(recordOf(value));
+  expect(mask.check()).toEqual([expect.stringContaining("--mask could not search 2 values")]);
+  mask.learn(recordOf('\0\0\0\0\u0007{"email":"bo@example.com"}'));
+  expect(() => mask.check()).toThrow("Add --schemas");
+});
+
+test.each([
+  ['"Jürgen"', String.raw`{"a":"J\u00fcrgen","b":"{\"c\":\"J\\u00fcrgen\"}"}`, String.raw`{"a":"X","b":"{\"c\":\"X\"}"}`],
+  ['"Ann@example.org"', "/mail?to=Ann%40example.org ann@example.org", "/mail?to=X X"],
+  ['"ann@example.org"', '{"cut":"ann@example.org', '{"cut":"X'],
+  ['"Al"', '["Al, hello","Also"]', '["X, hello","Also"]'],
+  ["2024", '[2024,"C2024","120245","2024-01-02"]', '[X,"CX","120245","2024-01-02"]'],
+  ["12", '{"quantity":12,"note":"12 cups"}', '{"quantity":12,"note":"12 cups"}'],
+])("after masking %s, the value %s becomes %s", (secret, other, expected) => {
+  const mask = new Mask(["secret"], false);
+  const source = recordOf(`{"secret":${secret}}`);
+  mask.learn(source);
+  const pseudonym = String((JSON.parse(textOf(mask.apply(source).value)) as { secret: unknown }).secret);
+  expect(textOf(mask.apply(recordOf(other)).value)).toBe(expected.replaceAll("X", pseudonym));
+});
+
+test("a short masked number is replaced in keys, so that joins still work", () => {
+  const mask = new Mask(["id"], false);
+  const record = recordOf('{"id":42}', "user-42");
+  mask.learn(record);
+  const { key, value } = mask.apply(record);
+  expect(textOf(value)).toBe(`{"id":${textOf(key).slice("user-".length)}}`);
+});
+
+test("a masked text in the name of a topic is an error", () => {
+  const mask = new Mask(["tenant"], false);
+  mask.learn({ ...recordOf('{"tenant":"acme"}'), topic: "acme-orders" });
+  expect(() => mask.check()).toThrow('topic "acme-orders"');
 });

@@ -4,18 +4,38 @@ import type { ConsumerRecord } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { type DecodedRecord, type RecordPart, type SchemaLabel, seemsEncoded } from "@ottla/records";
 import { InputError } from "../exit-codes.ts";
-import { counted, formatCount } from "../output/size.ts";
-import { Pseudonyms, WHOLE_NUMBER } from "./pseudonyms.ts";
+import { counted } from "../output/size.ts";
+import { MaskedTexts, type Scope } from "./masked-texts.ts";
+import { DATE_OR_TIME, Pseudonyms, UUID, WHOLE_NUMBER } from "./pseudonyms.ts";
 
 /** In decoded JSON these members name the type of their object, without which it could not be encoded again. */
 const TYPE_MEMBERS: ReadonlySet<unknown> = new Set(["$type", "@type"]);
 const NO_MEMBERS: ReadonlySet<unknown> = new Set();
+/** Text has no control characters besides tabs and line ends. */
+// oxlint-disable-next-line no-control-regex
+const BINARY = /[\0-\x08\x0b\x0c\x0e-\x1f]/;
 
-/** Replaces personal data in records with pseudonyms. Equal data gets the same one, in keys and values alike, so joins and grouping still work. */
+/** A key or value as text. */
+interface Content {
+  readonly text: string;
+  /** Its JSON tree, as far as it could be parsed; undefined if it does not begin like JSON. */
+  readonly root: Node | undefined;
+  readonly isValid: boolean;
+  /** The schema that has decoded it, if any. */
+  readonly schema: SchemaLabel | undefined;
+  encode(text: string): Uint8Array;
+}
+
+/**
+ * Replaces personal data in records with pseudonyms. Equal data gets the same one wherever it occurs, so joins and grouping still work.
+ * An earlier record may contain what only a later one has in a masked field, so {@link learn} must see all records before {@link apply}.
+ */
 export class Mask {
   readonly #pseudonyms: Pseudonyms;
   readonly #paths: readonly string[];
   readonly #masksKeys: boolean;
+  readonly #texts = new MaskedTexts();
+  readonly #topics = new Set<string>();
   /** The paths that have matched no record so far. */
   readonly #unused: Set<string>;
   /** How many values were not a valid JSON object or list. */
@@ -33,84 +53,139 @@ export class Mask {
     this.#masksKeys = masksKeys;
   }
 
-  /** @param decoded what schemas have made of the record
-   * @throws InputError for a value that names a schema and cannot be masked */
-  apply(record: ConsumerRecord, decoded?: DecodedRecord["decoded"]): ConsumerRecord {
-    return { ...record, key: this.#maskedKey(record, decoded), value: this.#maskedValue(record, decoded) };
+  get isActive(): boolean {
+    return this.#paths.length > 0 || this.#masksKeys;
   }
 
-  /** Warnings about personal data that may have stayed unmasked in the records so far. */
-  get warnings(): string[] {
-    const warnings = Array.from(
-      this.#unused,
-      (path) => `--mask found no "${path}" in any value. Check its spelling; a nested field is written with dots, such as address.street`,
-    );
-    const values = counted(this.#unsearched, "value");
-    if (this.#unsearched > 0)
-      warnings.push(`--mask could not search ${values}: only a JSON object or list can be searched. They may still contain personal data`);
+  /** Notes the texts that are to be masked in a record.
+   * @param decoded what schemas have made of the record
+   * @throws InputError for a value that names a schema and cannot be decoded */
+  learn(record: ConsumerRecord, decoded?: DecodedRecord["decoded"]): void {
+    this.#topics.add(record.topic);
+    const key = this.#masksKeys ? contentOf(record, "key", decoded) : null;
+    if (key?.schema !== undefined) this.#learnLeaves(key, allLeaves(key));
+    else if (key !== null && !BINARY.test(key.text)) this.#texts.add(key.text, this.#pseudonyms.ofText(Buffer.from(key.encode(key.text))));
+    const value = this.#paths.length > 0 ? contentOf(record, "value", decoded) : null;
+    if (value === null || value.text === "") return;
+    const found = decoded?.value;
+    if (found && found.json === undefined) throw new InputError(`Cannot mask ${placeOf(record, "value")}. ${found.error}`);
+    // Invalid JSON is masked as far as it could be parsed, but still counts for the warning.
+    if (!value.isValid || value.root?.children === undefined) {
+      this.#unsearched++;
+      if (value.schema === undefined && seemsEncoded(record)) this.#encoded++;
+    }
+    for (const path of this.#paths) {
+      const leaves = leavesOf(value, path);
+      if (leaves.length > 0) this.#unused.delete(path);
+      this.#learnLeaves(value, leaves);
+    }
+  }
+
+  /** Called after {@link learn} has seen all records.
+   * @returns warnings about personal data that may stay unmasked
+   * @throws InputError if some certainly would, or a path has matched nothing */
+  check(): string[] {
+    if (this.#topics.size === 0) return [];
     if (this.#encoded > 0)
-      warnings.push(
-        `${formatCount(this.#encoded)} of them ${this.#encoded === 1 ? "is" : "are"} probably encoded by a schema, and NOT masked: add --schemas`,
+      throw new InputError(
+        `Nothing was captured: --mask cannot search ${counted(this.#encoded, "value")} that a schema has encoded. Add --schemas`,
       );
-    return warnings;
+    const [unused] = this.#unused;
+    if (unused !== undefined)
+      throw new InputError(
+        `Nothing was captured: --mask found no "${unused}" in any value. Check its spelling, or leave it out; a nested field is written with dots, such as address.street`,
+      );
+    for (const topic of this.#topics)
+      if (this.#texts.replace(topic, "distinct") !== topic)
+        throw new InputError(
+          `Nothing was captured: the name of topic "${topic}" contains a text that is to be masked, and every line would show it`,
+        );
+    const values = counted(this.#unsearched, "value");
+    return this.#unsearched === 0
+      ? []
+      : [`--mask could not search ${values} for fields: only a JSON object or list has them. They may still contain personal data`];
+  }
+
+  /** @throws InputError if a masked text cannot be replaced in the record */
+  apply(record: ConsumerRecord, decoded?: DecodedRecord["decoded"]): ConsumerRecord {
+    if (!this.isActive) return record;
+    const value = contentOf(record, "value", decoded);
+    const named = value === null ? [] : this.#paths.flatMap((path) => leavesOf(value, path));
+    return {
+      ...record,
+      key: this.#maskedKey(record, decoded),
+      value: (value && this.#masked(value, named, "words", placeOf(record, "value"))) ?? record.value,
+      headers: record.headers.map(({ key, value: bytes }) => ({
+        key: this.#texts.replace(key, "words"),
+        value: (bytes && this.#masked(plainContent(bytes), [], "ids", placeOf(record, "header"))) ?? bytes,
+      })),
+    };
+  }
+
+  #learnLeaves({ text }: Content, leaves: readonly Node[]): void {
+    for (const node of leaves) {
+      const source = sourceOf(text, node);
+      const json = this.#maskedJson(node, source);
+      if (node.type === "string") this.#texts.add(String(node.value), JSON.parse(json) as string);
+      else this.#texts.add(source, json);
+    }
   }
 
   #maskedKey(record: ConsumerRecord, decoded: DecodedRecord["decoded"]): Uint8Array | null {
-    if (record.key === null || !this.#masksKeys) return record.key;
-    const key = decoded?.key;
-    if (key?.json === undefined) return Buffer.from(this.#pseudonyms.ofText(Buffer.from(record.key)));
-    const text = key.json.toString();
-    const root = parseTree(text);
-    return encodedAgain(record, "key", key.encode, this.#replaced(text, root === undefined ? [] : [...leavesAt(root, [], TYPE_MEMBERS)]));
+    const key = contentOf(record, "key", decoded);
+    if (key === null || record.key === null) return null;
+    if (this.#masksKeys && key.schema === undefined) return Buffer.from(this.#pseudonyms.ofText(Buffer.from(record.key)));
+    return this.#masked(key, this.#masksKeys ? allLeaves(key) : [], "ids", placeOf(record, "key")) ?? record.key;
   }
 
-  #maskedValue(record: ConsumerRecord, decoded: DecodedRecord["decoded"]): Uint8Array | null {
-    const { value } = record;
-    if (value === null || value.length === 0 || this.#paths.length === 0) return value;
-    const found = decoded?.value ?? null;
-    if (found === null) {
-      const unsearchedBefore = this.#unsearched;
-      const masked = this.#masked(value);
-      if (this.#unsearched > unsearchedBefore && seemsEncoded(record)) this.#encoded++;
-      return masked;
+  /** Replaces the `named` nodes, and the masked texts everywhere else. All other bytes, including white space, stay unchanged.
+   * @returns null if nothing changes */
+  #masked(content: Content, named: readonly Node[], scope: Scope, place: string): Uint8Array | null {
+    const { text, root, isValid, schema } = content;
+    if (root === undefined && BINARY.test(text)) {
+      const readings = [text, Buffer.from(content.encode(text)).toString()];
+      if (readings.every((each) => this.#texts.replace(each, "distinct") === each)) return null;
+      throw new InputError(
+        `Cannot mask ${place}, so the capture ends before it: it contains a masked text, but is binary, and a pseudonym would corrupt it. Add --schemas if a schema has encoded it, or --mask-keys for a key`,
+      );
     }
-    if (found.json === undefined)
-      throw new InputError(`Cannot mask ${placeOf(record, "value")}, so the capture ends before it. ${found.error}`);
-    const masked = this.#masked(found.json, found.schema);
-    return masked === found.json ? value : encodedAgain(record, "value", found.encode, Buffer.from(masked).toString());
-  }
-
-  /** Masks the paths in a JSON value. All other bytes, including white space, stay unchanged.
-   * @param schema the one that has decoded the value, if any */
-  #masked(value: Uint8Array, schema?: SchemaLabel): Uint8Array {
-    // Latin-1 has a character for each byte, so bytes of any encoding come back unchanged.
-    const encoding = isUtf8(value) ? "utf8" : "latin1";
-    const text = Buffer.from(value).toString(encoding);
-    const errors: ParseError[] = [];
-    const root = /^\s*[{[]/.test(text) ? parseTree(text, errors) : undefined;
-    // Invalid JSON is masked as far as it could be parsed, but still counts for the warning.
-    if (root === undefined || errors.length > 0) this.#unsearched++;
-    if (root === undefined) return value;
-    const matches = this.#paths.flatMap((path) => {
-      // The JSON of Protobuf has `phoneNumber` for the field `phone_number`.
-      const spellings =
-        schema?.type === "PROTOBUF" ? [path, path.replaceAll(/_+([a-z\d])/g, (_, next: string) => next.toUpperCase())] : [path];
-      const leaves = spellings.flatMap((each) => [...leavesAt(root, each.split("."), schema === undefined ? NO_MEMBERS : TYPE_MEMBERS)]);
-      if (leaves.length > 0) this.#unused.delete(path);
-      return leaves;
-    });
-    const masked = this.#replaced(text, matches);
-    return masked === text ? value : Buffer.from(masked, encoding);
-  }
-
-  #replaced(text: string, leaves: Node[]): string {
-    let masked = text;
-    // Replacing from the end keeps the offsets of earlier nodes valid. The Set drops nodes that several paths have matched.
-    for (const node of new Set(leaves.sort((a, b) => b.offset - a.offset))) {
-      const end = node.offset + node.length;
-      masked = `${masked.slice(0, node.offset)}${this.#maskedJson(node, text.slice(node.offset, end))}${masked.slice(end)}`;
+    const isNamed = new Set(named);
+    const nodes =
+      root !== undefined && isValid ? [...textNodes(root, keptMembers(schema))] : [...isNamed].toSorted((a, b) => a.offset - b.offset);
+    // Between the nodes, valid JSON has only punctuation. Anything else is searched as plain text.
+    const between = (from: number, until?: number): string =>
+      isValid ? text.slice(from, until) : this.#inText(text.slice(from, until), scope);
+    let masked = "";
+    let copiedUntil = 0;
+    for (const node of nodes) {
+      const source = sourceOf(text, node);
+      masked +=
+        between(copiedUntil, node.offset) + (isNamed.has(node) ? this.#maskedJson(node, source) : this.#inNode(node, source, scope));
+      copiedUntil = node.offset + node.length;
     }
-    return masked;
+    masked += between(copiedUntil);
+    if (masked === text) return null;
+    try {
+      return content.encode(masked);
+    } catch (cause) {
+      const why = `its schema allows no pseudonym there. ${messageOf(cause)}`;
+      throw new InputError(`Cannot mask ${place}, so the capture ends before it: ${why}`, { cause });
+    }
+  }
+
+  /** The JSON of a string, member name or number that no path names, with the masked texts in it replaced. */
+  #inNode(node: Node, source: string, scope: Scope): string {
+    if (node.type === "number") {
+      const pseudonym = this.#texts.ofNumber(source, scope);
+      return pseudonym === undefined ? source : WHOLE_NUMBER.test(pseudonym) ? pseudonym : this.#maskedJson(node, source);
+    }
+    const replaced = this.#inText(String(node.value), scope);
+    return replaced === node.value ? source : JSON.stringify(replaced);
+  }
+
+  #inText(text: string, scope: Scope): string {
+    // A few digits in a date or a UUID equal a masked number only by chance.
+    return this.#texts.replace(text, DATE_OR_TIME.test(text) || UUID.test(text) ? "distinct" : scope);
   }
 
   /** The JSON that replaces a string or a number.
@@ -123,18 +198,55 @@ export class Mask {
   }
 }
 
-function encodedAgain(record: ConsumerRecord, part: RecordPart, encode: (json: string) => Uint8Array, json: string): Uint8Array {
-  try {
-    return encode(json);
-  } catch (cause) {
-    throw new InputError(
-      `Cannot mask ${placeOf(record, part)}, so the capture ends before it: its schema allows no pseudonym there. ${messageOf(cause)}`,
-      { cause },
-    );
-  }
+/** @returns null for a key or value that is null */
+function contentOf(record: ConsumerRecord, part: RecordPart, decoded: DecodedRecord["decoded"]): Content | null {
+  const bytes = record[part];
+  const found = decoded?.[part];
+  if (found?.json === undefined) return bytes && plainContent(bytes);
+  return { ...parsed(found.json.toString()), schema: found.schema, encode: found.encode };
 }
 
-function placeOf({ topic, partition, offset }: ConsumerRecord, part: RecordPart): string {
+function plainContent(bytes: Uint8Array): Content {
+  // Latin-1 has a character for each byte, so bytes of any encoding come back unchanged.
+  const encoding = isUtf8(bytes) ? "utf8" : "latin1";
+  const text = Buffer.from(bytes).toString(encoding);
+  const json = /^\s*[{[]/.test(text) ? parsed(text) : { text, root: undefined, isValid: false };
+  return { ...json, schema: undefined, encode: (masked) => Buffer.from(masked, encoding) };
+}
+
+function parsed(text: string): Pick<Content, "text" | "root" | "isValid"> {
+  const errors: ParseError[] = [];
+  const root = parseTree(text, errors, { disallowComments: true });
+  return { text, root, isValid: root !== undefined && errors.length === 0 };
+}
+
+function sourceOf(text: string, { offset, length }: Node): string {
+  return text.slice(offset, offset + length);
+}
+
+function keptMembers(schema: SchemaLabel | undefined): ReadonlySet<unknown> {
+  return schema === undefined ? NO_MEMBERS : TYPE_MEMBERS;
+}
+
+function allLeaves({ root, schema }: Content): Node[] {
+  return root === undefined ? [] : [...leavesAt(root, [], keptMembers(schema))];
+}
+
+function leavesOf({ root, schema }: Content, path: string): Node[] {
+  if (root === undefined) return [];
+  // The JSON of Protobuf has `phoneNumber` for the field `phone_number`.
+  const spellings = schema?.type === "PROTOBUF" ? [path, path.replaceAll(/_+([a-z\d])/g, (_, next: string) => next.toUpperCase())] : [path];
+  return spellings.flatMap((each) => [...leavesAt(root, each.split("."), keptMembers(schema))]);
+}
+
+/** Yields all strings, member names and numbers in their order, except the members `kept`. */
+function* textNodes(node: Node, kept: ReadonlySet<unknown>): Generator<Node> {
+  if (node.type === "string" || node.type === "number") yield node;
+  else if (node.type !== "property" || !kept.has(node.children?.[0]?.value))
+    for (const child of node.children ?? []) yield* textNodes(child, kept);
+}
+
+function placeOf({ topic, partition, offset }: ConsumerRecord, part: RecordPart | "header"): string {
   return `the ${part} at offset ${offset} of ${topic}/${partition}`;
 }
 

@@ -3,8 +3,8 @@ import { createHmac, randomBytes } from "node:crypto";
 /** The number of hex digits in a pseudonym: enough that two values never get the same one. */
 const HEX_DIGITS = 12;
 export const WHOLE_NUMBER = /^(0|-?[1-9]\d*)$/;
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
-const DATE_OR_TIME = /^\d{4}-\d\d-\d\d(?:T\d\d:\d\d:\d\d(?:\.\d+)?(Z|[+-]\d\d:\d\d)?)?$/;
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+export const DATE_OR_TIME = /^\d{4}-\d\d-\d\d(?:T\d\d:\d\d:\d\d(?:\.\d+)?(Z|[+-]\d\d:\d\d)?)?$/;
 const DECIMAL = /^-?\d{1,30}\.\d{1,30}$/;
 const EMAIL = /^[^\s@]+@[^\s@]+$/;
 /** Dates are replaced by one between 1970 and 2020. */

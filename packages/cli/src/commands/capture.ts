@@ -1,5 +1,5 @@
 import { type FileHandle, open, writeFile } from "node:fs/promises";
-import type { ConsumerRecord, Ottla } from "@ottla/client";
+import type { ConsumerRecord, Ottla, TopicPartition } from "@ottla/client";
 import { findEndOffsets, parsePosition, type Position, RecordDecoder, recordJson, seemsEncoded, findStartOffsets } from "@ottla/records";
 import { Command, Option } from "commander";
 import { Mask } from "../capture/mask.ts";
@@ -40,7 +40,7 @@ export function captureCommand(context: CommandContext): Command {
     .option("--out <file>", "where to write; by default standard output")
     .option(
       "--mask <names>",
-      "replace these fields of JSON values with pseudonyms (equal values get equal pseudonyms), such as email,address.street",
+      "replace these fields of JSON values with pseudonyms, such as email,address.street; their texts are replaced wherever else they occur, too",
     )
     .option("--mask-keys", "replace the record keys with pseudonyms too", false)
     .option(
@@ -63,9 +63,8 @@ export function captureCommand(context: CommandContext): Command {
         saved: new SavedSchemas(registry, context.signal),
       };
       const records = await withOutput(options.out, context, (write) =>
-        withClient(cluster, (ottla) => capture(readRange(ottla, range, context), { mask, schemas, write, context })),
+        withClient(cluster, async (ottla) => capture(await openRange(ottla, range, context), { mask, schemas, write, context })),
       );
-      if (records > 0) for (const warning of mask.warnings) context.terminal.error(`${warning}\n`);
       if (options.out !== undefined) context.terminal.error(`${counted(records, "record")} in ${options.out}\n`);
     });
 }
@@ -79,10 +78,16 @@ interface CaptureJob {
 }
 
 /** @returns how many records were written */
-async function capture(records: AsyncIterable<ConsumerRecord>, { mask, schemas, write, context }: CaptureJob): Promise<number> {
+async function capture(read: () => AsyncIterable<ConsumerRecord>, { mask, schemas, write, context }: CaptureJob): Promise<number> {
+  if (mask.isActive) {
+    for await (const record of read()) mask.learn(record, (await schemas?.decoder.read(record, context.signal))?.decoded);
+    // After an interruption the mask knows only some of the texts.
+    context.signal.throwIfAborted();
+    for (const warning of mask.check()) context.terminal.error(`${warning}\n`);
+  }
   let count = 0;
   let hasHinted = false;
-  for await (const record of records) {
+  for await (const record of read()) {
     const view = schemas === null ? null : await schemas.decoder.read(record, context.signal);
     const masked = mask.apply(record, view?.decoded);
     if (schemas !== null && view !== null) for await (const line of schemas.saved.linesFor(view)) await write(line);
@@ -123,28 +128,46 @@ async function withOutput<T>(
   }
 }
 
-/** Reads the committed records of the range. Each partition is read in order. */
-async function* readRange(
+/** Finds the offsets of the range once, so that each reading has the same records.
+ * @returns a function that reads its committed records */
+async function openRange(
   ottla: Ottla,
   { topics, from, until }: Range,
   { terminal, signal }: CommandContext,
-): AsyncGenerator<ConsumerRecord, void> {
+): Promise<() => AsyncIterable<ConsumerRecord>> {
   const described = await ottla.admin().describeTopics(topics, { signal });
   const partitions = described.flatMap(({ name, partitions: all }) => all.map(({ partition }) => ({ topic: name, partition })));
   const reading = { signal, isolation: "read_committed" as const };
   const { ends, openTransaction } = await findEndOffsets(ottla, partitions, until, reading);
   if (openTransaction !== null) terminal.error(`${openTransaction}\n`);
   const starts = await findStartOffsets(ottla, partitions, from, reading, (text) => terminal.error(`${text}\n`));
-  for (const [at, partition] of partitions.entries()) if ((starts[at] ?? 0) >= ends.endOffsetOf(partition)) ends.finish(partition);
-  if (ends.finished) return;
-  const assign = partitions.map((partition, at) => ({ ...partition, offset: starts[at] ?? 0 }));
+  const spans = partitions.map((partition, at) => ({ ...partition, start: starts[at] ?? 0, end: ends.endOffsetOf(partition) }));
+  return () =>
+    readSpans(
+      ottla,
+      spans.filter(({ start, end }) => start < end),
+      signal,
+    );
+}
+
+/** Reads each partition in order. */
+async function* readSpans(
+  ottla: Ottla,
+  spans: readonly (TopicPartition & { readonly start: number; readonly end: number })[],
+  signal: AbortSignal,
+): AsyncGenerator<ConsumerRecord, void> {
+  if (spans.length === 0) return;
+  const labelOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`;
+  const unfinishedEnds = new Map(spans.map((span) => [labelOf(span), span.end]));
+  const assign = spans.map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
   await using consumer = ottla.consumer({ assign, until: "end", expectsOpenTransactions: true, signal });
   for await (const record of consumer) {
-    if (record.offset < ends.endOffsetOf(record)) yield record;
+    const end = unfinishedEnds.get(labelOf(record)) ?? 0;
+    if (record.offset < end) yield record;
     // The record is past the range, so skip the rest of its partition. Pausing would not do: this consumer stops only when every partition
     // is at its end.
     else await consumer.seek(record, "end");
-    ends.finishIfReached(record, record.offset + 1);
-    if (ends.finished) return;
+    if (record.offset + 1 >= end) unfinishedEnds.delete(labelOf(record));
+    if (unfinishedEnds.size === 0) return;
   }
 }

@@ -96,7 +96,7 @@ test.each(["AVRO", "PROTOBUF", "JSON"])(
       output: "",
       errors: expect.stringMatching(/level/i),
     });
-    expect((await run("capture", topic, "--mask", "zip")).errors).toContain("NOT masked: add --schemas");
+    expect(await run("capture", topic, "--mask", "zip")).toEqual({ code: 1, output: "", errors: expect.stringContaining("Add --schemas") });
   },
 );
 
