@@ -22,7 +22,7 @@ const follow = () =>
 const consume = (options: Partial<DatabaseRunOptions<ReceivedRecord, Transaction>> = {}) =>
   w.fresh((ottla) => ottla.consumer({ ...GROUP, until: "end" }).runExactlyOnce({ database: w.database, eachRecord: insert, ...options }));
 
-test("records share transactions, the group gets the offset, and a reset of the group has no effect", async () => {
+test("records share transactions, the group gets the offset, and a forced reset of the group has no effect", async () => {
   await w.produce(...numbered(50));
   await consume();
   expect(await w.column("select count(distinct xmin::text) from seen")).toEqual([1]);
@@ -32,7 +32,7 @@ test("records share transactions, the group gets the offset, and a reset of the 
     ["51", 52],
   ] as const) {
     await w.produce(value);
-    await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset }]));
+    await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset }], { force: true }));
     await consume();
   }
   expect(await w.seen()).toEqual(numbered(52));
@@ -44,8 +44,8 @@ test("a group continues where it was without a database, also after a restore to
   const restore = await w.backUpDatabase();
   await consume();
   await restore();
-  await expect(consume()).rejects.toThrow("--topic orders:0 --to-offset 1 --execute");
-  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
+  await expect(consume()).rejects.toThrow("--topic orders:0 --to-offset 1 --execute --force");
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }], { force: true }));
   await consume();
   expect(await w.seen()).toEqual(["b", "c"]);
 });
@@ -57,7 +57,7 @@ test("a dropped table of offsets stops the consumer, and the message leads out",
   await w.database.createTables();
   await w.produce("b");
   for (let start = 0; start < 2; start++) await expect(consume()).rejects.toThrow("--topic orders:0 --to-current");
-  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }], { force: true }));
   await consume();
   expect(await w.seen()).toEqual(["a", "b"]);
 });
@@ -85,12 +85,12 @@ test.each([
   await w.produce("a");
   await consume();
   await w.produce("b", "c");
-  // As kafkajs and Kafka's tools commit.
-  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 2, metadata: "" }]));
+  // As a client commits that knows no leader epochs.
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 2, metadata: "kafkajs" }], { force: true }));
   await expect(consume()).rejects.toThrow(way);
   const advice = way.exec(String(await consume().catch(String)))?.[0] ?? "";
   if (advice.startsWith("update")) await w.pglite.exec(advice);
-  else await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }]));
+  else await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 1 }], { force: true }));
   await consume();
   expect(await w.seen()).toEqual(applied);
 });
@@ -100,7 +100,7 @@ test("another client's commit up to the start of the log stops no consumer, beca
   await consume();
   await w.produce("deleted", "b");
   await w.run(w.ottla.admin().deleteRecords([{ ...ORDERS, before: 2 }]));
-  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 2, metadata: "" }]));
+  await w.run(w.ottla.admin().commitGroupOffsets("g", [{ ...ORDERS, offset: 2, metadata: "kafkajs" }], { force: true }));
   await consume();
   expect(await w.seen()).toEqual(["a", "b"]);
 });
@@ -110,7 +110,7 @@ test("a reset of several partitions does not hide what another consumer has proc
   await consume();
   await w.send("orders", [{ value: "a", partition: 1 }]);
   await w.fresh((ottla) => ottla.consumer({ ...GROUP, until: "end" }).run({ eachRecord() {} }));
-  await w.run(w.ottla.admin().resetGroupOffsets("g", ["orders"], "committed"));
+  await w.run(w.ottla.admin().resetGroupOffsets("g", ["orders"], "committed", { force: true }));
   await expect(consume()).rejects.toThrow("Cannot continue orders-1");
   expect(await w.seen()).toEqual([]);
 });

@@ -53,6 +53,7 @@ export type {
   PartitionOwner,
   PartitionToReset,
   PlannedOffset,
+  ResetOptions,
   ResetTarget,
   ShareProgress,
 } from "./admin/groups/api.ts";

@@ -5,7 +5,7 @@ export { summarizeCluster } from "./admin/cluster/health-summary.ts";
 export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
 export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
 export { describeSegments } from "./admin/cluster/segments.ts";
-export { DATABASE_MARK, DATABASE_RESET_MARK } from "./admin/groups/group-offsets.ts";
+export { DATABASE_RESET_MARK, findDatabaseAdvice } from "./admin/groups/group-offsets.ts";
 export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
 export { openTransactionNotice, waitForStableEnds } from "./consumer/stable-ends.ts";

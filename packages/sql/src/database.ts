@@ -1,6 +1,15 @@
-import type { DatabaseRunOptions, OffsetDatabase, Ottla } from "@ottla/client";
+import type {
+  CallOptions,
+  DatabaseRunOptions,
+  OffsetDatabase,
+  Ottla,
+  PartitionToReset,
+  SeekTarget,
+  TopicPartitionOffset,
+} from "@ottla/client";
 import type { ConsumerParts } from "@ottla/client/internal";
 import { requireMatchingClient } from "./client-version.ts";
+import { rewind } from "./consumer/rewind.ts";
 import { DatabaseRun } from "./consumer/run.ts";
 import { runSettings } from "./consumer/settings.ts";
 import type { Adapter } from "./sql/adapter.ts";
@@ -47,6 +56,25 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
       for (const sql of tables.statements(only, new Set(existing.map(({ name }) => textOf(name))))) await adapter.query(tx, sql, []);
       if (syntax.schemaOf !== null) await executor.locate(tx);
     });
+  }
+
+  /**
+   * Sets the offsets that a group has in this database, so that its consumers apply the records from there on again. They may be running,
+   * and then follow within 5 s. Offsets outside of the log are clamped to its start or end.
+   * @param partitions the name of a topic stands for all its partitions
+   * @param to "beginning", `{ timestamp }`, `{ offset }` or "end"; "given" for the offset that comes with each partition
+   * @returns the new offsets
+   * @throws SqlError INVALID_STATE if the group does not use this database
+   */
+  async rewind(
+    ottla: Ottla,
+    group: string,
+    partitions: readonly PartitionToReset[],
+    to: SeekTarget | "given",
+    options: CallOptions = {},
+  ): Promise<TopicPartitionOffset[]> {
+    requireMatchingClient(ottla.context);
+    return await rewind(this.executor, ottla, { group, partitions, to }, options);
   }
 
   /**

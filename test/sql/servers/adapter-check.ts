@@ -69,7 +69,8 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     site.server &&
     database.transaction((tx) => outbox.send(tx, topic, { value: "" }).then(() => delay(120_000, null, { signal }))).catch(() => {});
   const relaying = outbox.run({ signal });
-  const consumer = ottla.consumer({ group: `${topic} '"\\?$1 é`, topics: [topic], signal });
+  const group = `${topic} '"\\?$1 é`;
+  const consumer = ottla.consumer({ group, topics: [topic], signal });
   const consuming = consumer.runExactlyOnce({ database, eachRecord, deadLetterTopic: `${topic}-failed` });
   const checking = async (): Promise<void> => {
     while ((await outbox.status()).parked < values.length) await delay(50, null, { signal });
@@ -89,6 +90,11 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
     [0, 1, 2, 3, 5],
   );
   assert.deepEqual([troubles.length, site.cutter?.left ?? 0], [0, 0]);
+  await database.rewind(ottla, group, [topic], { offset: 2 });
+  assert.deepEqual(
+    (await execute(connected, "select next_offset from ottla_offsets")).map(({ next_offset: offset }) => Number(offset)),
+    [2],
+  );
   await checkPool();
 }
 

@@ -1,6 +1,7 @@
 import type { Admin, GroupListing } from "@ottla/client";
 import { Command } from "commander";
 import { deleteCommittedOffsets } from "../groups/committed-offsets.ts";
+import { withDatabaseNotice } from "../groups/database-offsets.ts";
 import { commitTime } from "../groups/listed-groups.ts";
 import { parseDuration } from "../groups/times.ts";
 import { parseTopics } from "../groups/topic-partitions.ts";
@@ -40,8 +41,10 @@ async function deleteNamed(groups: readonly string[], options: Options, context:
   const topics = parseTopics("--topic", options.topic);
   await withClient(cluster, async (ottla) => {
     const admin = ottla.admin();
-    if (topics.length === 0) await deleteGroups(admin, groups, context);
-    else for (const group of groups) await deleteCommittedOffsets(admin, group, topics, context.signal);
+    await withDatabaseNotice(admin, groups, context, async () => {
+      if (topics.length === 0) await deleteGroups(admin, groups, context);
+      else for (const group of groups) await deleteCommittedOffsets(admin, group, topics, context.signal);
+    });
     const rows = groups.map((group) => ({ group, topics: options.topic, deleted: true }));
     await printItems(context.terminal, cluster.json, rows, {
       columns: [{ title: "GROUP" }, { title: "TOPICS" }, { title: "" }],

@@ -4,6 +4,7 @@ import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { offsetsCsv, readOffsetsFile } from "../groups/offsets-file.ts";
 import { parseDuration, parseTime } from "../groups/times.ts";
+import { withDatabaseNotice } from "../groups/database-offsets.ts";
 import { parseTopics } from "../groups/topic-partitions.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { collectRepeated, parseWholeNumber } from "../option-values.ts";
@@ -23,6 +24,7 @@ interface Options extends ClusterFlags {
   fromFile?: string;
   dryRun: boolean;
   execute: boolean;
+  force: boolean;
   export: boolean;
   toFile?: string;
 }
@@ -54,6 +56,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
     .option("--from-file <path>", "the offsets in a CSV file with topic,partition,offset")
     .option("--execute", "apply the new offsets without asking", false)
     .addOption(new Option("--dry-run", "only show the new offsets, and do not ask").default(false))
+    .option("--force", "also for a group whose offsets are in a database of @ottla/sql, where it replays nothing", false)
     .option("--export", "print the new offsets as CSV, as --from-file reads them", false)
     .option("--to-file <path>", "write the new offsets to a CSV file")
     .addHelpText("after", `\n${examples}`)
@@ -74,20 +77,25 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         const obstacle = members.length === 0 ? null : hasMembersMessage(group, members, await ottla.protocol());
         if (options.execute && obstacle !== null) throw new Error(obstacle);
         const partitions = fromFile ?? (options.allTopics ? await committedPartitions(admin, group, isShareGroup, context.signal) : topics);
-        const plan = await admin.planGroupReset(group, partitions, target, { signal: context.signal });
+        const reset = { force: options.force, signal: context.signal };
+        const plan = await admin.planGroupReset(group, partitions, target, reset);
         if (options.toFile !== undefined) await save(options.toFile, plan, context);
         if (options.export) await context.terminal.write(offsetsCsv(plan));
         else if (!cluster.json) await showTable(plan, context);
         const executed = options.execute || (shouldPrompt(options) && (await isConfirmed(group, obstacle, context)));
         if (executed && isShareGroup) await admin.resetShareGroup(group, plan, { signal: context.signal });
-        else if (executed) await admin.commitGroupOffsets(group, plan, { signal: context.signal });
+        else if (executed)
+          await withDatabaseNotice(admin, options.force ? [group] : [], context, () => admin.commitGroupOffsets(group, plan, reset));
         // The JSON says whether the offsets were set, so unlike the table it comes last.
         if (cluster.json && !options.export)
           await showJson(
             context.terminal,
             plan.map((each) => ({ ...rowOf(each), executed })),
           );
-        if (executed) context.terminal.error(`Group ${group} continues at the new offsets\n`);
+        if (executed)
+          context.terminal.error(
+            options.force ? `The offsets of group ${group} are set\n` : `Group ${group} continues at the new offsets\n`,
+          );
       });
     });
 }

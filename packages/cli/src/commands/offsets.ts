@@ -3,6 +3,7 @@ import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { UsageError } from "../exit-codes.ts";
 import { deleteCommittedOffsets, showCommittedOffsets } from "../groups/committed-offsets.ts";
+import { withDatabaseNotice } from "../groups/database-offsets.ts";
 import { commitTime, listGroups } from "../groups/listed-groups.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { collectRepeated, parseWholeNumber } from "../option-values.ts";
@@ -121,8 +122,10 @@ function deleteCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
-        if (options.topic === undefined) await admin.deleteGroups([group], { signal: context.signal });
-        else await deleteCommittedOffsets(admin, group, [options.topic], context.signal);
+        await withDatabaseNotice(admin, [group], context, async () => {
+          if (options.topic === undefined) await admin.deleteGroups([group], { signal: context.signal });
+          else await deleteCommittedOffsets(admin, group, [options.topic], context.signal);
+        });
         await printItems(context.terminal, cluster.json, [{ group, topic: options.topic ?? null, deleted: true }], {
           columns: [{ title: "GROUP" }, { title: "TOPIC" }, { title: "" }],
           row: (one) => [one.group, one.topic ?? "all", "deleted"],

@@ -58,6 +58,7 @@ import type {
   PartitionLag,
   PartitionToReset,
   PlannedOffset,
+  ResetOptions,
   ResetTarget,
   ShareProgress,
 } from "./groups/api.ts";
@@ -259,9 +260,9 @@ export class Admin {
   }
 
   /** Commits offsets for a group without members. While a group has members, only they may commit.
-   * @throws ProtocolError UNKNOWN_MEMBER_ID: stop the members first */
-  async commitGroupOffsets(group: string, offsets: readonly OffsetToCommit[], options: CallOptions = {}): Promise<void> {
-    await commitGroupOffsets(this.#cluster, group, offsets, callLimits(options));
+   * @throws ProtocolError UNKNOWN_MEMBER_ID: stop the members first; POLICY_VIOLATION: its offsets are in a database */
+  async commitGroupOffsets(group: string, offsets: readonly OffsetToCommit[], options: ResetOptions = {}): Promise<void> {
+    await commitGroupOffsets(this.#cluster, group, offsets, { force: options.force === true }, callLimits(options));
   }
 
   /** Finds where the group would resume after a reset, and changes nothing. Pass the result to {@link commitGroupOffsets}. */
@@ -269,9 +270,9 @@ export class Admin {
     group: string,
     partitions: readonly PartitionToReset[],
     to: ResetTarget,
-    options: CallOptions = {},
+    options: ResetOptions = {},
   ): Promise<PlannedOffset[]> {
-    return await planGroupReset(this.#cluster, group, partitions, to, callLimits(options));
+    return await planGroupReset(this.#cluster, group, partitions, to, { force: options.force === true }, callLimits(options));
   }
 
   /** Returns the progress of share groups in each partition.
@@ -294,16 +295,16 @@ export class Admin {
   /**
    * Commits where the group resumes: at an offset, the beginning, the end, the first record at or after a time, or shifted by a number of
    * records. Offsets outside of the log are clamped to its start or end. Returns the committed offsets.
-   * @throws ProtocolError UNKNOWN_MEMBER_ID: the group has members; stop them first
+   * @throws ProtocolError UNKNOWN_MEMBER_ID: the group has members, stop them first; POLICY_VIOLATION: its offsets are in a database
    */
   async resetGroupOffsets(
     group: string,
     partitions: readonly PartitionToReset[],
     to: ResetTarget,
-    options: CallOptions = {},
+    options: ResetOptions = {},
   ): Promise<TopicPartitionOffset[]> {
-    const planned = await planGroupReset(this.#cluster, group, partitions, to, callLimits(options));
-    await commitGroupOffsets(this.#cluster, group, planned, callLimits(options));
+    const planned = await planGroupReset(this.#cluster, group, partitions, to, { force: options.force === true }, callLimits(options));
+    await commitGroupOffsets(this.#cluster, group, planned, { force: options.force === true }, callLimits(options));
     return planned.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
   }
 

@@ -92,7 +92,10 @@ export function GroupView({ group }: { group: string }): JSX.Element {
           run={remove}
           close={() => setDialog(null)}
         >
-          <p>The members have to be stopped first.</p>
+          <p>
+            The members have to be stopped first.
+            {isShare ? "" : " Offsets that they keep in a database stay there, so those records are not read again."}
+          </p>
         </Dialog>
       ) : null}
       {dialog === "reset" && value !== undefined ? (

@@ -1,5 +1,5 @@
 import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_MIRRORS, type Topic } from "@ottla/metadata";
-import { kafka, NO_OFFSET, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { DATABASE_MARK, databaseOffsetsAdvice, kafka, NO_OFFSET, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
 import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -94,6 +94,7 @@ class Commit {
     requirePartition(this.#topicOf(topicId), partition);
     checkEpoch(this.#context, group, { topicId, partition });
     if (this.#call.renewal) return this.#renew(uuidFromBytes(topicId), partition, offset);
+    if (metadata === "" && leaderEpoch < 0 && !this.#context.member) this.#requireNotInDatabase(topicId, partition);
     const bytes = metadata === "" ? 0 : Buffer.byteLength(metadata);
     if (bytes > config.offsetMetadataMaxBytes)
       throw new ProtocolError(
@@ -136,6 +137,18 @@ class Commit {
     const stored = state.offsets.get(group, topicId, partition);
     const isPending = [...state.pendingOffsets.ofPartition(group, topicId, partition)].length > 0;
     if (stored?.offset === offset && !isPending && !isCopied(stored)) this.#accepted.push({ ...stored, commitTimeMs: decidedAtMs });
+  }
+
+  /**
+   * Kafka's tools reset a group as a non-member, without metadata or leader epoch. They would report a replay that does not happen if the
+   * consumers continue at the offsets in their database.
+   * @throws ProtocolError POLICY_VIOLATION
+   */
+  #requireNotInDatabase(topicId: Uint8Array, partition: number): void {
+    const { group, copy, transaction } = this.#call;
+    const stored = this.#context.entry.state.offsets.get(group, uuidFromBytes(topicId), partition);
+    if (copy || transaction || stored?.metadata.startsWith(`${DATABASE_MARK} `) !== true) return;
+    throw new ProtocolError("POLICY_VIOLATION", `Cannot reset the offset. ${databaseOffsetsAdvice(group, [this.#topicOf(topicId).name])}`);
   }
 
   #topicOf(topicId: Uint8Array): Topic {

@@ -128,7 +128,7 @@ async function commit({ target }: Route, group: string, translations: readonly T
     metadata,
   }));
   const forward = offsets.filter(({ topic, partition, offset }) => offset >= (present.get(`${topic}-${partition}`) ?? -1));
-  if (forward.length > 0) await admin.commitGroupOffsets(group, forward, limits);
+  if (forward.length > 0) await admin.commitGroupOffsets(group, forward, { ...limits, force: true });
   const lower = offsets.find((each) => !forward.includes(each));
   return lower === undefined
     ? { group, state: "ready", detail: "" }

@@ -1,8 +1,8 @@
 // The offsets in the database are the ones that count, but we also commit them to the consumer group. The metadata of such a commit, its
 // "mark", repeats the database's row (docs/internals/formats/sql.md).
 import type { Admin } from "@ottla/client";
-import { DATABASE_MARK, DATABASE_RESET_MARK, isSameTopicId, type Partition } from "@ottla/client/internal";
-import { ONLY_FOR, uuidToText } from "@ottla/protocol";
+import { DATABASE_RESET_MARK, isSameTopicId, type Partition } from "@ottla/client/internal";
+import { DATABASE_MARK, ONLY_FOR, uuidToText } from "@ottla/protocol";
 import { getOrCreate } from "@ottla/runtime";
 
 /** The mark of a commit that is made before the database has been read. It only saves the start offset that `offsetReset` has chosen. */
@@ -23,8 +23,8 @@ export type GroupOffset = { readonly offset: number } & (
 );
 
 /** The last word says that this consumer skips the records that are addressed to other groups. */
-export function markOf({ topic }: Partition, { firstOffset, nextOffset }: Range): string {
-  return [DATABASE_MARK, uuidToText(topic.id), firstOffset, nextOffset, ONLY_FOR].join(" ");
+export function markOf(topicId: string, { firstOffset, nextOffset }: Range): string {
+  return [DATABASE_MARK, topicId, firstOffset, nextOffset, ONLY_FOR].join(" ");
 }
 
 /**

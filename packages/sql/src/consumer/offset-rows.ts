@@ -1,3 +1,4 @@
+import type { TopicPartitionOffset } from "@ottla/client";
 import type { Partition } from "@ottla/client/internal";
 import { uuidToText } from "@ottla/protocol";
 import { SqlError } from "../errors.ts";
@@ -64,9 +65,26 @@ export class OffsetRows<Tx> {
     return await this.read(tx, partition);
   }
 
-  async insert(tx: Tx, { topic, partition }: Partition, offset: number): Promise<void> {
+  insert(tx: Tx, { topic, partition }: Partition, offset: number): Promise<void> {
+    return this.#insert(tx, { topic: topic.name, partition, offset }, uuidToText(topic.id));
+  }
+
+  /** Sets a row to an offset that an operator has chosen, and inserts it if it is missing. Waits for a transaction that has locked it. */
+  async move(tx: Tx, position: TopicPartitionOffset, topicId: string): Promise<void> {
+    const { topic, partition, offset } = position;
+    await this.#insert(tx, position, topicId);
+    await this.#sql.query(
+      tx,
+      (bind) => `update ${this.#table}
+        set first_offset = case when first_offset < ${bind(offset)} then first_offset else ${bind(offset)} end,
+          next_offset = ${bind(offset)}, last_record = null, topic_id = ${bind(topicId)}
+        where ${this.#where({ topic: { name: topic }, partition }, bind)}`,
+    );
+  }
+
+  async #insert(tx: Tx, { topic, partition, offset }: TopicPartitionOffset, topicId: string): Promise<void> {
     const columns = "group_id, topic, partition_index, topic_id, first_offset, next_offset";
-    const values = [this.#group, topic.name, partition, uuidToText(topic.id), offset, offset];
+    const values = [this.#group, topic, partition, topicId, offset, offset];
     const unlessPresent = this.#sql.syntax.unlessPresent("topic");
     await this.#sql.query(tx, (bind) => `insert into ${this.#table} (${columns}) values (${values.map(bind).join(", ")}) ${unlessPresent}`);
   }
@@ -83,7 +101,7 @@ export class OffsetRows<Tx> {
     return await this.read(tx, partition);
   }
 
-  #where({ topic, partition }: Partition, bind: Bind): string {
+  #where({ topic, partition }: { readonly topic: { readonly name: string }; readonly partition: number }, bind: Bind): string {
     return `group_id = ${bind(this.#group)} and topic = ${bind(topic.name)} and partition_index = ${bind(partition)}`;
   }
 

@@ -103,7 +103,7 @@ export class Positions<Tx> {
 
   #markOf(partition: Partition): string | undefined {
     const aligned = this.of(partition);
-    return aligned && markOf(partition, aligned);
+    return aligned && markOf(uuidToText(partition.topic.id), aligned);
   }
 
   /**
@@ -228,7 +228,8 @@ function missingRowError(
   { topic, partition, label }: Partition,
   firstOffsets: Map<string, number[]>,
 ): SqlError {
-  const reset = (of: string, ...to: string[]): string => ottlaCommand("group reset-offsets", [group], ["--topic", of, ...to, "--execute"]);
+  const reset = (of: string, ...to: string[]): string =>
+    ottlaCommand("group reset-offsets", [group], ["--topic", of, ...to, "--execute", "--force"]);
   const rewinds = [...firstOffsets].map(([offset, partitions]) => reset(`${topic.name}:${partitions.join()}`, "--to-offset", offset));
   // The command names the partitions, because --to-current would move a partition without an offset, such as a new one, to its end.
   const read = [...new Set([partition, ...[...firstOffsets.values()].flat()])].toSorted((one, other) => one - other);
@@ -249,7 +250,7 @@ function unknownCommitError<Tx>(
 ): SqlError {
   const quoted = (adapter.dialect === "mysql" ? group.replaceAll("\\", "\\\\") : group).replaceAll("'", "''");
   const row = `group_id = '${quoted}' and topic = '${topic.name}' and partition_index = ${partition}`;
-  const flags = ["--topic", `${topic.name}:${partition}`, "--to-offset", String(nextOffset), "--execute"];
+  const flags = ["--topic", `${topic.name}:${partition}`, "--to-offset", String(nextOffset), "--execute", "--force"];
   const lines = [
     `Cannot continue ${label} for group "${group}": another client has committed offset ${offset}, and ${tables.offsets} is at ${nextOffset}. Stop the consumers, and choose:`,
     `- It has processed the records between: update ${tables.offsets} set next_offset = ${offset}, last_record = null where ${row}`,

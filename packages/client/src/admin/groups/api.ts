@@ -1,5 +1,6 @@
 import type { SeekTarget } from "../../consumer/api.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../../records.ts";
+import type { CallOptions } from "../call-options.ts";
 import type { ConfigEntry } from "../configs/api.ts";
 
 /**
@@ -145,6 +146,14 @@ export type ResetTarget = SeekTarget | { readonly shift: number } | "committed" 
 
 /** The name of a topic stands for all its partitions. The offset is only used with the target `given`. */
 export type PartitionToReset = string | (TopicPartition & { readonly offset?: number });
+
+export interface ResetOptions extends CallOptions {
+  /**
+   * Changes the committed offsets even if they are only a copy of those in a database of `@ottla/sql`. That replays nothing: use
+   * `Database.rewind` for that.
+   */
+  readonly force?: boolean;
+}
 
 export interface PlannedOffset extends TopicPartitionOffset {
   /** The offset that is committed now; null if there is none. */

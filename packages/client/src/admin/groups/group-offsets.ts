@@ -1,4 +1,4 @@
-import { uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { DATABASE_MARK, databaseOffsetsAdvice, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { withoutOnlyForMark } from "../../consumer/only-for-mark.ts";
 import type { TopicPartition } from "../../records.ts";
@@ -6,9 +6,7 @@ import { requireSuccess } from "../results.ts";
 import { resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { GroupOffset, OffsetToCommit } from "./api.ts";
 
-/** Begins the metadata of the commits of a group whose offsets are in a database. */
-export const DATABASE_MARK = "@ottla/sql";
-/** Tells such a group that the records before an offset were skipped, which it cannot tell from a commit of kafkajs otherwise. */
+/** Tells a group whose offsets are in a database that an offset comes from a reset, and not from a consumer such as kafkajs. */
 export const DATABASE_RESET_MARK = `${DATABASE_MARK}-reset`;
 
 /**
@@ -45,13 +43,47 @@ export function fetchGroupOffsets(
   });
 }
 
-export function commitGroupOffsets(cluster: Cluster, group: string, offsets: readonly OffsetToCommit[], limits: CallLimits): Promise<void> {
+/** @returns what to tell somebody who changes these committed offsets; null if no database has them */
+export function findDatabaseAdvice(group: string, committed: readonly GroupOffset[]): string | null {
+  const topics = new Set(committed.filter(({ metadata }) => metadata.startsWith(DATABASE_MARK)).map(({ topic }) => topic));
+  return topics.size === 0 ? null : databaseOffsetsAdvice(group, [...topics]);
+}
+
+/** Reads the group's offsets in the topics that are to be reset.
+ * @throws ProtocolError POLICY_VIOLATION if a database has them, unless the reset is forced */
+export async function offsetsBeforeReset(
+  cluster: Cluster,
+  group: string,
+  partitions: readonly { readonly topic: string }[],
+  { force }: { readonly force: boolean },
+  limits: CallLimits,
+): Promise<GroupOffset[]> {
+  const topics = new Set(partitions.map(({ topic }) => topic));
+  const all = await fetchGroupOffsets(cluster, group, [], limits);
+  const committed = all.filter(({ topic }) => topics.has(topic));
+  const advice = force ? null : findDatabaseAdvice(group, committed);
+  if (advice === null) return committed;
+  const override = "If the group does not use the database any more, force the reset: ottla group reset-offsets --force";
+  throw new ProtocolError("POLICY_VIOLATION", `Cannot reset the offsets. ${advice}. ${override}`);
+}
+
+export function commitGroupOffsets(
+  cluster: Cluster,
+  group: string,
+  offsets: readonly OffsetToCommit[],
+  options: { readonly force: boolean },
+  limits: CallLimits,
+): Promise<void> {
   // The start of an error message, after "Cannot". The partitions that failed follow it.
   const action = `commit for group "${group}":`;
   return withTopics(cluster, action, offsets, limits, async (topics) => {
-    const resets = offsets.filter(({ metadata }) => metadata === undefined);
-    // The commit reports what is wrong with the group or the cluster.
-    const previous = resets.length === 0 ? [] : await fetchGroupOffsets(cluster, group, resets, limits).catch(() => []);
+    const resets = new Set(offsets.filter(({ metadata }) => metadata === undefined).map(({ topic, partition }) => `${topic}-${partition}`));
+    const committed = await offsetsBeforeReset(cluster, group, offsets, options, limits).catch((error: unknown) => {
+      // The commit reports what is wrong with the group.
+      if (error instanceof ProtocolError && !error.retriable && error.error !== "POLICY_VIOLATION") return [];
+      throw error;
+    });
+    const previous = committed.filter(({ topic, partition }) => resets.has(`${topic}-${partition}`));
     const unmarked = previous.filter(({ metadata }) => !metadata.startsWith(DATABASE_MARK));
     // A mark on these would hide that a consumer without the database has processed records.
     const foreign = new Set(unmarked.map(({ topic, partition }) => `${topic}-${partition}`));

@@ -9,7 +9,7 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps
 import { requireResponses, throwFailures } from "../results.ts";
 import { resolvedTopic, withTopics } from "../topics/resolve.ts";
 import type { PartitionToReset, PlannedOffset, ResetTarget } from "./api.ts";
-import { fetchGroupOffsets } from "./group-offsets.ts";
+import { offsetsBeforeReset } from "./group-offsets.ts";
 import { listGroups } from "./groups.ts";
 import { fetchShareProgress } from "./share-progress.ts";
 
@@ -19,6 +19,8 @@ interface SelectedPartition {
   /** The offset that the caller gave for this partition. Used only if the reset target is `"given"`. */
   readonly offset: number | undefined;
 }
+
+type CurrentOffset = TopicPartitionOffset & { readonly metadata?: string };
 
 /** The offsets of a partition before a reset. */
 interface PartitionOffsets {
@@ -39,6 +41,7 @@ export function planGroupReset(
   group: string,
   partitions: readonly PartitionToReset[],
   to: ResetTarget,
+  options: { readonly force: boolean },
   limits: CallLimits,
 ): Promise<PlannedOffset[]> {
   checkResetTarget(to);
@@ -53,7 +56,8 @@ export function planGroupReset(
         if (partition === null || partition === each.partition)
           chosen.set(`${name}-${each.partition}`, { topic, partition: each.partition, offset });
     }
-    const offsetsOf = await findOffsets(cluster, group, [...chosen.values()], to, limits);
+    const current = await offsetsBeforeReset(cluster, group, wanted, options, limits);
+    const offsetsOf = await findOffsets(cluster, await orShareOffsets(cluster, group, current, limits), [...chosen.values()], to, limits);
     const failures: Failure[] = [];
     const planned = [...chosen].flatMap(([item, one]) => {
       const { start, end, committed, atTime, metadata } = offsetsOf(one);
@@ -80,7 +84,7 @@ export function planGroupReset(
 /** Finds the start, end and committed offset of each partition, and the offset at the target's time. */
 async function findOffsets(
   cluster: Cluster,
-  group: string,
+  offsets: readonly CurrentOffset[],
   chosen: readonly SelectedPartition[],
   to: ResetTarget,
   limits: CallLimits,
@@ -99,10 +103,9 @@ async function findOffsets(
   // If no record is as recent as the timestamp, the group resumes at the end offset. So list the end offsets before searching for the
   // timestamp: an end offset that is listed afterwards could skip records that were written between the two requests.
   const ends = await listed(LATEST_TIMESTAMP);
-  const [starts, times, offsets] = await Promise.all([
+  const [starts, times] = await Promise.all([
     listed(EARLIEST_TIMESTAMP),
     hasTime ? listed(to.timestamp) : new Map<SelectedPartition, number>(),
-    currentOffsets(cluster, group, limits),
   ]);
   const committed = new Map(offsets.map((each) => [`${each.topic}-${each.partition}`, each]));
   return (one) => {
@@ -123,12 +126,7 @@ async function findOffsets(
  * Returns the group's committed offsets. A share group commits none, so its start offsets (the first unfinished records) are returned
  * instead.
  */
-async function currentOffsets(
-  cluster: Cluster,
-  group: string,
-  limits: CallLimits,
-): Promise<(TopicPartitionOffset & { readonly metadata?: string })[]> {
-  const committed = await fetchGroupOffsets(cluster, group, [], limits);
+async function orShareOffsets(cluster: Cluster, group: string, committed: CurrentOffset[], limits: CallLimits): Promise<CurrentOffset[]> {
   const isShareGroup =
     committed.length === 0 &&
     cluster.traits.hasExtensions &&
