@@ -154,7 +154,7 @@ test("config changes, new partitions, offset commits and topic deletion work bet
     resources: [{ ...set, changes: [{ name: "max.message.bytes", operation: 1, value: undefined }] }],
     validateOnly: false,
   });
-  await cluster.call("createPartitions", { topics: [{ name: "orders", total: 4, assignments: [] }], validateOnly: false });
+  await cluster.call("createPartitions", { topics: [{ name: "orders", total: 4, force: false, assignments: [] }], validateOnly: false });
   expect(await cluster.produce(topicId, 3, 0)).toMatchObject({ errorCode: 0 });
   const committed = { topicId, partition: 3, offset: 1, leaderEpoch: -1, metadata: "here" };
   expect(

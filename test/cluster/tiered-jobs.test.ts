@@ -73,3 +73,24 @@ test("a new leader gets the keys of ordered jobs from a slow store, although its
   t.stores.latencyMs = 400;
   expect(await t.work(1, 60_000)).toEqual(OLD_JOBS);
 });
+
+test("the default retention of a tiered topic keeps the jobs that a share group has not finished", { tags: ["slow"] }, async () => {
+  const { clock, ottla } = await cluster({
+    "remote.storage.url": "memory://bucket",
+    "remote.backup.interval.ms": 1000,
+    "remote.storage.object.bytes": 1024,
+    "log.retention.check.interval.ms": 1000,
+  });
+  const admin = ottla.admin();
+  await clock.run(admin.createTopic({ name: "jobs", assignments: [IDS], configs: { "remote.storage.enable": "true" } }));
+  await clock.run(admin.resetShareGroup("workers", [{ topic: "jobs", partition: 0, offset: 0 }]));
+  const timestamp = clock.wallMs() - 8 * 86_400_000;
+  for (const job of OLD_JOBS) await clock.run(ottla.producer().send("jobs", { value: String(job).padEnd(900), timestamp }));
+  const startLater = async (): Promise<number | undefined> => {
+    await clock.advance(5000);
+    return (await clock.run(admin.listOffsets([{ topic: "jobs", partition: 0, at: "earliest" }])))[0]?.offset;
+  };
+  expect(await startLater()).toBe(0);
+  await clock.run(admin.deleteGroups(["workers"]));
+  expect(await startLater()).toBe(OLD_JOBS.length);
+});

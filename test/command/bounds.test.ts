@@ -91,6 +91,35 @@ test("the status names the command that lets retention pass a timestamp in the f
   expect(await admin.describeHealth()).toMatchObject({ headline: "Healthy" });
 });
 
+test("the status names the commands that keep an abandoned share group from holding back retention", { tags: ["slow"] }, async () => {
+  const { node, client, admin, run } = await startNode({ "log.retention.check.interval.ms": 20 });
+  const group = "old workers";
+  for (const name of ["jobs", "tasks"]) {
+    await admin.createTopic({ name, partitions: 1 });
+    await admin.resetShareGroup(group, [{ topic: name, partition: 0, offset: 0 }]);
+    await client.producer().send(name, { value: "job", timestamp: Date.now() - 8 * 86_400_000 });
+  }
+  const heldTopics = async () => (await admin.describeHealth()).shareGroupHolds?.map(({ topic }) => topic).sort() ?? [];
+  await expect.poll(heldTopics).toEqual(["jobs", "tasks"]);
+  const { stdout } = await run("cluster", "status");
+  expect(stdout).toMatch(new RegExp(`ottla group delete 'old workers' (-b|--bootstrap) ${node.bootstrap.join()}\n`));
+  expect((await run("group", "delete", group, "--topic", "tasks")).code).toBe(0);
+  await expect.poll(heldTopics).toEqual(["jobs"]);
+  expect((await run("group", "delete", group)).code).toBe(0);
+  await expect.poll(heldTopics).toEqual([]);
+});
+
+test("topic alter adds partitions to a topic with unfinished ordered jobs only with --force", { tags: ["slow"] }, async () => {
+  const { client, admin, run } = await startNode({});
+  await admin.createTopic({ name: "jobs", partitions: 1 });
+  await admin.resetShareGroup("senders", [{ topic: "jobs", partition: 0, offset: 0 }]);
+  await run("group", "config", "senders", "--set", "share.order=key");
+  await client.producer().send("jobs", { key: "ann", value: "job" });
+  const rejected = await run("topic", "alter", "jobs", "--partitions", "2");
+  expect(rejected).toMatchObject({ code: 1, stderr: expect.stringContaining('share group "senders"') });
+  expect(await run("topic", "alter", "jobs", "--partitions", "2", "--force")).toMatchObject({ code: 0, stderr: "" });
+});
+
 test.each(["plaintext", "TLS"])("a %s listener refuses connections for which there are no files, until others close", async (kind) => {
   const certificates = await mkdtemp(join(tmpdir(), "ottla-bounds-"));
   onTestFinished(() => rm(certificates, { recursive: true, force: true }));

@@ -216,6 +216,16 @@ describe("one broker", () => {
     await cluster.passTime("4d");
     expect(await cluster.received("orders")).toMatchObject([{ value: "new" }]);
   });
+
+  test("passTime keeps the jobs that a share group has not finished", async () => {
+    await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
+    const [topic] = await ottla.admin().describeTopics(["orders"]);
+    const starts = (topic?.partitions ?? []).map(({ partition }) => ({ topic: "orders", partition, offset: 0 }));
+    await ottla.admin().resetShareGroup("workers", starts);
+    await cluster.send("orders", { value: "job" });
+    await cluster.passTime("8d");
+    expect(await cluster.received("orders")).toMatchObject([{ value: "job" }]);
+  });
 });
 
 test("a service has the rights of its user, and no others", async () => {

@@ -70,6 +70,26 @@ test("the target's shorter default retention deletes nothing, before or after th
     },
   ));
 
+test("a retention.ms that the source removes is removed in the target too, whose default keeps unfinished jobs", () =>
+  withOrders({ configs: { "retention.ms": "86400000" } }, async (both, _source, target) => {
+    await startAndCatchUp(both);
+    await both.pause(1_000);
+    await both.route().source.setTopic("orders", { "retention.ms": null });
+    await both.finish();
+    const [described] = await target.admin.describeConfigs([{ topic: "orders" }], { names: ["retention.ms"] });
+    expect(described?.configs).toMatchObject([{ source: "default" }]);
+  }));
+
+test("a mirror gets the added partitions of its source, although ordered jobs wait in the target", () =>
+  withOrders({}, async (both, source, target) => {
+    await send(source, ["a"]);
+    await startAndCatchUp(both);
+    await target.admin.alterGroupConfigs("senders", { "share.order": "key" });
+    await target.admin.resetShareGroup("senders", [{ ...ORDERS, offset: 0 }]);
+    await source.admin.createPartitions("orders", 2);
+    await both.until(async () => expect((await target.admin.describeTopics(["orders"]))[0]?.partitions).toHaveLength(2));
+  }));
+
 test("a mirror deletes no expired records by itself", () =>
   withOrders({ configs: { ...SMALL, "retention.ms": "5000" } }, async (both, source, target) => {
     await send(source, numbered(40));

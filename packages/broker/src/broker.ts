@@ -39,6 +39,7 @@ import { RemoteStorage } from "./remote/remote-storage.ts";
 import { Replication } from "./replication/replication.ts";
 import { SchemaStore } from "./schemas/schema-store.ts";
 import { ShareRecordReader } from "./share-groups/record-reading.ts";
+import { RetentionHolds } from "./share-groups/retention-holds.ts";
 import { ShareGroups } from "./share-groups/share-groups.ts";
 import { shutDown } from "./shutdown.ts";
 import { Tiering } from "./tiered/tiering.ts";
@@ -88,6 +89,7 @@ export class Broker implements AsyncDisposable {
   /** Registers with the controllers and applies their metadata to the partitions. */
   readonly #membership: Membership;
   readonly #retention: Retention;
+  readonly #retentionHolds: RetentionHolds;
   readonly #compactor: Compactor;
   /** Null without an object store. */
   readonly #remoteStorage: RemoteStorage | null;
@@ -126,6 +128,13 @@ export class Broker implements AsyncDisposable {
       controllerLink: () => this.#membership.controllerLink,
       partitions: () => this.#partitions.all(),
     });
+    this.#retentionHolds = new RetentionHolds({
+      clock,
+      logger,
+      image,
+      controllerLink: () => this.#membership.controllerLink,
+      partitions: () => this.#partitions.all(),
+    });
     this.#partitions = new Partitions(
       {
         nodeId,
@@ -141,6 +150,7 @@ export class Broker implements AsyncDisposable {
         peers: this.#replication,
         backup: this.#remoteStorage,
         tiering: this.#tiering,
+        shareHolds: this.#retentionHolds,
         refills: new Refills({
           host,
           image,
@@ -353,6 +363,7 @@ export class Broker implements AsyncDisposable {
       { name: "producer_states", used: producerLimit.states, limit: producerLimit.maxStates },
       { name: "aborted_transactions", used: producerLimit.aborted, limit: producerLimit.maxAborted },
       stalledRetention(replicas, this.#tiering, host.clock.wallMs()),
+      this.#retentionHolds.usage,
     ];
   }
 
@@ -391,6 +402,7 @@ export class Broker implements AsyncDisposable {
       shareGroups: this.#shareGroups,
       membership: this.#membership,
       retention: this.#retention,
+      retentionHolds: this.#retentionHolds,
       compactor: this.#compactor,
       remoteStorage: this.#remoteStorage,
       tiering: this.#tiering,
@@ -466,6 +478,7 @@ export class Broker implements AsyncDisposable {
       batchPreparation: this.#batchPreparation,
       heartbeats: new MemberHeartbeats(clock, this.#timeouts, controllerLink),
       shareGroups: this.#shareGroups,
+      retentionHolds: this.#retentionHolds,
       lagSampler: this.#lagSampler,
       askBroker: this.#askBroker,
       transactionStarts: new TransactionStarts(),

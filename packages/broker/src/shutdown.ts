@@ -8,6 +8,7 @@ import type { Partitions } from "./partition/partitions.ts";
 import type { Retention } from "./partition/cleanup/retention.ts";
 import type { RemoteStorage } from "./remote/remote-storage.ts";
 import type { Replication } from "./replication/replication.ts";
+import type { RetentionHolds } from "./share-groups/retention-holds.ts";
 import type { ShareGroups } from "./share-groups/share-groups.ts";
 import type { Tiering } from "./tiered/tiering.ts";
 import type { Timeouts } from "./timeouts.ts";
@@ -29,6 +30,7 @@ export interface ShutdownComponents {
   /** Registers the broker with the controllers and follows the cluster metadata. */
   readonly membership: Membership;
   readonly retention: Retention;
+  readonly retentionHolds: RetentionHolds;
   readonly compactor: Compactor;
   readonly remoteStorage: RemoteStorage | null;
   readonly tiering: Tiering;
@@ -54,6 +56,7 @@ export async function shutDown(components: ShutdownComponents): Promise<void> {
     shareGroups,
     membership,
     retention,
+    retentionHolds,
     compactor,
     remoteStorage,
     tiering,
@@ -79,6 +82,7 @@ export async function shutDown(components: ShutdownComponents): Promise<void> {
   }
   clients.close();
   shareGroups.close();
+  retentionHolds.close();
   await Promise.all([
     retention.stop(),
     compactor.stop(),

@@ -31,6 +31,7 @@ export type {
   LogDirDescription,
   LogDirPartition,
   NearLimit,
+  ShareGroupHold,
   Move,
   MoveOptions,
   QuorumDescription,

@@ -243,6 +243,14 @@ export const bounds = {
     atLimit: "`retention.ms` deletes neither the segment with that timestamp nor any later one",
     remedy: "Run the `ottla topic trim` command that `ottla cluster status` shows",
   },
+  held_retention: {
+    items: "partitions that overdue jobs of share groups keep beyond the default retention",
+    scope: "node",
+    limit: 0,
+    cost: "Disk space",
+    atLimit: "the default retention deletes neither those jobs nor any later record",
+    remedy: "Start or add workers, or delete the group with the command that `ottla cluster status` shows",
+  },
 } as const satisfies Record<string, Bound>;
 
 export type BoundName = keyof typeof bounds;

@@ -1,6 +1,7 @@
 // The part of this package that needs nothing of Node.js. The console's page is bundled with it in place of the index.
 
 export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./binary-types.ts";
+export { describeHold, holdNeedsAttention } from "./share-holds.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 export { OWN_TOPIC_PREFIX, ownerOfStreamTopic, type StreamState, streamStateOf, streamTopic, withStreamState } from "./stream-topics.ts";
 export { ONLY_FOR } from "./batch/only-for.ts";

@@ -99,5 +99,6 @@ export { version } from "./version.ts";
 export { view } from "./bytes.ts";
 export { assert, invariantBroken } from "./assert.ts";
 export { OFFSETS_PER_SHARE_BLOCK, SHARE_BACKLOG_MARK_MS } from "./share-blocks.ts";
+export { describeHold, distinctHolds, holdLine, holdNeedsAttention, type ShareHold, shareHoldReasons } from "./share-holds.ts";
 export { RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
 export { shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";

@@ -28,12 +28,14 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
     // When the exception applies, flush.policy is shown as set by the topic, and flush.messages as having an effect.
     const isSetByFlushMessages = name === "flush.policy" && override === undefined && overrides.get("flush.messages") === "1";
     const setsFlushPolicy = name === "flush.messages" && override === "1" && !overrides.has("flush.policy");
+    // A retention that is set to the default value differs from the default: it deletes the unfinished records of share groups.
+    const isDefault = inherited === byDefault && (key !== "retentionMs" || node.hasDefaultRetention);
     return row(name, setting, {
       value: override ?? (key === null ? byDefault : setting.format(effective[key])),
       source:
         override !== undefined || isSetByFlushMessages
           ? pb.ConfigSource.SOURCE_TOPIC
-          : inherited === byDefault
+          : isDefault
             ? pb.ConfigSource.SOURCE_DEFAULT
             : pb.ConfigSource.SOURCE_STATIC,
       readOnly: false,

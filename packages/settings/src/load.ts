@@ -72,7 +72,11 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
     );
   }
   if (problems.length > 0) throw new ConfigError(problems);
-  const given = withDerivedDefaults({ ...(values as unknown as NodeConfig), ofListeners });
+  const given = withDerivedDefaults({
+    ...(values as unknown as NodeConfig),
+    ofListeners,
+    hasDefaultRetention: !setBy.has("logRetentionMs"),
+  });
   const config = withDerivedSecurity(given, (key) => setBy.get(key)?.value);
   const whereOf = (key: NodeKey): string => setBy.get(key)?.where ?? "default";
   const format = (key: NodeKey): string => (nodeSettings[key] as Setting<unknown>).format(config[key]);

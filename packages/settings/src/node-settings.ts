@@ -31,6 +31,8 @@ export interface NodeConfig extends ValuesOf<typeof nodeSettings> {
    * nobody has set their own protocol.
    */
   readonly inheritsLogin: { readonly http: boolean; readonly node: boolean };
+  /** Whether nobody has set log.retention.ms, in any unit. */
+  readonly hasDefaultRetention: boolean;
 }
 
 export type NodeKey = keyof typeof nodeSettings;
@@ -39,5 +41,5 @@ export function nodeDefaults(): NodeConfig {
   const defaults = Object.fromEntries(
     Object.entries(nodeSettings).map(([key, setting]) => [key, setting.default]),
   ) as unknown as NodeConfig;
-  return withDerivedDefaults({ ...defaults, ofListeners: new Map() });
+  return withDerivedDefaults({ ...defaults, ofListeners: new Map(), hasDefaultRetention: true });
 }

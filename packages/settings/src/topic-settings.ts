@@ -37,7 +37,7 @@ export const topicSettingTable = {
     default: node.logRetentionMs.default,
     min: -1,
     minMeans: "for ever",
-    doc: "Segments whose newest record is older than this are deleted, in milliseconds. For records without timestamps, the time of the last write to the segment is used.",
+    doc: "Segments whose newest record is older than this are deleted, in milliseconds. For records without timestamps, the time of the last write to the segment is used. While nobody has set it for the topic, the cluster or the node, records that a share group has not finished are kept.",
   }),
   retentionBytes: long({
     default: node.logRetentionBytes.default,
@@ -148,9 +148,12 @@ export const topicSettingTable = {
 } as const;
 
 /** The effective settings of a topic. Durations are in milliseconds, sizes in bytes. */
-export interface TopicSettings extends ValuesOf<typeof topicSettingTable> {}
+export interface TopicSettings extends ValuesOf<typeof topicSettingTable> {
+  /** Whether nobody has set retention.ms for the topic, the cluster or the node. It then spares what share groups have not finished. */
+  readonly hasDefaultRetention: boolean;
+}
 
-export type TopicKey = keyof TopicSettings;
+export type TopicKey = keyof typeof topicSettingTable;
 
 /**
  * The settings of a topic that overrides none. They come from the node's configuration, or are the default where the node has no such
@@ -164,6 +167,7 @@ export function inheritedSettings(config: NodeConfig): TopicSettings {
     maxCompactionLagMs: config.logCleanerMaxCompactionLagMs,
     deleteRetentionMs: config.logCleanerDeleteRetentionMs,
     retentionMs: config.logRetentionMs,
+    hasDefaultRetention: config.hasDefaultRetention,
     retentionBytes: config.logRetentionBytes,
     remoteStorageEnable: topicSettingTable.remoteStorageEnable.default,
     localRetentionMs: config.logLocalRetentionMs,

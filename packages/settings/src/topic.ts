@@ -67,6 +67,7 @@ export function topicSettings(node: NodeConfig, overrides: ReadonlyMap<string, s
   const settings: Record<string, unknown> = { ...inheritedSettings(node) };
   // Kafka's flush.messages=1 means flush.policy=commit. A stored flush.policy replaces it in the loop below.
   if (overrides.get("flush.messages") === "1") settings.flushPolicy = { kind: "commit" };
+  if (overrides.has("retention.ms")) settings.hasDefaultRetention = false;
   // The second argument of `parse` receives warnings, which are ignored here.
   for (const [name, value] of overrides) {
     const key = keys.get(name);

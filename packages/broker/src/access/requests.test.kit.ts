@@ -338,7 +338,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     metadata: [{ names: [name], topicIds: [], allTopics: false, allowAutoCreation: false }],
     createTopics: [{ topics: [{ name, partitions: 1, replicationFactor: 1, assignments: [], configs: [] }], validateOnly: true }],
     deleteTopics: [{ names: [name], topicIds: [] }],
-    createPartitions: [{ topics: [{ name, total: 5, assignments: [] }], validateOnly: true }],
+    createPartitions: [{ topics: [{ name, total: 5, force: false, assignments: [] }], validateOnly: true }],
     describeConfigs: [{ resources: [{ type: 2, name, keys: ["retention.ms"] }] }],
     alterConfigs: [{ resources: [{ type: 2, name, changes: [], replace: false }], validateOnly: true }],
     listOffsets: [{ partitions: [{ ...partition, timestamp: -1, leaderEpoch: -1, atOffset: undefined }], isolation: 0 }],

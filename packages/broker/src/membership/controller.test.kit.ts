@@ -284,6 +284,8 @@ export class StandInController {
         const { progress, blocks = [] } = written ?? this.shareProgress;
         return { case: "readShareProgress", value: { progress, blocks, configs, reclaimingMembers: [] } };
       }
+      case "readShareBacklogs":
+        return { case: "readShareBacklogs", value: { backlogs: [] } };
       case "writeShareProgress": {
         for (const { progress, blocks } of command.value.changes) {
           if (!progress) continue;

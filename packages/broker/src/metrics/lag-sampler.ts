@@ -1,7 +1,8 @@
 import { setMaxListeners } from "node:events";
 import { getOrCreate, type Timer } from "@ottla/host";
-import { limits, pb, services, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { limits, pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { AskBroker } from "../ask-broker.ts";
+import { askLeaders } from "../membership/ask-leaders.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTaskOptions } from "../partition/partitions.ts";
 import { mostActiveFirst } from "./group-order.ts";
@@ -170,8 +171,8 @@ export class LagSampler {
       if (replica === undefined) remote.push({ log });
     }
     const [starts, ends] = await Promise.all([
-      this.#askLeaders(remote, EARLIEST, READ_UNCOMMITTED),
-      this.#askLeaders(remote, LATEST, READ_UNCOMMITTED),
+      askLeaders(this.#components, remote, { timestamp: EARLIEST, isolation: READ_UNCOMMITTED }, this.#stopped.signal),
+      askLeaders(this.#components, remote, { timestamp: LATEST, isolation: READ_UNCOMMITTED }, this.#stopped.signal),
     ]);
     for (const [{ log }, offset] of starts) log.start = offset;
     for (const [{ log }, offset] of ends) log.end = offset;
@@ -182,42 +183,13 @@ export class LagSampler {
       .filter(({ log, offset, searched }) => log.end > offset && log.end - offset <= MARKERS_MAX && searched?.end !== log.end)
       .slice(0, READS_MAX)
       .map((position) => ({ position, log: position.log, atOffset: position.offset }));
-    for (const [{ position, log }, offset] of await this.#askLeaders(queries, LATEST, READ_COMMITTED))
+    for (const [{ position, log }, offset] of await askLeaders(
+      this.#components,
+      queries,
+      { timestamp: LATEST, isolation: READ_COMMITTED },
+      this.#stopped.signal,
+    ))
       position.searched = { end: log.end, isCaughtUp: offset < 0 };
-  }
-
-  /** Lists an offset for each query. Those whose leader fails are left out. */
-  async #askLeaders<Query extends { log: Log; atOffset?: number }>(
-    queries: readonly Query[],
-    timestamp: number,
-    isolation: number,
-  ): Promise<Map<Query, number>> {
-    const { image, askBroker } = this.#components;
-    const byLeader = new Map<number, Query[]>();
-    for (const query of queries) {
-      const leader = image.topic(query.log.topicId)?.partitions[query.log.partition]?.leader ?? -1;
-      if (leader >= 0 && !byLeader.has(leader)) byLeader.set(leader, []);
-      byLeader.get(leader)?.push(query);
-    }
-    const offsets = new Map<Query, number>();
-    const lookups = Array.from(byLeader, async ([leader, asked]) => {
-      const partitions = asked.map(({ log: { topicId, partition }, atOffset }) => ({
-        topicId: uuidToBytes(topicId),
-        partition,
-        timestamp,
-        leaderEpoch: -1,
-        atOffset,
-      }));
-      const call = { case: "listOffsets", value: { isolation, partitions } } as const;
-      const request = pb.CallRequest.encode({ correlationId: 1, timeoutMs: TIMEOUT_MS, call });
-      const { answer } = pb.CallResponse.decode(await askBroker(leader, services.call, [request], this.#stopped.signal));
-      for (const [at, query] of asked.entries()) {
-        const listed = answer.case === "listOffsets" ? answer.value.partitions[at] : undefined;
-        if (listed?.errorCode === 0) offsets.set(query, listed.offset);
-      }
-    });
-    await Promise.allSettled(lookups);
-    return offsets;
   }
 }
 

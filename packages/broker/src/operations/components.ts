@@ -18,6 +18,7 @@ import type { MemberHeartbeats } from "./groups/member-heartbeats.ts";
 import type { ProducerIds } from "./transactions/producer-ids.ts";
 import type { BatchPreparation } from "./records/batch-preparation.ts";
 import type { MarkerWriter } from "../transactions/marker-writer.ts";
+import type { RetentionHolds } from "../share-groups/retention-holds.ts";
 import type { ShareGroups } from "../share-groups/share-groups.ts";
 import type { TransactionStarts } from "./transactions/transaction-starts.ts";
 
@@ -60,6 +61,7 @@ export interface BrokerComponents {
   /** Batches the heartbeats of group members into one command to the controllers. */
   readonly heartbeats: MemberHeartbeats;
   readonly shareGroups: ShareGroups;
+  readonly retentionHolds: RetentionHolds;
   readonly lagSampler: LagSampler;
   /** Sends requests to other brokers with this broker's own identity, which has all rights. */
   readonly askBroker: AskBroker;

@@ -32,6 +32,20 @@ export interface PartitionEnvironment {
   readonly backup: BackupHolds | null;
   readonly tiering: PartitionTiering;
   readonly refills: PartitionRefills;
+  readonly shareHolds: ShareGroupHolds;
+}
+
+/** Keeps the default retention from deleting what a share group has not finished. */
+export interface ShareGroupHolds {
+  /**
+   * The offset from which retention.ms must keep the records: Infinity if no share group needs any or somebody has set the retention, and 0
+   * if the controllers do not answer. Never rejects.
+   * @param expiredTo the offset up to which retention is about to delete
+   */
+  heldFrom(leader: Leader, expiredTo: number): Promise<number>;
+  /** Updates `Leader.hasShareGroupUntilMs`. Never rejects.
+   * @returns false if it is unknown whether the partition has a share group */
+  confirmGroup(leader: Leader): Promise<boolean>;
 }
 
 /** How a replica that is elected gets back the uploaded records that it lacks. */

@@ -16,6 +16,11 @@ export const noTiering: PartitionEnvironment["tiering"] = {
   whyDiskFills: null,
 };
 
+export const noShareGroups: PartitionEnvironment["shareHolds"] = {
+  heldFrom: () => Promise.resolve(Infinity),
+  confirmGroup: () => Promise.resolve(true),
+};
+
 export const topicId = "000102030405060708090a0b0c0d0e0f" as Uuid;
 export const NODE = 1;
 
@@ -90,6 +95,7 @@ export async function openRig(host: MemoryHost = memoryHost(), options: RigOptio
     peers: nobody,
     backup: null,
     tiering: noTiering,
+    shareHolds: noShareGroups,
     refills: { startIfNeeded: () => null },
     onLeading: () => {},
   };

@@ -4,7 +4,7 @@ import { ClusterImage } from "@ottla/metadata";
 import { encodeBatchSync, errors, pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type NodeConfig, testConfig } from "@ottla/settings";
 import type { Partition } from "../partition/partition.ts";
-import { noTiering } from "../partition/partition.test.kit.ts";
+import { noShareGroups, noTiering } from "../partition/partition.test.kit.ts";
 import { Partitions } from "../partition/partitions.ts";
 import { ProducerLimit } from "../partition/producers/producer-limit.ts";
 import { Timeouts } from "../timeouts.ts";
@@ -286,6 +286,7 @@ export class ReplicationNode {
         peers: replication,
         backup: null,
         tiering: noTiering,
+        shareHolds: noShareGroups,
         refills: { startIfNeeded: () => null },
         onLeading: () => {},
       },

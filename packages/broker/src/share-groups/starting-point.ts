@@ -2,6 +2,7 @@ import { type pb, ProtocolError, shareProgressOrigin } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
 import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
 import { afterDownloads } from "../partition/reading/after-downloads.ts";
+import type { Leader } from "../partition/leader/leader.ts";
 import type { Partition } from "../partition/partition.ts";
 import { isBacklogRun } from "./backlog.ts";
 import { decodeRuns } from "./blocks.ts";
@@ -25,7 +26,7 @@ export async function restoreDeliveries(
   blocks: readonly pb.ShareBlockRecord[],
 ): Promise<Deliveries> {
   const { startOffset } = source.partition;
-  const end = survivingEnd(source.partition, progress);
+  const end = survivingEnd(source.partition.requireLeader(), progress);
   reportLostEpoch(components, source.partition, progress, end);
   const runs = blocks.flatMap(decodeRuns);
   // Cut each run to the offsets that the log still has.
@@ -54,9 +55,8 @@ export async function restoreDeliveries(
  * new records then reuse the offsets. The new records have a later leader epoch, so the progress is valid only up to the end of its own
  * epoch in the log (as in KIP-320).
  */
-function survivingEnd(partition: Partition, progress: pb.ShareProgressRecord): number {
-  const { log } = partition;
-  const { leaderEpoch, completeSinceEpoch = leaderEpoch } = partition.requireLeader().record;
+export function survivingEnd({ replica: { log }, record }: Leader, progress: pb.ShareProgressRecord): number {
+  const { leaderEpoch, completeSinceEpoch = leaderEpoch } = record;
   const { by, epoch } = shareProgressOrigin(progress);
   // An administrator may set an offset that the log has yet to reach. So an offset from a reset is kept as it is, unless the log may have
   // lost records since the reset.

@@ -111,15 +111,20 @@ export class TieredLeader {
    * @returns whether the log start offset has risen
    * @throws ProtocolError of the controllers, ObjectStoreError, DamagedObjectError */
   async applyRetention(nowMs: number): Promise<boolean> {
-    const { log, remoteLog, settings, startOffset } = this.#leader.replica;
+    const { log, remoteLog, settings, startOffset, environment } = this.#leader.replica;
     const upload = remoteLog?.upload;
     if (upload === undefined || upload.endOffset <= startOffset || !hasRetention(settings)) return false;
     const limits = { ms: settings.retentionMs, bytes: upload.sizeBytes > settings.retentionBytes ? settings.retentionBytes : -1 };
     if ((limits.ms < 0 && limits.bytes < 0) || !continuesLog(upload, log)) return false;
     const { read } = this.#components.cache;
     const { extents } = (await readManifest(read, upload)).log;
-    const start = await startAfterRetention(read, extents, startOffset, limits, nowMs);
-    this.#keptExtent = await extentKeptByFutureTimestamp(read, extents, start, limits, nowMs);
+    const expiredTo = await startAfterRetention(read, extents, startOffset, limits, nowMs);
+    this.#keptExtent = await extentKeptByFutureTimestamp(read, extents, expiredTo, limits, nowMs);
+    if (expiredTo <= startOffset) return false;
+    // If somebody sets a retention while the store is read, that must not lift the hold from the default's limits.
+    if (this.#leader.replica.settings !== settings) return false;
+    const heldFrom = await environment.shareHolds.heldFrom(this.#leader, expiredTo);
+    const start = heldFrom >= expiredTo ? expiredTo : await startAfterRetention(read, extents, startOffset, limits, nowMs, heldFrom);
     if (start <= startOffset) return false;
     await this.commitStart(start, COMMAND_TIMEOUT_MS);
     return true;

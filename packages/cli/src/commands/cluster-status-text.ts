@@ -1,5 +1,6 @@
 import type { ClusterNode, ClusterSummary } from "@ottla/client";
 import { type ClusterView, troubleOf } from "@ottla/client/internal";
+import { holdLine } from "@ottla/protocol";
 import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { counted, formatAge, formatBytes } from "../output/size.ts";
@@ -41,6 +42,7 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
     ...fullDiskNotices(view, connectionFlags),
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
     ...(status.nearLimits ?? []).map(({ message }) => `${message}\n`),
+    ...shareGroupNotices(status, connectionFlags),
     ...longTransactionNotice(status),
     ...backupNotice(status.backup),
     ...certificateNotices(status),
@@ -52,6 +54,13 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
       : `Controller ${quorum.leaderId} leads term ${quorum.term}\n${memberTable(quorum.members, quorum)}`,
     troubledPartitionTable(view),
   ].join("");
+}
+
+function shareGroupNotices({ shareGroupHolds: holds = [] }: ClusterSummary, connectionFlags: readonly string[]): string[] {
+  const lines = holds.slice(0, LISTED_MAX).map((hold) => `${holdLine(hold, connectionFlags)}\n`);
+  return holds.length > LISTED_MAX
+    ? [...lines, "More share groups keep topics beyond the default retention: add --json to list them\n"]
+    : lines;
 }
 
 function longTransactionNotice({ longTransactions }: ClusterSummary): string[] {

@@ -12,6 +12,7 @@ export function alterCommand(context: CommandContext): Command {
     .description("add partitions, change the replication factor or settings")
     .argument("<name>")
     .option("-p, --partitions <total>", "the new total number")
+    .option("--force", "with --partitions: add them even if that breaks the order of a share group's waiting jobs", false)
     .option("-r, --replication-factor <count>", "the new number of replicas of each partition; changed without interrupting clients")
     .option("--rate <bytes>", "with --replication-factor: bytes a second that a leader sends to each new replica, such as 20MiB")
     .option("-s, --set <name=value>", "set, may be repeated", collectRepeated, [])
@@ -24,6 +25,7 @@ export function alterCommand(context: CommandContext): Command {
         name: string,
         options: ClusterFlags & {
           partitions?: string;
+          force: boolean;
           replicationFactor?: string;
           rate?: string;
           set: string[];
@@ -49,6 +51,7 @@ export function alterCommand(context: CommandContext): Command {
         const factor =
           options.replicationFactor === undefined ? null : parseWholeNumber("--replication-factor", options.replicationFactor, 1, 1000);
         if (factor === null && options.rate !== undefined) throw new UsageError("--rate goes together with --replication-factor");
+        if (options.partitions === undefined && options.force) throw new UsageError("--force goes together with --partitions");
         const rate = replicationRate(options.rate);
         await withClient(cluster, async (ottla) => {
           if (factor !== null) await requireGrpc(ottla, "--replication-factor of ottla topic alter");
@@ -60,7 +63,10 @@ export function alterCommand(context: CommandContext): Command {
             context.signal,
           );
           if (options.partitions !== undefined)
-            await admin.createPartitions(name, parseWholeNumber("--partitions", options.partitions, 1), request);
+            await admin.createPartitions(name, parseWholeNumber("--partitions", options.partitions, 1), {
+              ...request,
+              force: options.force,
+            });
           if (changesSettings) await admin.alterConfigs([changes], request);
           if (factor !== null) await admin.alterReplicationFactor(name, factor, { ...request, ...rate });
           await describeTopics(ottla, [name], cluster.json, context);

@@ -40,6 +40,8 @@ export interface Forecast {
 export interface RetentionLimits {
   readonly ms: number;
   readonly bytes: number;
+  /** Whether retention.ms stays as it is. If it is the default, it then continues to spare the unfinished jobs of share groups. */
+  readonly keepsMs?: boolean;
 }
 
 export function forecastDeletion(storage: TopicStorage, beforeOf: (partition: StoredPartition) => Before): Forecast {
@@ -69,12 +71,12 @@ export function forecastDeletion(storage: TopicStorage, beforeOf: (partition: St
  * `@ottla/log`: the leader deletes whole segments, oldest first. It deletes the active segment only for retention.ms, never for
  * retention.bytes.
  */
-export function offsetAfterRetention({ leader, replicas, offsets }: StoredPartition, { ms, bytes }: RetentionLimits): number {
-  const segments = replicas.find(({ nodeId }) => nodeId === leader)?.segments ?? [];
+export function offsetAfterRetention({ leader, replicas, offsets }: StoredPartition, { ms, bytes, keepsMs }: RetentionLimits): number {
+  const { segments = [], heldFrom = Infinity } = replicas.find(({ nodeId }) => nodeId === leader) ?? {};
   let excessBytes = bytesBefore(segments, Infinity) - bytes;
   let offset = 0;
   for (const { endOffset, sizeBytes, ageMs, active } of segments) {
-    const isExpired = ms >= 0 && ageMs > ms;
+    const isExpired = ms >= 0 && ageMs > ms && !(keepsMs === true && endOffset > heldFrom);
     const exceedsSize = bytes >= 0 && excessBytes >= sizeBytes && !active;
     if ((!isExpired && !exceedsSize) || endOffset > (offsets?.end ?? Infinity)) break;
     excessBytes -= sizeBytes;

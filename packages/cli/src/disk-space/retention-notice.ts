@@ -40,7 +40,7 @@ export async function retentionNotice(
   const exception = exceptionFor(target, settings, lowered);
   if (exception !== null) return exception;
   try {
-    return await retentionForecast(ottla, target, settings, signal);
+    return await retentionForecast(ottla, target, settings, changes["retention.ms"] === undefined, signal);
   } catch (error) {
     if (error instanceof ProtocolError) return [unknownLine(target, error.message)];
     throw error;
@@ -67,14 +67,20 @@ function exceptionFor({ topic, connectionFlags }: Target, settings: TopicSetting
   ];
 }
 
-async function retentionForecast(ottla: Ottla, target: Target, settings: TopicSettings, signal: AbortSignal): Promise<string[]> {
+async function retentionForecast(
+  ottla: Ottla,
+  target: Target,
+  settings: TopicSettings,
+  keepsMs: boolean,
+  signal: AbortSignal,
+): Promise<string[]> {
   const [described] = await ottla.admin().describeTopics([target.topic], { signal });
   if (described === undefined) return [];
   const storage = await fetchTopicStorage(ottla, described, signal);
   // The leader applies retention to its own segments, and the followers adopt the result. So a forecast needs every leader's segments.
   if (storage.partitions.some(({ leader, replicas }) => !replicas.some(({ nodeId }) => nodeId === leader)))
     return [unknownLine(target, storage.unknown.join("; ") || "a partition has no leader")];
-  const limits = { ms: Number(settings.get("retention.ms")), bytes: Number(settings.get("retention.bytes")) };
+  const limits = { ms: Number(settings.get("retention.ms")), bytes: Number(settings.get("retention.bytes")), keepsMs };
   const forecast = forecastDeletion(storage, (partition) => offsetAfterRetention(partition, limits));
   if (forecast.disks.every(({ freedBytes, keptBytes }) => freedBytes + keptBytes === 0)) return [];
   const subject = "At the next check (log.retention.check.interval.ms, every 5 minutes by default), this retention";

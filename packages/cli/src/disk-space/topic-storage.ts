@@ -19,6 +19,8 @@ export interface StoredReplica {
   readonly nodeId: number;
   /** Oldest first. */
   readonly segments: readonly pb.LogSegment[];
+  /** The offset from which share groups keep the partition beyond the default retention. Only the leader knows it. */
+  readonly heldFrom?: number | undefined;
 }
 
 export interface StoredPartition {
@@ -42,7 +44,7 @@ export interface TopicStorage {
 /** The effective settings of a topic, by name. */
 export type TopicSettings = ReadonlyMap<string, string | null>;
 
-type BrokerReport = { readonly unknown: string } | { readonly disk: BrokerDisk; readonly segments: Map<number, readonly pb.LogSegment[]> };
+type BrokerReport = { readonly unknown: string } | { readonly disk: BrokerDisk; readonly segments: Map<number, pb.PartitionSegments> };
 
 /** @param topic only the partitions that this description lists are included in the result */
 export async function fetchTopicStorage(ottla: Ottla, topic: TopicDescription, signal: AbortSignal): Promise<TopicStorage> {
@@ -54,7 +56,7 @@ export async function fetchTopicStorage(ottla: Ottla, topic: TopicDescription, s
       const { start, end } = offsetsOf(topic.name, partition);
       const replicas = known.flatMap(({ disk: { nodeId }, segments }) => {
         const held = segments.get(partition);
-        return held === undefined ? [] : { nodeId, segments: held };
+        return held === undefined ? [] : { nodeId, segments: held.segments, heldFrom: held.heldFrom };
       });
       return { partition, leader, offsets: start === null || end === null ? null : { start, end }, replicas };
     }),
@@ -116,7 +118,7 @@ async function reportOf(
         freeBytes,
         minFreeBytes: hidesSettings ? null : await minFreeBytesOf(ottla.admin(), { nodeId, totalBytes }, options),
       },
-      segments: new Map(partitions.map(({ partition, segments }) => [partition, segments])),
+      segments: new Map(partitions.map((each) => [each.partition, each])),
     };
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;

@@ -53,11 +53,16 @@ export async function deleteCommittedOffsets(
   topics: readonly (string | TopicPartition)[],
   signal: AbortSignal,
 ): Promise<void> {
-  const committed = (await admin.fetchGroupOffsets(group, undefined, { signal })).filter(({ topic, partition }) =>
-    topics.some((one) => one === topic || (typeof one === "object" && one.topic === topic && one.partition === partition)),
-  );
-  if (committed.length === 0) throw new Error(`Group ${group} has committed nothing for ${topics.map(labelOf).join(", ")}`);
-  await admin.deleteGroupOffsets(group, committed, { signal });
+  const isChosen = ({ topic, partition }: TopicPartition): boolean =>
+    topics.some((one) => one === topic || (typeof one === "object" && one.topic === topic && one.partition === partition));
+  const committed = (await admin.fetchGroupOffsets(group, undefined, { signal })).filter(isChosen);
+  if (committed.length > 0) return await admin.deleteGroupOffsets(group, committed, { signal });
+  if (!(await admin.listGroups({ signal })).some((listed) => listed.group === group && listed.type === "share"))
+    throw new Error(`Group ${group} has committed nothing for ${topics.map(labelOf).join(", ")}`);
+  // The offset -1 deletes the progress of a share group. Without progress in any partition, its subscription to the topic ends too.
+  const described = await admin.describeTopics([...new Set(topics.map((one) => (typeof one === "string" ? one : one.topic)))], { signal });
+  const offsets = described.flatMap(({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition, offset: -1 })));
+  await admin.resetShareGroup(group, offsets.filter(isChosen), { signal });
 }
 
 function labelOf(one: string | TopicPartition): string {

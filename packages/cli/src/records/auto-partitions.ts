@@ -29,7 +29,8 @@ export class AutoPartitions {
     const options = { signal: this.#signal };
     const admin = this.#ottla.admin();
     // The count is 0 only at the first call, which decides whether this class creates the topic.
-    if (this.#partitions > 0) await admin.createPartitions(this.#topic, partitions, options);
+    // The input names the partition of each record, so added partitions move no key.
+    if (this.#partitions > 0) await admin.createPartitions(this.#topic, partitions, { ...options, force: true });
     else if ((await this.#exists()) || !(await this.#mayBeCreated())) partitions = Number.POSITIVE_INFINITY;
     else await admin.createTopic({ name: this.#topic, partitions }, options);
     this.#partitions = partitions;

@@ -162,14 +162,18 @@ export class Admin {
     return await describeTopics(this.#cluster, names ?? null, callLimits(options));
   }
 
-  /** Raises the number of partitions to `total`. Afterwards keys go to other partitions than before. */
+  /**
+   * Raises the number of partitions to `total`. Afterwards keys go to other partitions than before.
+   * @throws AdminError POLICY_VIOLATION while a share group with `share.order=key` has unfinished jobs in the topic, unless `force` is set.
+   *   Kafka's protocol cannot carry `force`.
+   */
   async createPartitions(
     topic: string,
     total: number,
-    options: CallOptions & { assignments?: readonly (readonly number[])[]; validateOnly?: boolean } = {},
+    options: CallOptions & { assignments?: readonly (readonly number[])[]; validateOnly?: boolean; force?: boolean } = {},
   ): Promise<void> {
     wholeNumberOption("total", total, total, { min: 1, max: 1_000_000 });
-    await createPartitions(this.#cluster, topic, total, options.assignments ?? [], options.validateOnly ?? false, callLimits(options));
+    await createPartitions(this.#cluster, topic, total, { ...options, force: options.force === true }, callLimits(options));
   }
 
   /**

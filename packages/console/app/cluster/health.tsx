@@ -1,10 +1,13 @@
 import type { ClusterHealth, ControllerOutage } from "@ottla/client";
+import { describeHold, holdNeedsAttention } from "@ottla/protocol";
 import type { JSX } from "preact";
+import { CommandLine } from "../components.tsx";
 import { count, durationText, plural, timeText } from "../format.ts";
 import { useTarget } from "../target.ts";
 import { BackupWarning } from "./backup.tsx";
 
 const TRANSACTIONS_NAMED = 5;
+const HOLDS_NAMED = 10;
 const approximately = new Intl.NumberFormat("en", { notation: "compact", compactDisplay: "long", maximumSignificantDigits: 3 });
 
 /** Shows the verdict of `ottla cluster status`, and judges nothing itself.
@@ -12,8 +15,11 @@ const approximately = new Intl.NumberFormat("en", { notation: "compact", compact
 export function Health({ health, records }: { health: ClusterHealth; records: number | undefined }): JSX.Element {
   const { headline, troubles, longTransactions, endingCertificates, nearLimits = [], backup, missingRights, underWay } = health;
   const warnings = [...(backup?.warnings ?? []), ...nearLimits.map(({ message }) => message)];
+  const { shareGroupHolds: holds = [] } = health;
   const hasWarnings =
-    troubles.length + longTransactions.length + endingCertificates.length + warnings.length > 0 || backup?.behind === true;
+    holds.some(holdNeedsAttention) ||
+    troubles.length + longTransactions.length + endingCertificates.length + warnings.length > 0 ||
+    backup?.behind === true;
   const notes = [...missingRights, ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
   return (
     <div class={hasWarnings ? "health bad verdict" : "health good verdict"}>
@@ -22,7 +28,7 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
         {plural(health.topics, "topic")}, {plural(health.partitions, "partition")}
         {records === undefined ? "" : `, about ${approximately.format(records)} records`}
       </span>
-      {!hasWarnings && notes.length === 0 ? null : (
+      {!hasWarnings && notes.length + holds.length === 0 ? null : (
         <ul>
           {troubles.map((text) => (
             <li key={text}>{text.charAt(0).toUpperCase() + text.slice(1)}</li>
@@ -40,6 +46,16 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
           {warnings.map((warning) => (
             <li key={warning}>{warning}</li>
           ))}
+          {holds.slice(0, HOLDS_NAMED).map((hold) => {
+            const { text, command } = describeHold(hold);
+            return (
+              <li key={text}>
+                {text}
+                {command === null ? null : <CommandLine text={`npx ${command}`} />}
+              </li>
+            );
+          })}
+          {holds.length > HOLDS_NAMED ? <li>More share groups keep topics beyond the default retention</li> : null}
           {endingCertificates.map(({ nodeId, endsMs }) => (
             <li key={nodeId}>
               The certificate of node {nodeId} {endsMs < Date.now() ? "expired" : "expires"} at {timeText(endsMs)}

@@ -94,15 +94,16 @@ export function Partitions({ topic, isTiered, changed }: { topic: string; isTier
 
 function AddPartitions({ topic, current, added, close }: { topic: string; current: number; added(): void; close(): void }): JSX.Element {
   const [total, setTotal] = useState(String(current + 1));
+  const [force, setForce] = useState(false);
   const run = async (): Promise<void> => {
-    await callAdmin("createPartitions", topic, Number(total));
+    await callAdmin("createPartitions", topic, Number(total), { force });
     added();
   };
   return (
     <Dialog
       title={`Add partitions to ${topic}`}
       action="Add partitions"
-      command={npxCommand("topic alter", [topic], ["--partitions", total])}
+      command={npxCommand("topic alter", [topic], ["--partitions", total, ...(force ? ["--force"] : [])])}
       run={run}
       close={close}
     >
@@ -114,6 +115,10 @@ function AddPartitions({ topic, current, added, close }: { topic: string; curren
         <b>Keys will go to other partitions.</b> Existing records stay where they are, so a key's new records may be read before its older
         ones. This also affects compaction, and the joins and state of stream applications. Partitions cannot be removed.
       </p>
+      <label class="check">
+        <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} /> Force: add them even if that
+        breaks the order of a share group's waiting jobs
+      </label>
     </Dialog>
   );
 }

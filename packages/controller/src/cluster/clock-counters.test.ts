@@ -46,7 +46,7 @@ test("an added partition skips epochs only if its topic has done so", () => {
   const growTo = (count: number) => {
     decisions.command(1, {
       case: "createPartitions",
-      value: { topics: [{ name: "t", total: count, assignments: [] }], validateOnly: false },
+      value: { topics: [{ name: "t", total: count, force: false, assignments: [] }], validateOnly: false },
     });
     return decisions.partitions("t")[count - 1]?.leaderEpoch;
   };

@@ -41,6 +41,12 @@ export class ShareProgress {
     return this.#byGroup.get(group)?.values();
   }
 
+  /** The groups that have progress in a partition. */
+  *groupsIn(topicId: Uuid, partition: number): Iterable<string> {
+    const key = partitionKey(topicId, partition);
+    for (const [group, partitions] of this.#byGroup) if (partitions.has(key)) yield group;
+  }
+
   /** The keys under which the controller's state stores a group's progress in one partition. */
   *keysOf(groupPartition: GroupPartition): Iterable<FactKey> {
     const { record, blocks } = this.get(groupPartition) ?? {};

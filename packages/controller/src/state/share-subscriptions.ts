@@ -18,6 +18,11 @@ export class ShareSubscriptions {
     return this.#byGroup.get(group) ?? NONE;
   }
 
+  /** The groups that have subscribed to a topic name. */
+  *groupsOf(topic: string): Iterable<string> {
+    for (const [group, topics] of this.#byGroup) if (topics.has(topic)) yield group;
+  }
+
   applyChange({ value: { group, topic }, before, after }: FactChange<pb.ShareSubscriptionRecord>): void {
     putNested(this.#byGroup, group, topic, after);
     this.#count += (after ? 1 : 0) - (before ? 1 : 0);

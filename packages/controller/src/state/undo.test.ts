@@ -28,7 +28,7 @@ const command = fc.oneof(
   name.map((topic) => (): pb.Command["command"] => ({ case: "deleteTopics", value: { names: [topic], topicIds: [] } })),
   fc.tuple(name, fc.integer({ min: 2, max: 6 })).map(([topic, total]) => (): pb.Command["command"] => ({
     case: "createPartitions",
-    value: { topics: [{ name: topic, total, assignments: [] }], validateOnly: false },
+    value: { topics: [{ name: topic, total, force: false, assignments: [] }], validateOnly: false },
   })),
   fc.tuple(name, fc.constantFrom(undefined, "5", "6")).map(([topic, value]) => (): pb.Command["command"] => ({
     case: "alterConfigs",

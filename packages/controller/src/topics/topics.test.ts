@@ -117,7 +117,7 @@ test("when too few brokers are live, new partitions get replicas on a broker tha
   expect(created.map(errorOf)).toEqual(["NONE", "NONE"]);
   decisions.command(1, {
     case: "createPartitions",
-    value: { topics: [{ name: "three", total: 9, assignments: [] }], validateOnly: false },
+    value: { topics: [{ name: "three", total: 9, force: false, assignments: [] }], validateOnly: false },
   });
   expect(decisions.partitions("two").map(({ replicas }) => replicas.toSorted())).toEqual(Array.from({ length: 6 }, () => [1, 2]));
   const three = decisions.partitions("three");
@@ -216,7 +216,7 @@ test("partitions are added with the topic's number of replicas, never taken away
   const grow = (total: number, assignments: number[][] = []): string => {
     const { reply } = decisions.command(1, {
       case: "createPartitions",
-      value: { topics: [{ name: "t", total, assignments: assignments.map((nodes) => ({ nodes })) }], validateOnly: false },
+      value: { topics: [{ name: "t", total, force: false, assignments: assignments.map((nodes) => ({ nodes })) }], validateOnly: false },
     });
     return reply.case === "createPartitions" ? reply.value.topics.map(errorOf).join() : "refused";
   };

@@ -55,6 +55,7 @@ export async function createPartitions(call: Call, change: Given<"createPartitio
   const topics = distinctTopics(filledListOf("topicPartitions", change.topicPartitions)).map(({ topic, count, assignments }) => ({
     name: topic,
     total: wholeNumber("count", count),
+    force: false,
     assignments: listOf("assignments", assignments ?? []).map((nodes) => ({ nodes: idsOf("assignments", nodes) })),
   }));
   const value = { topics, validateOnly: change.validateOnly ?? false };

@@ -182,8 +182,8 @@ export class Log extends LogStatus {
   }
 
   /** The start offset that the log would have after {@link applyRetention} with the same arguments. */
-  startAfterRetention(nowMs: number, upTo: number): number {
-    return startAfterRetention(this.#core, nowMs, Math.min(upTo, this.writtenOffset));
+  startAfterRetention(nowMs: number, upTo: number, heldFrom = Infinity): number {
+    return startAfterRetention(this.#core, nowMs, Math.min(upTo, this.writtenOffset), heldFrom);
   }
 
   /** Deletes the oldest segments that exceed the retention time or size and end at or below `upTo`. */

@@ -256,14 +256,15 @@ export class LogMaintenance {
  * segment is deleted only for its age, not for the size of the log. A negative `retentionMs` or `retentionBytes` means no limit.
  * `offsetAfterRetention` in the CLI repeats this rule to predict what a lower retention frees, so change both functions together.
  */
-export function startAfterRetention(core: LogCore, nowMs: number, upTo: number): number {
+export function startAfterRetention(core: LogCore, nowMs: number, upTo: number, heldFrom = Infinity): number {
   const { retentionMs, retentionBytes } = core.settings;
   const { active } = core;
   let excessBytes = core.segments.reduce((sum, segment) => sum + segment.sizeBytes, 0) - retentionBytes;
   let start = core.startOffset;
   for (const segment of core.segments) {
     if (segment.endOffset > upTo || segment.sizeBytes === 0) break;
-    const isExpired = retentionMs >= 0 && nowMs - newestMs(segment) > retentionMs;
+    // Records from `heldFrom` on are deleted only for their size, not for their age.
+    const isExpired = retentionMs >= 0 && nowMs - newestMs(segment) > retentionMs && segment.endOffset <= heldFrom;
     const exceedsSize = retentionBytes >= 0 && excessBytes >= segment.sizeBytes && segment !== active;
     if (!isExpired && !exceedsSize) break;
     excessBytes -= segment.sizeBytes;

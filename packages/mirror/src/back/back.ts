@@ -126,7 +126,8 @@ function requireDirection(source: Found, target: Topic | ProtocolError): void {
 async function create({ target }: Route, { name, partitions }: Topic, present: Found): Promise<void> {
   const { admin, limits } = target;
   if (present === undefined) await admin.createTopic({ name, partitions: partitions.length }, limits);
-  else if (required(present).partitions.length < partitions.length) await admin.createPartitions(name, partitions.length, limits);
+  else if (required(present).partitions.length < partitions.length)
+    await admin.createPartitions(name, partitions.length, { ...limits, force: true });
 }
 
 /**

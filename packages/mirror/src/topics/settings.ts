@@ -48,6 +48,14 @@ export function leftOutDefaults(source: Topic, target: Topic): string[] {
   });
 }
 
+/** Whether the target's topic has a retention.ms of its own, and the source's has gone back to a default that differs from it. */
+export function hasOutdatedRetention(source: Topic, target: Topic): boolean {
+  const name = "retention.ms";
+  const value = source.settings.get(name);
+  if (value === undefined || source.explicit.includes(name)) return false;
+  return target.explicit.includes(name) && !isSameValue(value, target.settings.get(name));
+}
+
 function whyNeverCopied(name: string): string | null {
   return LEFT_OUT.find(([names]) => names.test(name))?.[1] ?? null;
 }

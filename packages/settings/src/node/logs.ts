@@ -91,7 +91,7 @@ export const logSettings = {
       { name: "log.retention.minutes", factor: minute },
       { name: "log.retention.hours", factor: hour },
     ],
-    doc: "Segments whose newest record is older than this are deleted, in milliseconds. For records without timestamps, the time of the last write to the segment is used.",
+    doc: "Segments whose newest record is older than this are deleted, in milliseconds. For records without timestamps, the time of the last write to the segment is used. While nobody has set it for the topic, the cluster or the node, records that a share group has not finished are kept.",
   }),
   logRetentionBytes: long({
     default: -1,

@@ -59,6 +59,9 @@ export class TimeSkipper {
     const limitsMs = new Map(topics.map(({ name }, at) => [name, retentionMs(described[at]?.configs ?? [])]));
     const expiring = topics.filter(({ name }) => Number.isFinite(limitsMs.get(name)));
     if (expiring.length === 0) return;
+    const hasDefault = (at: number): boolean =>
+      described[at]?.configs.some(({ name, source }) => name === "retention.ms" && source === "default") === true;
+    const heldFrom = await this.#firstUnfinishedJobs(topics.filter((_, at) => hasDefault(at)).map(({ name }) => name));
     await using consumer = this.#cluster.ottla.consumer({
       assign: expiring.map(({ name }) => name),
       until: "end",
@@ -74,11 +77,23 @@ export class TimeSkipper {
       // Each call of `pass` ages the records that existed then: those below the end offset that it noted.
       const passedMs = this.#jumps.reduce((sum, { ms, ends }) => sum + (offset < (ends.get(partitionKey) ?? 0) ? ms : 0), 0);
       const ageMs = Date.now() - timestamp + passedMs;
-      if (ageMs <= (limitsMs.get(topic) ?? Infinity)) deletion.foundUnexpired = true;
+      if (ageMs <= (limitsMs.get(topic) ?? Infinity) || offset >= (heldFrom.get(partitionKey) ?? Infinity)) deletion.foundUnexpired = true;
       else if (!deletion.foundUnexpired) deletion.before = offset + 1;
     }
     const partitions = [...deletions.values()].map(({ topic, partition, before }) => ({ topic, partition, before }));
     if (partitions.length > 0) await admin.deleteRecords(partitions);
+  }
+
+  /** The first offset that a share group has not finished, by "topic partition". The default retention keeps it and all later ones. */
+  async #firstUnfinishedJobs(topics: readonly string[]): Promise<Map<string, number>> {
+    const admin = this.#cluster.ottla.admin();
+    const groups = (await admin.listGroups()).flatMap(({ group, type }) => (type === "share" ? group : []));
+    const first = new Map<string, number>();
+    for (const { topic, partition, start } of groups.length === 0 ? [] : await admin.shareProgress(groups)) {
+      const key = `${topic} ${partition}`;
+      if (topics.includes(topic)) first.set(key, Math.min(start, first.get(key) ?? Infinity));
+    }
+    return first;
   }
 
   /** Removes committed offsets of groups without members, according to `offsets.retention.minutes`. Share groups do not expire. */

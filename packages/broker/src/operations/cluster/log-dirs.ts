@@ -13,7 +13,9 @@ const SEGMENTS_MAX = 100_000;
  * @throws ProtocolError KAFKA_STORAGE_ERROR when the free space cannot be read
  */
 export async function describeLogDirs(
-  components: Components<"certificateEndsMs" | "clock" | "directory" | "diskSpace" | "image" | "nearLimits" | "nodeId" | "partitions">,
+  components: Components<
+    "certificateEndsMs" | "clock" | "directory" | "diskSpace" | "image" | "nearLimits" | "nodeId" | "partitions" | "retentionHolds"
+  >,
   _: RequestContext,
   call: pb.DescribeLogDirsCall,
 ): Promise<pb.DescribeLogDirsAnswer> {
@@ -28,6 +30,7 @@ export async function describeLogDirs(
     // The answer also reports when the first of this node's TLS certificates expires, and which of its limits are near.
     certificateEndsMs: components.certificateEndsMs() ?? undefined,
     nearLimits: components.nearLimits(),
+    shareGroupHolds: components.retentionHolds.all(),
     directory: components.directory.path,
     totalBytes,
     freeBytes,
@@ -67,14 +70,15 @@ function describeThrottle({ image, nodeId }: Components<"image" | "nodeId">, top
 
 /** @returns undefined if the partitions have more than {@link SEGMENTS_MAX} segments */
 function listSegments(
-  { clock, partitions }: Components<"clock" | "partitions">,
+  { clock, partitions, retentionHolds }: Components<"clock" | "partitions" | "retentionHolds">,
   described: readonly pb.TopicPartition[],
 ): pb.SegmentListing | undefined {
   const nowMs = clock.wallMs();
   const listed: pb.PartitionSegments[] = [];
   let count = 0;
   for (const { topicId, partition } of described) {
-    const summaries = partitions.get(uuidFromBytes(topicId), partition)?.log.segmentSummaries() ?? [];
+    const replica = partitions.get(uuidFromBytes(topicId), partition);
+    const summaries = replica?.log.segmentSummaries() ?? [];
     const segments = summaries
       .map(({ baseOffset, endOffset, sizeBytes, newestMs }, at) => ({
         baseOffset,
@@ -87,7 +91,7 @@ function listSegments(
       .filter(({ sizeBytes }) => sizeBytes > 0);
     count += segments.length;
     if (count > SEGMENTS_MAX) return undefined;
-    listed.push({ topicId, partition, segments });
+    listed.push({ topicId, partition, segments, heldFrom: replica && retentionHolds.of(replica)?.from });
   }
   return { partitions: listed };
 }

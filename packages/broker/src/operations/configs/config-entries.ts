@@ -93,8 +93,9 @@ export function topicConfigEntries(
     if (row.source === pb.ConfigSource.SOURCE_TOPIC) synonyms.push({ name, value: row.value ?? null, source: configSource.topic });
     const clusterValue = clusterConfigs.get(name);
     const defaultValue = defaultValues.get(name)?.value ?? null;
-    // The metadata of every cluster contains the defaults, so a value that equals the default does not count as set.
-    if (clusterValue !== undefined && clusterValue !== defaultValue)
+    // The metadata of every cluster contains the defaults, so a value that equals the default does not count as set. That does not hold
+    // for retention.ms, which deletes the unfinished records of share groups once it is set to any value.
+    if (clusterValue !== undefined && (clusterValue !== defaultValue || name === "retention.ms"))
       synonyms.push({ name: brokerName, value: clusterValue, source: configSource.cluster });
     const node = nodeValues.get(name);
     // The node's configuration applies only if the cluster has no value at all.

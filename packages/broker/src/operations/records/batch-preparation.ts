@@ -70,12 +70,13 @@ export class BatchPreparation {
   }
 
   /** Prepares a batch, and appends it after the earlier ones of its partition.
-   * @param append appends the batch; called immediately if the batch need not wait */
-  appendInOrder<T>(partition: Partition, batch: Uint8Array, append: (ready: PreparedBatch) => T): T | Promise<T> {
+   * @param append appends the batch; called immediately if the batch need not wait. If it returns a promise, later batches wait for it */
+  appendInOrder<T>(partition: Partition, batch: Uint8Array, append: (ready: PreparedBatch) => T | Promise<T>): T | Promise<T> {
     const previousAppend = this.#queues.get(partition);
     const ready = previousAppend === undefined ? this.#tryPrepareInline(partition, batch, this.#schemas.arrival) : null;
-    if (ready !== null && ready !== NEEDS_CATCH_UP) return append(ready);
-    const appended = this.#appendAfter(previousAppend, partition, batch, ready, append);
+    const appended =
+      ready !== null && ready !== NEEDS_CATCH_UP ? append(ready) : this.#appendAfter(previousAppend, partition, batch, ready, append);
+    if (!(appended instanceof Promise)) return appended;
     const queueTail = appended
       .catch(() => {})
       .then(() => {
@@ -90,7 +91,7 @@ export class BatchPreparation {
     partition: Partition,
     batch: Uint8Array,
     tried: typeof NEEDS_CATCH_UP | null,
-    append: (ready: PreparedBatch) => T,
+    append: (ready: PreparedBatch) => T | Promise<T>,
   ): Promise<T> {
     // The producer's transaction was verified for this leadership. If this broker loses it and leads again later, the transaction may have
     // ended between.
@@ -205,7 +206,7 @@ function withSchemasChecked(partition: Partition, prepared: PreparedBatch, scan:
   return error === null ? prepared : { ...prepared, schemaError: withoutStack(error) };
 }
 
-function leadershipEnded({ index, topicName }: Partition): ProtocolError {
+export function leadershipEnded({ index, topicName }: Partition): ProtocolError {
   const text = `Cannot append to partition ${index} of topic ${topicName}: its leader changed while the batch was being checked; send it again`;
   return new ProtocolError("NOT_LEADER_OR_FOLLOWER", text, { notAppended: true });
 }

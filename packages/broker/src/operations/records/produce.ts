@@ -1,13 +1,14 @@
 import { isReleasable, releaseBuffer } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
-import { type pb, ProtocolError, type Uuid } from "@ottla/protocol";
+import { assert, type pb, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { AppendedBatch } from "../../partition/environment.ts";
+import { NeedsShareGroupError } from "../../partition/leader/delivery-time.ts";
 import type { Partition } from "../../partition/partition.ts";
 import { authorizationError, topicAuthorizer } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
-import type { PreparedBatch } from "./batch-preparation.ts";
+import { leadershipEnded, type PreparedBatch } from "./batch-preparation.ts";
 import { withoutStackTracesIfMany } from "../../bulk.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
 
@@ -136,12 +137,9 @@ function prepare(call: ProduceCall, batch: ProducePartition, partition: Partitio
 }
 
 /** Step 4: appends the batch to the log. A rejected batch is remembered, so that a later batch of its producer does not overtake it. */
-function append(
-  { components, context, request, timeoutMs }: ProduceCall,
-  { topicId, topic, partition: index, records, refusal }: ProducePartition,
-  transaction: number | null,
-  prepared: PreparedBatch | null,
-): ProducedPartition {
+function append(call: ProduceCall, batch: ProducePartition, transaction: number | null, prepared: PreparedBatch | null): Outcome {
+  const { components, context, request, timeoutMs } = call;
+  const { topicId, topic, partition: index, records, refusal } = batch;
   const { refusedBatches } = components.partitions;
   const nowMs = components.clock.wallMs();
   try {
@@ -162,6 +160,7 @@ function append(
     refusedBatches.onAccepted(topic, index, records);
     return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {
+    if (cause instanceof NeedsShareGroupError && refusal === null) return appendIfKept(call, batch, transaction, prepared, cause);
     refusedBatches.add(topic, index, records);
     if (!(cause instanceof ProtocolError))
       components.logger.error(
@@ -172,6 +171,27 @@ function append(
     const outcome = error.error === "KAFKA_STORAGE_ERROR" && !error.notAppended ? "unknown" : "not-appended";
     return { error, outcome, leader: isNotLeaderError(error) ? leaderHint(components, topicId, index) : undefined };
   }
+}
+
+/** Appends a job that is due after the default retention, if the controllers know a share group for which it will be kept. */
+async function appendIfKept(
+  call: ProduceCall,
+  batch: ProducePartition,
+  transaction: number | null,
+  prepared: PreparedBatch | null,
+  withoutGroup: ProtocolError,
+): Promise<ProducedPartition> {
+  const reject = (refusal: ProtocolError): Outcome => append(call, { ...batch, refusal }, null, null);
+  const partition = findPartition(call.components, batch.topicId, batch.partition);
+  const { leader } = partition;
+  assert(leader !== null, `only the leader of ${batch.topic}-${batch.partition} checks delivery times`);
+  const isKnown = await leader.replica.environment.shareHolds.confirmGroup(leader);
+  if (partition.leader !== leader) return reject(leadershipEnded(partition));
+  if (!isKnown) {
+    const text = `Cannot append to ${leader.replica.name}: a job is due after the default retention, and the controllers cannot be asked whether a share group will keep it; try again`;
+    return reject(new ProtocolError("NOT_ENOUGH_REPLICAS", text, { notAppended: true }));
+  }
+  return leader.hasShareGroupUntilMs === -Infinity ? reject(withoutGroup) : append(call, batch, transaction, prepared);
 }
 
 /**

@@ -6,6 +6,7 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { requireCodec } from "../configs/codec-packages.ts";
 import { relay } from "../relay.ts";
+import { orderedJobsError } from "./ordered-jobs.ts";
 
 const NO_ID = new Uint8Array(0);
 
@@ -74,7 +75,7 @@ export async function deleteTopics(
 
 /** @throws ProtocolError KAFKA_STORAGE_ERROR while the disk is nearly full */
 export async function createPartitions(
-  components: Components<"access" | "clock" | "controllerLink" | "directory" | "image">,
+  components: Components<"access" | "askBroker" | "clock" | "config" | "controllerLink" | "directory" | "image">,
   context: RequestContext,
   { topics, validateOnly }: pb.CreatePartitionsCall,
 ): Promise<pb.CreatePartitionsAnswer> {
@@ -89,7 +90,14 @@ export async function createPartitions(
         requiredRights.createPartitions,
         sum(allowed.map(({ name, total }) => total - (components.image.topicByName(name)?.partitions.length ?? total))),
       );
-    return (await relay(components, context, "createPartitions", { topics: [...allowed], validateOnly })).topics;
+    const errors = new Map<pb.NewPartitions, ProtocolError | null>();
+    for (const topic of allowed) errors.set(topic, await orderedJobsError(components, context, topic));
+    return runForAuthorized(
+      allowed,
+      (topic) => errors.get(topic) ?? null,
+      refused,
+      async (safe) => (await relay(components, context, "createPartitions", { topics: [...safe], validateOnly })).topics,
+    );
   };
   return {
     topics: await runForAuthorized(

@@ -95,16 +95,21 @@ export class Retention {
   }
 }
 
-/** Deletes a leader's segments that have passed retention.ms or retention.bytes and are below the high watermark.
+/** Deletes a leader's segments that have passed retention.ms or retention.bytes and are below the high watermark. The default
+ * retention.ms spares what a share group has not finished.
  * @param isLeading whether the replica still leads
  * @returns the number of deleted segments */
 export async function deleteExpiredSegments(leader: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
   const { replica, deletions } = leader;
   const { log, producers, environment } = replica;
+  const expiredTo = log.startAfterRetention(nowMs, replica.highWatermark);
+  if (expiredTo <= log.startOffset) return 0;
+  const heldFrom = await environment.shareHolds.heldFrom(leader, expiredTo);
+  if (!isLeading()) return 0;
   // Only batches that a producer snapshot covers may be deleted, or a restart would lose their producers' sequence numbers.
   // So save a snapshot first, if there is something to delete.
-  if (log.startAfterRetention(nowMs, replica.highWatermark) > Math.max(log.startOffset, producers.snapshotOffset)) await producers.save();
-  const start = log.startAfterRetention(nowMs, Math.min(replica.highWatermark, producers.snapshotOffset));
+  if (log.startAfterRetention(nowMs, expiredTo, heldFrom) > Math.max(log.startOffset, producers.snapshotOffset)) await producers.save();
+  const start = log.startAfterRetention(nowMs, Math.min(expiredTo, producers.snapshotOffset), heldFrom);
   if (start <= log.startOffset) return 0;
   if (environment.backup !== null) await environment.backup.release(leader, start);
   if (leader.mayBeTiered) return 0;

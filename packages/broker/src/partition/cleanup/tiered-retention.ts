@@ -47,13 +47,15 @@ export function localStartAfterRetention(segments: readonly SegmentSummary[], { 
   return start;
 }
 
-/** The log start offset after deleting the oldest extents that have expired, or without which the rest still has `limits.bytes`. */
+/** The log start offset after deleting the oldest extents that have expired, or without which the rest still has `limits.bytes`.
+ * @param heldFrom records from this offset on do not expire */
 export async function startAfterRetention(
   read: BlobReader,
   extents: readonly pb.Extent[],
   start: number,
   limits: Limits,
   nowMs: number,
+  heldFrom = Infinity,
 ): Promise<number> {
   let excessBytes = limits.bytes < 0 ? -1 : (await sizeFrom(read, extents, start)) - limits.bytes;
   let offset = start;
@@ -62,7 +64,8 @@ export async function startAfterRetention(
     for (const extent of some) {
       if (extent.endOffset <= offset) continue;
       const sizeBytes = await sizeFrom(read, [extent], offset);
-      if ((limits.ms >= 0 && nowMs - extent.newestMs > limits.ms) || excessBytes >= sizeBytes) {
+      const isExpired = limits.ms >= 0 && nowMs - extent.newestMs > limits.ms && extent.endOffset <= heldFrom;
+      if (isExpired || excessBytes >= sizeBytes) {
         excessBytes -= sizeBytes;
         offset = extent.endOffset;
       } else if (extent.level === 0 || !(await deleteFrom(await readPage(read, extent)))) return false;

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { checkDeliveryTime } from "./delivery-time.ts";
 
 const NOW_MS = 10_000;
-const deleting = { cleanupPolicy: ["delete"], retentionMs: 1_000 } as const;
+const deleting = { cleanupPolicy: ["delete"], retentionMs: 1_000, hasDefaultRetention: false } as const;
 
 test.each([
   ["its timestamp", 9_500, -1, 10_500],

@@ -71,6 +71,8 @@ export class Leader {
   readonly replica: Replica;
   /** Whether this leader has asked the controllers to tier the partition. They may do so even if the request has timed out. */
   hasProposedTiering = false;
+  /** Until this monotonic time, the partition counts as having a share group, for which the default retention keeps delayed jobs. */
+  hasShareGroupUntilMs = -Infinity;
   /** The appended batches that wait for their acknowledgement. */
   readonly #acknowledgements: Acknowledgements;
   readonly #streams = new Set<FollowerStream>();
@@ -220,7 +222,8 @@ export class Leader {
       checkTimestamps(batch, times, settings, nowMs);
       this.#warnIfExpired(times.latest, nowMs);
     }
-    checkDeliveryTime(times, appendTimeMs, settings, nowMs);
+    if (times.latestDeliverAtMs > 0 && !(settings.hasDefaultRetention && environment.clock.monotonicMs() < this.hasShareGroupUntilMs))
+      checkDeliveryTime(times, appendTimeMs, settings, nowMs);
     this.#requireSpace();
     if (acks === -1 && this.#hasTooFewInSync)
       throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);

@@ -49,7 +49,20 @@ export interface LogDirDescription {
   readonly certificateEndsMs?: number | undefined;
   /** The limits of this node that need attention. Left out if there is none. */
   readonly nearLimits?: readonly NearLimit[];
+  /** For the partitions that this broker leads, as of its last retention check. Left out if there is none. */
+  readonly shareGroupHolds?: readonly ShareGroupHold[];
   readonly partitions: readonly LogDirPartition[];
+}
+
+/** A share group whose unfinished jobs keep a topic beyond the default retention. */
+export interface ShareGroupHold {
+  readonly group: string;
+  readonly topic: string;
+  /**
+   * The group has no workers, its workers read only other topics, or they are behind. With `delayed-jobs` nothing is overdue, and the group
+   * needs no attention.
+   */
+  readonly reason: "no-workers" | "other-topics" | "behind" | "delayed-jobs";
 }
 
 /** Something that grows, and has reached 80 % of its limit or more. */
@@ -255,7 +268,7 @@ export interface ClusterSummary {
   readonly healthy: boolean | null;
   /**
    * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers, there are
-   * {@link nearLimits}, or the {@link backup} is behind or has warnings, although the cluster itself is `healthy`.
+   * {@link nearLimits} or overdue {@link shareGroupHolds}, or the {@link backup} is behind or has warnings, although the cluster itself is `healthy`.
    */
   readonly headline: string;
   readonly topics: number;
@@ -276,6 +289,8 @@ export interface ClusterSummary {
   readonly endingCertificates: readonly { readonly nodeId: number; readonly endsMs: number }[];
   /** The limits of the cluster and of its brokers that need attention. Left out if there is none. */
   readonly nearLimits?: readonly NearLimit[];
+  /** The share groups that keep a topic beyond the default retention, the most pressing first. Left out if there is none. */
+  readonly shareGroupHolds?: readonly ShareGroupHold[];
   /** Voters that the leading controller has not heard from for a while. */
   readonly silentVoters: readonly number[];
   /**

@@ -24,6 +24,7 @@ test("partitions are moved at a limited rate; one that cannot move is named, and
           freeBytes: 0,
           certificateEndsMs: undefined,
           nearLimits: [],
+          shareGroupHolds: [],
           partitions: call.value.partitions.map(() => held),
         },
       };
@@ -71,6 +72,7 @@ test("reassignments are listed from the metadata, and all are cancelled when no 
           freeBytes: 0,
           certificateEndsMs: undefined,
           nearLimits: [],
+          shareGroupHolds: [],
           partitions: call.value.partitions.map(() => held),
         },
       };

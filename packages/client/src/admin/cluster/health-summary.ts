@@ -1,3 +1,4 @@
+import { distinctHolds, holdNeedsAttention } from "@ottla/protocol";
 import type { TransactionListing } from "../transactions/api.ts";
 import type { BrokerUsage, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
 import { outageVerdict } from "./controller-outage.ts";
@@ -70,12 +71,17 @@ export function summarizeCluster(
   const longTransactions = transactions.filter((transaction) => isLong(transaction, nowMs));
   const reassigning = partitions.filter(({ adding, removing }) => adding.length + removing.length > 0).length;
   const imbalancePercent = partitions.length === 0 ? 0 : Math.round((notOnPreferred * 1000) / partitions.length) / 10;
-  const nearLimits = [quorum, ...directories].flatMap((source) => source?.nearLimits ?? []);
+  const shareGroupHolds = distinctHolds(directories.flatMap((directory) => directory.shareGroupHolds ?? []));
+  // `shareGroupHolds` says more than the limit held_retention, which is there for the alert and the log.
+  const nearLimits = [quorum, ...directories].flatMap((source) => source?.nearLimits ?? []).filter(({ name }) => name !== "held_retention");
   const backupNeedsAttention = backup?.behind === true || (backup?.warnings.length ?? 0) > 0;
   return {
     healthy,
     // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix.
-    headline: headlineOf(healthy, longTransactions.length > 0 || nearLimits.length > 0 || backupNeedsAttention),
+    headline: headlineOf(
+      healthy,
+      longTransactions.length > 0 || nearLimits.length > 0 || shareGroupHolds.some(holdNeedsAttention) || backupNeedsAttention,
+    ),
     topics: topics.length,
     partitions: partitions.length,
     offline: troubleCounts.offline + unready.size,
@@ -91,6 +97,7 @@ export function summarizeCluster(
       endsMs !== undefined && endsMs - nowMs < CERTIFICATE_WARNING_MS ? [{ nodeId, endsMs }] : [],
     ),
     ...(nearLimits.length > 0 && { nearLimits }),
+    ...(shareGroupHolds.length > 0 && { shareGroupHolds }),
     silentVoters,
     longTransactions,
     ...(backup && (backup.enabled || backup.behind) && { backup }),

@@ -13,7 +13,15 @@ async function threeBrokers(): Promise<FakeCluster> {
       const partitions = [pb.LogDirPartition.create({ topicId: cluster.topics.get("t")?.id ?? new Uint8Array(), sizeBytes: lastBroker })];
       return {
         case: "describeLogDirs",
-        value: { directory: `/data/${lastBroker}`, totalBytes: 2, freeBytes: 1, certificateEndsMs: undefined, nearLimits: [], partitions },
+        value: {
+          directory: `/data/${lastBroker}`,
+          totalBytes: 2,
+          freeBytes: 1,
+          certificateEndsMs: undefined,
+          nearLimits: [],
+          shareGroupHolds: [],
+          partitions,
+        },
       };
     }
     const nodes = [1, 2, 3, 4].map((nodeId) => pb.ClusterNode.create({ nodeId, broker: nodeId < 4, fenced: nodeId === 2 }));

@@ -1,8 +1,8 @@
-import { type ErrorName, type pb, ProtocolError, uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { type ErrorName, type pb, ProtocolError, shareHoldReasons, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { countdown, type RemainingLimits, withMaxSilence } from "../call-options.ts";
 import { topicNames } from "../topics/resolve.ts";
-import type { ClusterDescription, LogDirDescription, LogDirPartition } from "./api.ts";
+import type { ClusterDescription, LogDirDescription, LogDirPartition, ShareGroupHold } from "./api.ts";
 import { describeCluster } from "./cluster.ts";
 
 const BROKER_SILENCE_MS = 10_000;
@@ -24,9 +24,10 @@ export async function describeLogDirs(
       : (await Promise.all(nodes.map((nodeId) => directoriesOf(cluster, nodeId, remainingLimits())))).flat();
   const ids = found.flatMap(({ partitions }) => partitions.map(({ topicId }) => uuidFromBytes(topicId)));
   const names = await topicNames(cluster, ids, remainingLimits());
-  return found.map(({ partitions, nearLimits, ...directory }) => ({
+  return found.map(({ partitions, nearLimits, shareGroupHolds, ...directory }) => ({
     ...directory,
     ...(nearLimits.length > 0 && { nearLimits }),
+    ...(shareGroupHolds.length > 0 && { shareGroupHolds: shareGroupHolds.map(describeShareGroupHold) }),
     partitions: partitions.map(({ topicId, inDoubt, gaps, ...partition }) => {
       const id = uuidFromBytes(topicId);
       return {
@@ -38,6 +39,11 @@ export async function describeLogDirs(
       };
     }),
   }));
+}
+
+/** A reason from a later release counts as "behind", which suggests deleting nothing. */
+function describeShareGroupHold({ group, topic, reason }: pb.ShareGroupHold): ShareGroupHold {
+  return { group, topic, reason: shareHoldReasons.find((known) => known === reason) ?? "behind" };
 }
 
 function describeGap({ from, until, lost, givenUp, file }: pb.LogGap): NonNullable<LogDirPartition["gaps"]>[number] {

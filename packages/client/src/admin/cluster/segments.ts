@@ -6,7 +6,7 @@ import { resolvedTopic, withTopics } from "../topics/resolve.ts";
 interface BrokerSegments {
   readonly freeBytes: number;
   readonly totalBytes: number;
-  readonly partitions: readonly { readonly partition: number; readonly segments: readonly pb.LogSegment[] }[];
+  readonly partitions: readonly pb.PartitionSegments[];
 }
 
 /**

@@ -112,13 +112,16 @@ export async function createPartitions(
   cluster: Cluster,
   name: string,
   total: number,
-  assignments: readonly (readonly number[])[],
-  validateOnly: boolean,
+  {
+    assignments = [],
+    validateOnly = false,
+    force = false,
+  }: { assignments?: readonly (readonly number[])[]; validateOnly?: boolean; force?: boolean },
   limits: CallLimits,
 ): Promise<void> {
   const remaining = countdown(cluster, limits);
   const value = {
-    topics: [{ name: checkedName(name), total, assignments: assignments.map((nodes) => ({ nodes: [...nodes] })) }],
+    topics: [{ name: checkedName(name), total, force, assignments: assignments.map((nodes) => ({ nodes: [...nodes] })) }],
     validateOnly,
   };
   const answer = await cluster.call("createPartitions", { case: "createPartitions", value }, limits);

@@ -112,7 +112,7 @@ class Rig {
 
   /** Extends the topic, which its readers learn of. */
   grow(total: number): void {
-    const topic = { name: "t", total, assignments: [] };
+    const topic = { name: "t", total, force: false, assignments: [] };
     this.ask("createPartitions", { topics: [topic], validateOnly: false });
     this.decisions.entry((entry) => reassignAfterTopicChange(entry, "g"));
   }

@@ -19,7 +19,10 @@ function create(name: string, partitions: number): void {
 }
 
 function grow(total: number): void {
-  cluster.command(1, { case: "createPartitions", value: { topics: [{ name: "emails", total, assignments: [] }], validateOnly: false } });
+  cluster.command(1, {
+    case: "createPartitions",
+    value: { topics: [{ name: "emails", total, force: false, assignments: [] }], validateOnly: false },
+  });
 }
 
 function joinAndLeave(topics = ["emails"]): void {

@@ -69,6 +69,11 @@ export function progressIn(state: State, { group, topicId, partition }: GroupPar
   if (stored !== undefined) return stored;
   const topic = state.topics.get(uuidFromBytes(topicId));
   if (topic === undefined || partition < firstLaterPartition(state, group, topic) || partition >= topic.partitions.length) return undefined;
+  return progressFromStart({ group, topicId, partition });
+}
+
+/** The progress of a group that will read a partition from its beginning. */
+export function progressFromStart({ group, topicId, partition }: GroupPartition): PartitionProgress {
   return { record: { group, topicId, partition, end: 0, reset: 0, leaderEpoch: 0, write: 0 }, blocks: new Map() };
 }
 

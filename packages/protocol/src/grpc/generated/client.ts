@@ -2240,9 +2240,11 @@ export interface NewPartitions {
   total: number;
   /** Optional: the replicas of each added partition. */
   assignments: ReplicaAssignment[];
+  /** Adds the partitions even while a share group with share.order=key has unfinished records in the topic. */
+  force: boolean;
 }
 export const NewPartitions: MessageType<NewPartitions> = messageType<NewPartitions>({
-  empty: () => ({ name: "", total: 0, assignments: [] }),
+  empty: () => ({ name: "", total: 0, assignments: [], force: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("NewPartitions");
@@ -2256,12 +2258,16 @@ export const NewPartitions: MessageType<NewPartitions> = messageType<NewPartitio
         case 26:
           r.push(m.assignments, r.message(ReplicaAssignment, "NewPartitions.assignments"), "NewPartitions.assignments");
           break;
+        case 32:
+          m.force = r.bool("NewPartitions.force");
+          break;
         default:
           r.skip(tag, "NewPartitions");
       }
     }
   },
   write: (w, m) => {
+    if (m.force) w.bool(m.force).tag(32);
     w.messages(m.assignments, ReplicaAssignment, 26, "NewPartitions.assignments");
     if (m.total !== 0) w.uint32(m.total, "NewPartitions.total").tag(16);
     if (m.name !== "") w.string(m.name).tag(10);
@@ -4976,9 +4982,11 @@ export interface DescribeLogDirsAnswer {
   nearLimits: NearLimit[];
   /** Present only if the call has `with_segments`. Absent from older brokers, and if the partitions have more than 100,000 segments. */
   segments?: SegmentListing | undefined;
+  /** As of the last retention check of the partitions that this broker leads; at most 100. Empty from older brokers. */
+  shareGroupHolds: ShareGroupHold[];
 }
 export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = messageType<DescribeLogDirsAnswer>({
-  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [], segments: undefined }),
+  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [], segments: undefined, shareGroupHolds: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeLogDirsAnswer");
@@ -5004,12 +5012,16 @@ export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = message
         case 58:
           m.segments = r.message(SegmentListing, "DescribeLogDirsAnswer.segments");
           break;
+        case 66:
+          r.push(m.shareGroupHolds, r.message(ShareGroupHold, "DescribeLogDirsAnswer.shareGroupHolds"), "DescribeLogDirsAnswer.shareGroupHolds");
+          break;
         default:
           r.skip(tag, "DescribeLogDirsAnswer");
       }
     }
   },
   write: (w, m) => {
+    w.messages(m.shareGroupHolds, ShareGroupHold, 66, "DescribeLogDirsAnswer.shareGroupHolds");
     if (m.segments !== undefined) w.message(m.segments, SegmentListing, "DescribeLogDirsAnswer.segments").tag(58);
     w.messages(m.nearLimits, NearLimit, 50, "DescribeLogDirsAnswer.nearLimits");
     if (m.certificateEndsMs !== undefined) w.uint64(m.certificateEndsMs, "DescribeLogDirsAnswer.certificateEndsMs").tag(40);
@@ -5017,6 +5029,40 @@ export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = message
     if (m.freeBytes !== 0) w.uint64(m.freeBytes, "DescribeLogDirsAnswer.freeBytes").tag(24);
     if (m.totalBytes !== 0) w.uint64(m.totalBytes, "DescribeLogDirsAnswer.totalBytes").tag(16);
     if (m.directory !== "") w.string(m.directory).tag(10);
+  },
+});
+
+/** A share group whose unfinished records keep a topic beyond the default retention. */
+export interface ShareGroupHold {
+  group: string;
+  topic: string;
+  /** "no-workers", "other-topics" (its workers read only other topics), "behind", or "delayed-jobs", which needs no attention. */
+  reason: string;
+}
+export const ShareGroupHold: MessageType<ShareGroupHold> = messageType<ShareGroupHold>({
+  empty: () => ({ group: "", topic: "", reason: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareGroupHold");
+      switch (tag) {
+        case 10:
+          m.group = r.string("ShareGroupHold.group");
+          break;
+        case 18:
+          m.topic = r.string("ShareGroupHold.topic");
+          break;
+        case 26:
+          m.reason = r.string("ShareGroupHold.reason");
+          break;
+        default:
+          r.skip(tag, "ShareGroupHold");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.reason !== "") w.string(m.reason).tag(26);
+    if (m.topic !== "") w.string(m.topic).tag(18);
+    if (m.group !== "") w.string(m.group).tag(10);
   },
 });
 
@@ -5048,9 +5094,11 @@ export interface PartitionSegments {
   partition: number;
   /** Oldest first, without empty segments. */
   segments: LogSegment[];
+  /** The offset from which share groups kept the partition beyond the default retention at the last check. Only from its leader. */
+  heldFrom: number | undefined;
 }
 export const PartitionSegments: MessageType<PartitionSegments> = messageType<PartitionSegments>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, segments: [] }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, segments: [], heldFrom: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("PartitionSegments");
@@ -5064,12 +5112,16 @@ export const PartitionSegments: MessageType<PartitionSegments> = messageType<Par
         case 26:
           r.push(m.segments, r.message(LogSegment, "PartitionSegments.segments"), "PartitionSegments.segments");
           break;
+        case 32:
+          m.heldFrom = r.uint64("PartitionSegments.heldFrom");
+          break;
         default:
           r.skip(tag, "PartitionSegments");
       }
     }
   },
   write: (w, m) => {
+    if (m.heldFrom !== undefined) w.uint64(m.heldFrom, "PartitionSegments.heldFrom").tag(32);
     w.messages(m.segments, LogSegment, 26, "PartitionSegments.segments");
     if (m.partition !== 0) w.uint32(m.partition, "PartitionSegments.partition").tag(16);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);

@@ -147,6 +147,7 @@ export interface Command {
     | { case: "reportBackup"; value: ReportBackupCommand }
     | { case: "describeBackup"; value: DescribeBackupCall }
     | { case: "alterBackup"; value: AlterBackupCall }
+    | { case: "readShareBacklogs"; value: ReadShareBacklogsCommand }
     | { case: undefined };
 }
 export const Command: MessageType<Command> = messageType<Command>({
@@ -341,6 +342,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         case 522:
           m.command = { case: "alterBackup", value: r.message(AlterBackupCall, "Command.alterBackup") };
           break;
+        case 530:
+          m.command = { case: "readShareBacklogs", value: r.message(ReadShareBacklogsCommand, "Command.readShareBacklogs") };
+          break;
         default:
           r.skip(tag, "Command");
       }
@@ -515,6 +519,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         break;
       case "alterBackup":
         w.message(m.command.value, AlterBackupCall, "Command.alterBackup").tag(522);
+        break;
+      case "readShareBacklogs":
+        w.message(m.command.value, ReadShareBacklogsCommand, "Command.readShareBacklogs").tag(530);
         break;
       case undefined:
     }
@@ -892,6 +899,7 @@ export interface CommandReply {
     | { case: "reportBackup"; value: ReportBackupReply }
     | { case: "describeBackup"; value: DescribeBackupAnswer }
     | { case: "alterBackup"; value: AlterBackupAnswer }
+    | { case: "readShareBacklogs"; value: ReadShareBacklogsReply }
     | { case: undefined };
 }
 export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>({
@@ -1086,6 +1094,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         case 522:
           m.reply = { case: "alterBackup", value: r.message(AlterBackupAnswer, "CommandReply.alterBackup") };
           break;
+        case 530:
+          m.reply = { case: "readShareBacklogs", value: r.message(ReadShareBacklogsReply, "CommandReply.readShareBacklogs") };
+          break;
         default:
           r.skip(tag, "CommandReply");
       }
@@ -1260,6 +1271,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         break;
       case "alterBackup":
         w.message(m.reply.value, AlterBackupAnswer, "CommandReply.alterBackup").tag(522);
+        break;
+      case "readShareBacklogs":
+        w.message(m.reply.value, ReadShareBacklogsReply, "CommandReply.readShareBacklogs").tag(530);
         break;
       case undefined:
     }
@@ -2960,6 +2974,116 @@ export const ReadShareProgressReply: MessageType<ReadShareProgressReply> = messa
     w.messages(m.configs, ConfigEntry, 26, "ReadShareProgressReply.configs");
     w.messages(m.blocks, ShareBlockRecord, 18, "ReadShareProgressReply.blocks");
     if (m.progress !== undefined) w.message(m.progress, ShareProgressRecord, "ReadShareProgressReply.progress").tag(10);
+  },
+});
+
+/** Asks where the unfinished records of the share groups of a topic begin. Older controllers answer UNSUPPORTED_VERSION. */
+export interface ReadShareBacklogsCommand {
+  topicId: Uint8Array;
+  /** Absent: all partitions. */
+  partition: number | undefined;
+  /** Whether to leave out the groups without share.order=key. */
+  orderedOnly: boolean;
+  /** A delayed job that is due after this time, since the Unix epoch, is not overdue. */
+  overdueUntilMs: number;
+}
+export const ReadShareBacklogsCommand: MessageType<ReadShareBacklogsCommand> = messageType<ReadShareBacklogsCommand>({
+  empty: () => ({ topicId: NO_BYTES, partition: undefined, orderedOnly: false, overdueUntilMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ReadShareBacklogsCommand");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("ReadShareBacklogsCommand.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("ReadShareBacklogsCommand.partition");
+          break;
+        case 24:
+          m.orderedOnly = r.bool("ReadShareBacklogsCommand.orderedOnly");
+          break;
+        case 32:
+          m.overdueUntilMs = r.sint64("ReadShareBacklogsCommand.overdueUntilMs");
+          break;
+        default:
+          r.skip(tag, "ReadShareBacklogsCommand");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.overdueUntilMs !== 0) w.sint64(m.overdueUntilMs, "ReadShareBacklogsCommand.overdueUntilMs").tag(32);
+    if (m.orderedOnly) w.bool(m.orderedOnly).tag(24);
+    if (m.partition !== undefined) w.uint32(m.partition, "ReadShareBacklogsCommand.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+export interface ReadShareBacklogsReply {
+  backlogs: ShareBacklog[];
+}
+export const ReadShareBacklogsReply: MessageType<ReadShareBacklogsReply> = messageType<ReadShareBacklogsReply>({
+  empty: () => ({ backlogs: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ReadShareBacklogsReply");
+      switch (tag) {
+        case 10:
+          r.push(m.backlogs, r.message(ShareBacklog, "ReadShareBacklogsReply.backlogs"), "ReadShareBacklogsReply.backlogs");
+          break;
+        default:
+          r.skip(tag, "ReadShareBacklogsReply");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.backlogs, ShareBacklog, 10, "ReadShareBacklogsReply.backlogs");
+  },
+});
+
+/** What one share group has yet to do in one partition. */
+export interface ShareBacklog {
+  /** For a group that has yet to fetch from the partition, `end` is 0. */
+  progress: ShareProgressRecord | undefined;
+  /** The first offset that the group has not finished. */
+  startOffset: number;
+  /** The same, without the delayed jobs that are not overdue. */
+  firstOverdueOffset: number;
+  hasMembers: boolean;
+  /** Whether one of the members subscribes to the topic. */
+  hasSubscribers: boolean;
+}
+export const ShareBacklog: MessageType<ShareBacklog> = messageType<ShareBacklog>({
+  empty: () => ({ progress: undefined, startOffset: 0, firstOverdueOffset: 0, hasMembers: false, hasSubscribers: false }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareBacklog");
+      switch (tag) {
+        case 10:
+          m.progress = r.message(ShareProgressRecord, "ShareBacklog.progress");
+          break;
+        case 16:
+          m.startOffset = r.uint64("ShareBacklog.startOffset");
+          break;
+        case 24:
+          m.firstOverdueOffset = r.uint64("ShareBacklog.firstOverdueOffset");
+          break;
+        case 32:
+          m.hasMembers = r.bool("ShareBacklog.hasMembers");
+          break;
+        case 40:
+          m.hasSubscribers = r.bool("ShareBacklog.hasSubscribers");
+          break;
+        default:
+          r.skip(tag, "ShareBacklog");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.hasSubscribers) w.bool(m.hasSubscribers).tag(40);
+    if (m.hasMembers) w.bool(m.hasMembers).tag(32);
+    if (m.firstOverdueOffset !== 0) w.uint64(m.firstOverdueOffset, "ShareBacklog.firstOverdueOffset").tag(24);
+    if (m.startOffset !== 0) w.uint64(m.startOffset, "ShareBacklog.startOffset").tag(16);
+    if (m.progress !== undefined) w.message(m.progress, ShareProgressRecord, "ShareBacklog.progress").tag(10);
   },
 });
 

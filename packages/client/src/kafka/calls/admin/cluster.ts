@@ -153,6 +153,7 @@ export async function describeLogDirs(attempt: KafkaAttempt): Promise<pb.Describ
     totalBytes,
     freeBytes: usableBytes,
     certificateEndsMs: undefined,
+    shareGroupHolds: [],
     nearLimits: [],
     partitions: topics.flatMap(({ name, partitions }) => {
       const topicId = ids.get(name);

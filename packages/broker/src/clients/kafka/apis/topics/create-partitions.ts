@@ -29,7 +29,13 @@ async function handle(
           )
         : null;
     if (refusal !== null) answers.set(name, { name, ...responseErrors.fromError(refusal) });
-    else wanted.push({ name, total: count, assignments: (assignments ?? []).map(({ brokerIds }) => ({ nodes: [...brokerIds] })) });
+    else
+      wanted.push({
+        name,
+        total: count,
+        force: false,
+        assignments: (assignments ?? []).map(({ brokerIds }) => ({ nodes: [...brokerIds] })),
+      });
   }
   if (wanted.length > 0) {
     try {

@@ -1,0 +1,45 @@
+import type { ClusterImage } from "@ottla/metadata";
+import { pb, services, type Uuid, uuidToBytes } from "@ottla/protocol";
+import type { AskBroker } from "../ask-broker.ts";
+
+const TIMEOUT_MS = 5_000;
+
+interface OffsetQuery {
+  readonly log: { readonly topicId: Uuid; readonly partition: number };
+  /** Asks for the first record at or after this offset, in place of the timestamp. */
+  readonly atOffset?: number;
+}
+
+/** Lists an offset for each query, at the leader of its partition. Those whose leader fails are left out. */
+export async function askLeaders<Query extends OffsetQuery>(
+  { image, askBroker }: { readonly image: Pick<ClusterImage, "topic">; readonly askBroker: AskBroker },
+  queries: readonly Query[],
+  { timestamp, isolation }: { readonly timestamp: number; readonly isolation: number },
+  signal: AbortSignal,
+): Promise<Map<Query, number>> {
+  const byLeader = new Map<number, Query[]>();
+  for (const query of queries) {
+    const leader = image.topic(query.log.topicId)?.partitions[query.log.partition]?.leader ?? -1;
+    if (leader >= 0 && !byLeader.has(leader)) byLeader.set(leader, []);
+    byLeader.get(leader)?.push(query);
+  }
+  const offsets = new Map<Query, number>();
+  const lookups = Array.from(byLeader, async ([leader, asked]) => {
+    const partitions = asked.map(({ log: { topicId, partition }, atOffset }) => ({
+      topicId: uuidToBytes(topicId),
+      partition,
+      timestamp,
+      leaderEpoch: -1,
+      atOffset,
+    }));
+    const call = { case: "listOffsets", value: { isolation, partitions } } as const;
+    const request = pb.CallRequest.encode({ correlationId: 1, timeoutMs: TIMEOUT_MS, call });
+    const { answer } = pb.CallResponse.decode(await askBroker(leader, services.call, [request], signal));
+    for (const [at, query] of asked.entries()) {
+      const listed = answer.case === "listOffsets" ? answer.value.partitions[at] : undefined;
+      if (listed?.errorCode === 0) offsets.set(query, listed.offset);
+    }
+  });
+  await Promise.allSettled(lookups);
+  return offsets;
+}

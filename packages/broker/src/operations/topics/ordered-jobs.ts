@@ -1,0 +1,54 @@
+import { ottlaCommand, type pb, ProtocolError } from "@ottla/protocol";
+import { askLeaders } from "../../membership/ask-leaders.ts";
+import { isMirror } from "../../partition/mirror.ts";
+import { LATEST } from "../../partition/reading/list-offsets.ts";
+import { effectiveSettings } from "../../partition/settings.ts";
+import type { Components } from "../components.ts";
+import type { RequestContext } from "../context.ts";
+import { relay } from "../relay.ts";
+
+const READ_COMMITTED = 1;
+const GROUPS_NAMED_MAX = 5;
+
+/**
+ * Checks that added partitions cannot break the order of waiting jobs: the new jobs of a key may go to another partition, and overtake its
+ * older ones. The controllers cannot check this alone, because only the leaders know of jobs that a group has not fetched yet.
+ * @returns the error POLICY_VIOLATION, or null if the partitions may be added
+ */
+export async function orderedJobsError(
+  components: Components<"access" | "askBroker" | "clock" | "config" | "controllerLink" | "image">,
+  context: RequestContext,
+  { name, total, force }: pb.NewPartitions,
+): Promise<ProtocolError | null> {
+  const { config, image } = components;
+  const topic = image.topicByName(name);
+  // The controllers reject an unknown topic and a total that adds nothing. A mirror must have the partitions of its source.
+  if (force || topic === undefined || total <= topic.partitions.length) return null;
+  if (isMirror(effectiveSettings(config, image, topic))) return null;
+  const command = { topicId: topic.idBytes, partition: undefined, orderedOnly: true, overdueUntilMs: 0 };
+  const { backlogs } = await relay(components, context, "readShareBacklogs", command).catch((error: unknown) => {
+    // The topic was just deleted, or the active controller has yet to be upgraded.
+    if (error instanceof ProtocolError && ["UNKNOWN_TOPIC_ID", "UNSUPPORTED_VERSION"].includes(error.error)) return { backlogs: [] };
+    throw error;
+  });
+  const queries = backlogs.flatMap(({ progress, startOffset }) =>
+    progress ? { group: progress.group, log: { topicId: topic.id, partition: progress.partition }, atOffset: startOffset } : [],
+  );
+  // The offset is -1 if only transaction markers and aborted records follow.
+  const firstJobs = await askLeaders(components, queries, { timestamp: LATEST, isolation: READ_COMMITTED }, context.signal);
+  const withJobs = queries.filter((query) => (firstJobs.get(query) ?? -1) >= 0);
+  const unanswered = queries.find((query) => !firstJobs.has(query));
+  const blocking = withJobs.length > 0 || unanswered === undefined ? withJobs : [unanswered];
+  const [first] = blocking;
+  if (first === undefined) return null;
+  const groups = [...new Set(blocking.map(({ group }) => `share group "${group}"`))];
+  const named = `${groups.slice(0, GROUPS_NAMED_MAX).join(", ")}${groups.length > GROUPS_NAMED_MAX ? ` and ${groups.length - GROUPS_NAMED_MAX} more` : ""}`;
+  const state =
+    withJobs.length > 0
+      ? `${named} ${groups.length > 1 ? "have" : "has"} share.order=key and unfinished jobs there`
+      : `${named} has share.order=key, and the leader of partition ${first.log.partition} does not tell whether it has unfinished jobs`;
+  return new ProtocolError(
+    "POLICY_VIOLATION",
+    `Cannot add partitions to topic "${name}": ${state}. New jobs could go to another partition, and run before older jobs with their key. Pause the producers until ${ottlaCommand("group describe", [first.group])} shows no jobs left, or delete the group if it is unused. To give up the order of the waiting jobs, use the option force, which Kafka's protocol lacks: ${ottlaCommand("topic alter", [name], ["--partitions", String(total), "--force"])}`,
+  );
+}

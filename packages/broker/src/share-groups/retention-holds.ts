@@ -1,0 +1,127 @@
+import { setMaxListeners } from "node:events";
+import { type Clock, type Logger, messageOf } from "@ottla/host";
+import { type BoundUsage, type ClusterImage, METADATA_VERSION_WITH_SHARE_GROUPS, usageOfFixed } from "@ottla/metadata";
+import { distinctHolds, holdLine, holdNeedsAttention, type pb, ProtocolError, type ShareHold, uuidToBytes } from "@ottla/protocol";
+import { ClientWarnings } from "../client-warnings.ts";
+import type { ControllerLink } from "../membership/link.ts";
+import type { ShareGroupHolds } from "../partition/environment.ts";
+import type { Leader } from "../partition/leader/leader.ts";
+import type { Partition } from "../partition/partition.ts";
+import { survivingEnd } from "./starting-point.ts";
+
+const TIMEOUT_MS = 5_000;
+const WARN_EVERY_MS = 600_000;
+/** For this long, a leader accepts delayed jobs without asking again whether the partition still has a share group. */
+const TRUST_GROUP_MS = 10_000;
+/** Limits on the holds that are remembered for one partition, and that are reported for the broker. */
+const HOLDS_PER_PARTITION_MAX = 10;
+const HOLDS_MAX = 100;
+
+interface HoldComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly image: Pick<ClusterImage, "metadataVersion">;
+  controllerLink(): Pick<ControllerLink, "command" | "contact">;
+  partitions(): readonly Partition[];
+}
+
+/** What the last retention check of a partition has kept for share groups. */
+interface Held {
+  readonly from: number;
+  /** The offset up to which retention would have deleted without the groups. */
+  readonly expiredTo: number;
+  readonly holds: readonly ShareHold[];
+}
+
+/**
+ * Keeps the default retention from deleting what a share group has not finished. The controllers are asked before each deletion,
+ * because a leader knows only the groups that have recently fetched from it.
+ */
+export class RetentionHolds implements ShareGroupHolds {
+  readonly #components: HoldComponents;
+  readonly #warnings: ClientWarnings;
+  readonly #held = new WeakMap<Leader, Held>();
+  readonly #closed = new AbortController();
+
+  constructor(components: HoldComponents) {
+    // Each request in flight listens to it.
+    setMaxListeners(0, this.#closed.signal);
+    this.#components = components;
+    this.#warnings = new ClientWarnings(components.clock, components.logger, WARN_EVERY_MS);
+  }
+
+  async heldFrom(leader: Leader, expiredTo: number): Promise<number> {
+    const { settings, topicName: topic, name } = leader.replica;
+    if (!settings.hasDefaultRetention) return Infinity;
+    let backlogs: pb.ShareBacklog[];
+    try {
+      backlogs = await this.#read(leader);
+    } catch (error) {
+      const text = `The default retention deletes nothing of ${name} until the controllers tell which records share groups have finished: ${messageOf(error)}`;
+      if (!this.#closed.signal.aborted) this.#warnings.warn("read", { partition: name }, text);
+      return 0;
+    }
+    let from = Infinity;
+    const holds: ShareHold[] = [];
+    for (const { progress, startOffset, firstOverdueOffset, hasMembers, hasSubscribers } of backlogs) {
+      if (progress === undefined) continue;
+      // After an unclean election, new records may have offsets that the group has stored as finished.
+      const end = survivingEnd(leader, progress);
+      const start = Math.min(startOffset, end);
+      from = Math.min(from, start);
+      if (start >= expiredTo) continue;
+      const isOverdue = Math.min(firstOverdueOffset, end) < expiredTo;
+      const reason = !isOverdue ? "delayed-jobs" : hasSubscribers ? "behind" : hasMembers ? "other-topics" : "no-workers";
+      holds.push({ group: progress.group, topic, reason });
+    }
+    if (holds.length === 0) this.#held.delete(leader);
+    else this.#held.set(leader, { from, expiredTo, holds: distinctHolds(holds).slice(0, HOLDS_PER_PARTITION_MAX) });
+    return from;
+  }
+
+  async confirmGroup(leader: Leader): Promise<boolean> {
+    let hasGroup: boolean;
+    try {
+      hasGroup = (await this.#read(leader)).length > 0;
+    } catch (error) {
+      // Producers keep working without the controllers, which can delete no group meanwhile.
+      hasGroup = leader.hasShareGroupUntilMs > -Infinity;
+      if (!hasGroup && !(error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION")) return false;
+    }
+    leader.hasShareGroupUntilMs = hasGroup ? this.#components.clock.monotonicMs() + TRUST_GROUP_MS : -Infinity;
+    return true;
+  }
+
+  /** What share groups kept of a partition at the last check; undefined if nothing, or if this broker does not lead it. */
+  of({ leader, settings, startOffset }: Partition): Held | undefined {
+    const held = leader === null ? undefined : this.#held.get(leader);
+    const applies = settings.hasDefaultRetention && settings.cleanupPolicy.includes("delete");
+    return applies && held !== undefined && startOffset < held.expiredTo ? held : undefined;
+  }
+
+  /** The groups that keep partitions which this broker leads, the most pressing first. */
+  all(): ShareHold[] {
+    return distinctHolds(this.#components.partitions().flatMap((partition) => this.of(partition)?.holds ?? [])).slice(0, HOLDS_MAX);
+  }
+
+  /** For the metric and the log. */
+  get usage(): BoundUsage {
+    const pressing = this.#components.partitions().flatMap((partition) => this.of(partition)?.holds.find(holdNeedsAttention) ?? []);
+    const [first] = distinctHolds(pressing);
+    return { ...usageOfFixed("held_retention", pressing.length), ...(first && { message: holdLine(first) }) };
+  }
+
+  close(): void {
+    this.#closed.abort(new Error("the broker is shutting down"));
+  }
+
+  async #read({ replica: { topicId, index, settings } }: Leader): Promise<pb.ShareBacklog[]> {
+    const { clock, image, controllerLink } = this.#components;
+    if (image.metadataVersion < METADATA_VERSION_WITH_SHARE_GROUPS) return [];
+    controllerLink().contact.throwIfLost();
+    // A delayed job is overdue once it has been due for the retention time, as any other job is.
+    const overdueUntilMs = Math.floor(clock.wallMs() - settings.retentionMs);
+    const command = { topicId: uuidToBytes(topicId), partition: index, orderedOnly: false, overdueUntilMs };
+    return (await controllerLink().command("readShareBacklogs", command, TIMEOUT_MS, { signal: this.#closed.signal })).backlogs;
+  }
+}

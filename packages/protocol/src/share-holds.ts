@@ -1,0 +1,57 @@
+// The words with which the command, the console and the log name a share group that keeps a topic beyond the default retention.
+import { ottlaCommand } from "./shell.ts";
+
+/** Why a share group keeps a topic beyond the default retention, the most pressing first. */
+export const shareHoldReasons = ["no-workers", "other-topics", "behind", "delayed-jobs"] as const;
+
+export interface ShareHold {
+  readonly group: string;
+  readonly topic: string;
+  readonly reason: (typeof shareHoldReasons)[number];
+}
+
+/** Delayed jobs are old by design. */
+export function holdNeedsAttention({ reason }: Pick<ShareHold, "reason">): boolean {
+  return reason !== "delayed-jobs";
+}
+
+/** Keeps the most pressing hold of each group and topic, and sorts the most pressing first. */
+export function distinctHolds(holds: readonly ShareHold[]): ShareHold[] {
+  const distinct = new Map<string, ShareHold>();
+  for (const wanted of shareHoldReasons)
+    for (const hold of holds) {
+      const key = `${hold.topic} ${hold.group}`;
+      if (hold.reason === wanted && !distinct.has(key)) distinct.set(key, hold);
+    }
+  return [...distinct.values()];
+}
+
+/** @returns a text, and the command with which it ends, if there is one */
+export function describeHold({ group, topic, reason }: ShareHold, flags: readonly string[] = []): { text: string; command: string | null } {
+  const keeps = `Share group "${group}" keeps topic ${topic} beyond the default retention`;
+  switch (reason) {
+    case "no-workers":
+      return {
+        text: `${keeps}: it has unfinished jobs, and no workers. Start a worker. If the group is no longer needed, delete it, which gives up its jobs:`,
+        command: ottlaCommand("group delete", [group], flags),
+      };
+    case "other-topics":
+      return {
+        text: `${keeps}: it has unfinished jobs there, and its workers read only other topics. To give up those jobs, stop the workers and run:`,
+        command: ottlaCommand("group delete", [group], ["--topic", topic, ...flags]),
+      };
+    case "behind":
+      return {
+        text: `${keeps}: its workers have not finished jobs that are older than that. To see what is left:`,
+        command: ottlaCommand("group describe", [group], flags),
+      };
+    case "delayed-jobs":
+      return { text: `${keeps} for its delayed jobs.`, command: null };
+  }
+}
+
+/** {@link describeHold} as one line. */
+export function holdLine(hold: ShareHold, flags: readonly string[] = []): string {
+  const { text, command } = describeHold(hold, flags);
+  return command === null ? text : `${text} ${command}`;
+}

@@ -1,0 +1,89 @@
+import { Ottla } from "@ottla/client";
+import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
+import { Node } from "@ottla/node";
+import { afterEach, beforeEach, expect, test } from "vitest";
+
+let host: MemoryHost;
+let node: Node;
+let ottla: Ottla;
+
+const run = <T>(promise: Promise<T>): Promise<T> => host.clock.run(promise);
+const connect = (bootstrap: string): Ottla =>
+  new Ottla({ bootstrap, host: memoryHost({ seed: 2, beside: host, hostName: `program-${bootstrap.slice(-4)}` }), logger: false });
+
+beforeEach(async () => {
+  host = memoryHost({ seed: 1, hostName: "node" });
+  const config = { "data.dir": "/data", listeners: "PLAINTEXT://node:9092", "grpc.listeners": "node:9093", "http.listeners": "" };
+  node = await run(Node.start({ host, config, logger: silentLogger }));
+  ottla = connect("node:9093");
+  await run(ottla.admin().createTopic({ name: "jobs", partitions: 2 }));
+});
+
+afterEach(async () => {
+  await run(ottla.close());
+  await run(node.close());
+});
+
+/** Runs a worker for a moment. Its jobs with the value "fails" then wait for a retry. */
+async function work(order: { order?: "key" } = { order: "key" }): Promise<void> {
+  const consumer = ottla.consumer({ shareGroup: "senders", topics: ["jobs"] });
+  const running = consumer.run({
+    ...order,
+    retry: { attempts: 2, backoffMs: 60_000 },
+    eachRecord({ value }) {
+      if (String(value) === "fails") throw new Error("the partner is down");
+    },
+  });
+  await host.clock.advance(1_000);
+  await run(Promise.all([consumer.close(), running]));
+}
+
+const send = (value: string): Promise<unknown> => run(ottla.producer().send("jobs", { key: "ann", value, partition: 1 }));
+
+async function expectRejected(adding: Promise<void>): Promise<void> {
+  await expect(run(adding)).rejects.toThrow(/share group "senders".*--force/);
+  const [topic] = await run(ottla.admin().describeTopics(["jobs"]));
+  expect(topic?.partitions).toHaveLength(2);
+}
+
+async function expectAdded(adding: Promise<void>): Promise<void> {
+  await run(adding);
+  const [topic] = await run(ottla.admin().describeTopics(["jobs"]));
+  expect(topic?.partitions).toHaveLength(3);
+}
+
+test("adding partitions is rejected while an ordered job waits for its retry, unless it is forced", async () => {
+  await send("fails");
+  await work();
+  await expectRejected(ottla.admin().createPartitions("jobs", 3, { validateOnly: true }));
+  await expectRejected(ottla.admin().createPartitions("jobs", 3));
+  await expectAdded(ottla.admin().createPartitions("jobs", 3, { force: true }));
+});
+
+test("adding partitions is rejected over both protocols until the group has fetched and finished its jobs", async () => {
+  await work();
+  await send("succeeds");
+  await expectRejected(ottla.admin().createPartitions("jobs", 3));
+  const overKafka = connect("node:9092");
+  await expectRejected(overKafka.admin().createPartitions("jobs", 3));
+  await run(overKafka.close());
+  await work();
+  await expectAdded(ottla.admin().createPartitions("jobs", 3));
+});
+
+test("an aborted transaction does not keep partitions from being added", async () => {
+  await work();
+  const aborted = ottla.producer({ transactionalId: "p" }).transaction(async (tx) => {
+    await tx.send("jobs", { key: "ann", value: "aborted" });
+    throw new Error("changed my mind");
+  });
+  await expect(run(aborted)).rejects.toThrow("changed my mind");
+  await host.clock.advance(1_000);
+  await expectAdded(ottla.admin().createPartitions("jobs", 3));
+});
+
+test("unfinished jobs of a group without an order do not keep partitions from being added", async () => {
+  await send("fails");
+  await work({});
+  await expectAdded(ottla.admin().createPartitions("jobs", 3));
+});

@@ -1,0 +1,194 @@
+import { Ottla, type OutgoingRecord } from "@ottla/client";
+import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
+import { Node } from "@ottla/node";
+import { afterEach, expect, test } from "vitest";
+
+const DAY_MS = 86_400_000;
+const CHECK_MS = 2_000;
+
+let host: MemoryHost;
+let node: Node;
+let ottla: Ottla;
+
+const run = <T>(promise: Promise<T>): Promise<T> => host.clock.run(promise);
+
+function startNode(settings: Record<string, number> = {}): Promise<Node> {
+  const config = { "data.dir": "/data", "grpc.listeners": "node:9093", "http.listeners": "", "log.retention.check.interval.ms": CHECK_MS };
+  return run(Node.start({ host, config: { ...config, ...settings }, logger: silentLogger }));
+}
+
+/** Starts a node with the topic "jobs", in which each job gets a segment of its own. */
+async function start(settings: Record<string, number> = {}, configs: Record<string, string> = {}): Promise<void> {
+  host = memoryHost({ seed: 1, hostName: "node" });
+  node = await startNode(settings);
+  ottla = new Ottla({ bootstrap: "node:9093", host: memoryHost({ seed: 2, beside: host, hostName: "program" }), logger: false });
+  await run(ottla.admin().createTopic({ name: "jobs", partitions: 1, configs: { "segment.bytes": "1024", ...configs } }));
+}
+
+afterEach(async () => {
+  await run(ottla.close());
+  await run(node.close());
+});
+
+/** Sends a job that is older than the default retention. */
+function sendOld(job: Partial<OutgoingRecord> = {}, topic = "jobs"): Promise<unknown> {
+  const record = { value: "x".repeat(1_000), partition: 0, timestamp: host.clock.wallMs() - 8 * DAY_MS, ...job };
+  return run(ottla.producer({ compression: "none" }).send(topic, record));
+}
+
+/** Starts a worker, whose jobs with the key "stuck" wait an hour for their retry. */
+async function work(topics = ["jobs"]): Promise<{ done: number[]; stop(): Promise<unknown> }> {
+  const done: number[] = [];
+  const consumer = ottla.consumer({ shareGroup: "workers", topics });
+  const running = consumer.run({
+    retry: { attempts: 2, backoffMs: 3_600_000, maxBackoffMs: 3_600_000 },
+    eachRecord({ key, offset }) {
+      if (String(key) === "stuck") throw new Error("the partner is down");
+      done.push(offset);
+    },
+  });
+  await host.clock.advance(1_000);
+  return { done, stop: () => run(Promise.all([consumer.close(), running])) };
+}
+
+async function workAndStop(): Promise<number[]> {
+  const { done, stop } = await work();
+  await stop();
+  return done;
+}
+
+/** Joins and leaves the group without fetching anything. */
+async function subscribe(offsetReset: string): Promise<void> {
+  const initialConfigs = [{ name: "share.auto.offset.reset", value: offsetReset }];
+  for (const memberEpoch of [0, -1]) {
+    const value = { group: "workers", memberId: "member", memberEpoch, rack: "", topics: ["jobs"], initialConfigs };
+    await run(ottla.context.cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, {}));
+  }
+}
+
+async function startAfterCheck(partition = 0): Promise<number | undefined> {
+  await host.clock.advance(2 * CHECK_MS);
+  const [start] = await run(ottla.admin().listOffsets([{ topic: "jobs", partition, at: "earliest" }]));
+  return start?.offset;
+}
+
+async function status(): Promise<object> {
+  const { headline, shareGroupHolds, nearLimits } = await run(ottla.admin().describeHealth());
+  return { headline, shareGroupHolds, nearLimits };
+}
+
+function held(reason: string, headline = "Needs attention"): object {
+  return { headline, shareGroupHolds: [{ group: "workers", topic: "jobs", reason }] };
+}
+
+test("the default retention keeps the jobs of a group without workers, also after a restart, until they are finished", async () => {
+  await start();
+  const first = await work();
+  await sendOld();
+  await host.clock.advance(500);
+  await first.stop();
+  await sendOld();
+  await sendOld();
+  expect(await startAfterCheck()).toBe(1);
+  await run(node.close());
+  node = await startNode();
+  expect(await startAfterCheck()).toBe(1);
+  expect(await status()).toEqual(held("no-workers"));
+  expect(await workAndStop()).toEqual([1, 2]);
+  expect(await startAfterCheck()).toBe(3);
+  expect(await status()).toEqual({ headline: "Healthy" });
+});
+
+test("the default retention deletes the jobs of a group once the group is deleted", async () => {
+  await start();
+  await workAndStop();
+  await sendOld();
+  expect(await startAfterCheck()).toBe(0);
+  expect(node.samples().find(({ name }) => name === "ottla_limit_used")?.values).toContainEqual({
+    labels: { name: "held_retention", harmless: "false" },
+    value: 1,
+  });
+  await run(ottla.admin().deleteGroups(["workers"]));
+  expect(await startAfterCheck()).toBe(1);
+  expect(await status()).toEqual({ headline: "Healthy" });
+});
+
+test.each([
+  ["earliest", 0],
+  ["latest", 1],
+])("with a group that has never fetched and starts at the %s offset, the log starts at %i", async (offsetReset, expected) => {
+  await start();
+  await subscribe(offsetReset);
+  await sendOld();
+  expect(await startAfterCheck()).toBe(expected);
+});
+
+test("the default retention keeps the jobs of a partition that was added after the group had subscribed", async () => {
+  await start();
+  await subscribe("latest");
+  await run(ottla.admin().createPartitions("jobs", 2));
+  await sendOld({ partition: 1 });
+  expect(await startAfterCheck(1)).toBe(0);
+});
+
+test.each(["topic", "cluster", "broker", "node"] as const)("seven days that are set on the %s delete unfinished jobs", async (source) => {
+  await start(source === "node" ? { "log.retention.hours": 168 } : {});
+  const resource = source === "topic" ? { topic: "jobs" } : { broker: source === "broker" ? 1 : ("default" as const) };
+  const set = { [source === "topic" ? "retention.ms" : "log.retention.ms"]: String(7 * DAY_MS) };
+  if (source !== "node") await run(ottla.admin().alterConfigs([{ resource, set }]));
+  await workAndStop();
+  await sendOld();
+  expect(await startAfterCheck()).toBe(1);
+  await expect(sendOld({ deliverAt: host.clock.wallMs() + DAY_MS })).rejects.toMatchObject({ error: "INVALID_TIMESTAMP" });
+});
+
+test("retention.bytes deletes unfinished jobs, and the default time keeps those that fit", async () => {
+  await start({}, { "retention.bytes": "2000" });
+  await workAndStop();
+  for (let count = 0; count < 4; count++) await sendOld();
+  expect(await startAfterCheck()).toBe(2);
+});
+
+test("a job that is delayed by a month is kept, and its group needs no attention, even without workers", async () => {
+  await start();
+  const { stop } = await work();
+  await sendOld({ deliverAt: host.clock.wallMs() + 30 * DAY_MS });
+  await sendOld();
+  expect(await startAfterCheck()).toBe(0);
+  await stop();
+  expect(await startAfterCheck()).toBe(0);
+  expect(await status()).toEqual(held("delayed-jobs", "Healthy"));
+});
+
+test.each(["none", "gzip"] as const)(
+  "a job that is due after the default retention is rejected until a share group has subscribed (compression %s)",
+  async (compression) => {
+    await start();
+    const producer = ottla.producer({ compression });
+    const job = { value: "x".repeat(1_000), deliverAt: host.clock.wallMs() + 30 * DAY_MS };
+    await expect(run(producer.send("jobs", job))).rejects.toMatchObject({
+      error: "INVALID_TIMESTAMP",
+      message: expect.stringContaining("Start a worker first"),
+    });
+    await subscribe("earliest");
+    const large = { value: "x".repeat(300_000) };
+    const sent = await run(producer.sendAll("jobs", [job, large, large, large, large]));
+    expect(sent.map(({ offset }) => offset)).toEqual([0, 1, 2, 3, 4]);
+  },
+);
+
+test("the status tells a group whose workers are behind from one whose workers have moved to another topic", async () => {
+  await start();
+  const first = await work();
+  await sendOld({ key: "stuck" });
+  expect(await startAfterCheck()).toBe(0);
+  expect(await status()).toEqual(held("behind"));
+  await first.stop();
+  await run(ottla.admin().createTopic({ name: "others" }));
+  const second = await work(["others"]);
+  expect(await startAfterCheck()).toBe(0);
+  expect(await status()).toEqual(held("other-topics"));
+  await second.stop();
+  await run(ottla.admin().resetShareGroup("workers", [{ topic: "jobs", partition: 0, offset: -1 }]));
+  expect(await startAfterCheck()).toBe(1);
+});
