@@ -73,7 +73,9 @@ test("offsets that an earlier version committed no longer expire once the progra
   await rig.admin.commitGroupOffsets("counting", [{ ...place, offset: 1, metadata: "for seven days" }]);
   {
     await using _ = await rig.start();
-    await expect.poll(() => rig.admin.fetchGroupOffsets("counting")).toMatchObject([{ ...place, offset: 1, metadata: "" }]);
+    await expect
+      .poll(() => rig.admin.fetchGroupOffsets("counting"))
+      .toMatchObject([{ ...place, offset: 1, metadata: "streams-state=results" }]);
   }
   await rig.passDays(30);
   await rig.send();

@@ -32,3 +32,14 @@ function inheritedMembers(instance: object): PropertyDescriptor[] {
   const own = Object.entries(Object.getOwnPropertyDescriptors(prototype)).filter(([name]) => name !== "constructor");
   return [...own.map(([, member]) => member), ...inheritedMembers(prototype)];
 }
+
+/** Checks a value that was written as plain JSON, in which a Map or a Set becomes `{}`.
+ * @throws TypeError if entries are lost that way */
+export function checkNoCollection(value: unknown, topic: string): void {
+  if (typeof value !== "object" || value === null || "toJSON" in value) return;
+  // Unlike instanceof, the tag also recognizes values from the sandbox of a test runner.
+  const { [Symbol.toStringTag]: tag, size } = value as Partial<Map<unknown, unknown>>;
+  if ((tag === "Map" || tag === "Set") && size !== 0)
+    throw new TypeError(`"${topic}" gets plain JSON, in which a ${tag} loses its entries: convert it with map first, as in [...values]`);
+  for (const field of Object.values(value)) checkNoCollection(field, topic);
+}

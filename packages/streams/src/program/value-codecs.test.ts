@@ -128,3 +128,16 @@ describe("an instance of a class", () => {
     },
   );
 });
+
+test("a result with a Map or a Set fails, because its topic would get an empty object", async () => {
+  const written = async (result: unknown): Promise<unknown> => {
+    const input = stream("in", json());
+    const tested = testProgram(input.map(() => result).to("out"));
+    await tested.send(input, 1);
+    return tested.received("out")[0]?.value;
+  };
+  await expect(written(new Map([[1, "a"]]))).rejects.toThrow(/"out".*Map.*convert/);
+  await expect(written({ all: [{ ids: new Set([1]) }] })).rejects.toThrow(/"out".*Set.*convert/);
+  const converted = { ids: new Set([1]), toJSON: () => [1] };
+  expect(await written({ none: {}, converted })).toEqual({ none: {}, converted: [1] });
+});

@@ -3,6 +3,7 @@ import type { Clock } from "@ottla/host";
 import { encoded, tombstoneError, UnreadRecord } from "@ottla/client/internal";
 import { sourceKeyCodec } from "../program/key-codecs.ts";
 import { withEndlessLoopCheck } from "../program/loops.ts";
+import { checkNoCollection } from "../program/instances.ts";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { StreamRecord } from "../record.ts";
 import type { DropReason, Step, StepContext, Stores, TopicUse, StepProcessor } from "../program/step.ts";
@@ -338,6 +339,7 @@ export class Task implements Stores {
       value: value === null ? null : encoded(topic.value, value),
       timestamp,
     };
+    if (!topic.isInternal && typeof output.value === "string" && output.value.includes("{}")) checkNoCollection(value, name);
     // A spread would give each record a hidden class of its own on Node.js 20.
     if (headers.length > 0) output.headers = headers.map((header) => [header.key, header.value] as const);
     if (partition !== undefined) output.partition = partition;
