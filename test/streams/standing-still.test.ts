@@ -114,8 +114,6 @@ test("a program logs the input records that were deleted while it was stopped", 
   for (let count = 0; count < 3; count++) await rig.send();
   await rig.admin.deleteRecords([{ topic: letters.name, partition: 0, before: 3 }]);
   await using app = await rig.start();
-  expect(rig.told).toEqual([
-    expect.stringMatching(/^the records of letters-0 from offset 1 to 2 were removed before the program "counting"/),
-  ]);
+  await expect.poll(() => rig.told).toEqual([expect.stringMatching(/^offsets 1 to 2 of letters-0 were deleted before group "counting"/)]);
   await expect.poll(() => app.store(rig.counts).get("a")).toBe(2);
 });

@@ -3,7 +3,7 @@ import { FORWARDING_HEADERS, hashOf, type LocalProxies, sameSecret } from "@ottl
 import { isLoopback } from "@ottla/protocol";
 import type { ListenSettings } from "../query-address.ts";
 
-export interface Rejection {
+interface Rejection {
   readonly status: 401 | 403;
   readonly message: string;
 }

@@ -13,7 +13,7 @@ import { checkCompatibility } from "./compatibility.ts";
 import { GlobalTables } from "./global-tables.ts";
 import { prepareTopics } from "../topics/layout.ts";
 import { waitForMarkers } from "./markers.ts";
-import { warnUser, warnOfLoops, warnOfRemovedRecords, warnOfTombstones } from "./warnings.ts";
+import { warnUser, warnOfLoops, warnOfTombstones } from "./warnings.ts";
 import { type RunOptions, runOptionNames, runSettings } from "../run-options.ts";
 import { checkSameId, markProgramEnded } from "./same-id.ts";
 import { TopicCodecs } from "../program/topic-codecs.ts";
@@ -57,9 +57,8 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     // Throws if the program does not fit the state that its earlier runs have left.
     const incarnation = await checkCompatibility({ ottla, clock: host.clock, plan, layout, id, logger }, () => newProcessName(host));
     if (incarnation !== null) await state.keepOnlyFor(incarnation);
-    await warnOfRemovedRecords({ ottla, layout, logger, id }).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
     const read = new Set([...layout.externalTopicIds.keys(), ...Array.from(plan.globalTables, ({ topic }) => topic.name)]);
-    if (layout.traits.confirmsCommitBeforeMarkers) await waitForMarkers(ottla.admin(), host.clock, [...read]).catch(() => {}); // best effort, too
+    if (layout.traits.confirmsCommitBeforeMarkers) await waitForMarkers(ottla.admin(), host.clock, [...read]).catch(() => {}); // best effort: a broker that is down now may be back by the time its records are read
     // Loading a global table waits for a schema registry that is down.
     if (options.signal?.aborted === true) endWaits();
     options.signal?.addEventListener("abort", endWaits);

@@ -6,16 +6,12 @@ import { programNamesOf } from "../program/versions.ts";
 import { partitionName } from "../task/input.ts";
 import type { TopicLayout } from "../topics/layout.ts";
 import type { RunSettings } from "../run-options.ts";
-import type { ProcessParts } from "../task/process-parts.ts";
 
 /** If a step has several stores, each is named after the step, with one of these suffixes. */
 const STORE_SUFFIXES = /-(times|alarms|subscriptions|records|ends|left|right|former|values)$/;
 
 /** A restore may take this long. */
 const MIN_TOMBSTONE_RETENTION_MS = 3_600_000;
-
-/** How long a request that checks for removed records at startup waits without progress. */
-const LOOKUP_SILENCE_MS = 5_000;
 
 /**
  * Logs a warning that the user should see even without a logger of their own. The default logger shows only errors, so it gets the text as
@@ -59,31 +55,6 @@ export function warnOfSavedOffsets(partitions: readonly TopicPartition[], id: st
   const what = `the group's offsets of ${partitions.map(partitionName).join(", ")} have expired or were deleted`;
   const text = `${what}, so the program continues where it had stopped, according to "${streamTopic(id, "offsets")}". If you have reset them since then, or created the topic again, stop the program and reset them again`;
   warnUser(logger, id, {}, text);
-}
-
-export type RemovedRecordsOptions = Pick<ProcessParts, "ottla" | "layout" | "logger" | "id">;
-
-/**
- * Warns of records that were removed before the program had read them, for example by the topic's retention while the program was stopped.
- * They are missing in its results.
- */
-export async function warnOfRemovedRecords({ ottla, layout, logger, id }: RemovedRecordsOptions): Promise<void> {
-  const admin = ottla.admin();
-  const limits = { silenceMs: LOOKUP_SILENCE_MS };
-  const committedOffsets = await admin.fetchGroupOffsets(id, [], limits);
-  // Internal topics, which the program creates to repartition records, are left out.
-  const inputs = committedOffsets.filter(({ topic }) => layout.inputs.get(topic)?.isInternal === false);
-  if (inputs.length === 0) return;
-  const earliest = await admin.listOffsets(
-    inputs.map(({ topic, partition }) => ({ topic, partition, at: "earliest" })),
-    limits,
-  );
-  for (const { topic, partition, offset: to } of earliest) {
-    const from = inputs.find((each) => each.topic === topic && each.partition === partition)?.offset ?? to;
-    if (from >= to) continue;
-    const what = `the records of ${topic}-${partition} from offset ${from} to ${to - 1} were removed before the program "${id}" had read them`;
-    logger.error({ program: id, topic, partition, from, to }, `${what}; the program continues without them`);
-  }
 }
 
 /**
