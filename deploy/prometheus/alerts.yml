@@ -118,7 +118,7 @@ groups:
           or (ottla_share_group_dropped_records_total > 0 unless ottla_share_group_dropped_records_total offset 1h))
         labels: { severity: warning }
         annotations:
-          summary: "The share group {{ $labels.group }} has dropped jobs of the topic {{ $labels.topic }} at its delivery limit"
+          summary: "The share group {{ $labels.group }} has dropped jobs of the topic {{ $labels.topic }} without a dead letter"
 
       - alert: OttlaJobsWithoutWorkers
         expr: >-

@@ -12,7 +12,7 @@ const LAYERS: Readonly<Record<string, Layers>> = {
   "@ottla/client": {
     order: `same-version.ts records.ts errors.ts released-messages.ts response-error.ts kafkajs-hints.ts options.ts callback-scope.ts
       transport grpc kafka connection topic telemetry ottla-options.ts shutdown.ts client-context.ts
-      producer consumer share admin schedule record-converter.ts ottla.ts internal.ts index.ts`,
+      producer consumer admin share schedule record-converter.ts ottla.ts internal.ts index.ts`,
     exceptions: [],
   },
   "@ottla/streams": {

@@ -285,6 +285,7 @@ test("a callback that fails at its first record is reported at once, also to pro
   const client = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
   await send(["one", "two"], "k");
   const running = client.consumer({ shareGroup: "senders", topics: [emails] }).run({
+    retry: { attempts: 5 },
     deadLetterTopic: "emails-failed",
     eachRecord() {
       throw new TypeError("mailer.send is not a function");
@@ -299,19 +300,20 @@ test("a callback that fails at its first record is reported at once, also to pro
   await run(Promise.all([client.close(), running]));
 });
 
-test("a worker says how to raise the limit of its group when that cuts its attempts short", async () => {
+test("a worker gets all its attempts in a group with a lower delivery limit", async () => {
   await run(ottla.admin().alterGroupConfigs("senders", { "share.delivery.count.limit": "2" }));
   await send(["bad"]);
-  const errors: string[] = [];
-  const logger = { ...silentLogger, error: (_: object, text = "") => void errors.push(text) };
-  const client = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
-  const running = client.consumer({ shareGroup: "senders", topics: [emails] }).run({
-    retry: { attempts: 20, backoffMs: 10 },
-    eachRecord: () => Promise.reject(new Error("no such address")),
+  const attempts: number[] = [];
+  const worker = work({
+    retry: { attempts: 4, backoffMs: 10 },
+    eachRecord(_, { attempt }) {
+      attempts.push(attempt);
+      throw new Error("no such address");
+    },
   });
   await cluster.clock.advance(5_000);
-  await run(Promise.all([client.close(), running]));
-  expect(errors).toContainEqual(expect.stringContaining("ottla group config senders --set share.delivery.count.limit=25"));
+  await run(worker.close());
+  expect(attempts).toEqual([1, 2, 3, 4]);
 });
 
 test("a worker says that it waits for a topic that does not exist, and gets the records once there is one", async () => {

@@ -5,3 +5,4 @@ export { describeHold, holdNeedsAttention } from "./share-holds.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 export { OWN_TOPIC_PREFIX, ownerOfStreamTopic, type StreamState, streamStateOf, streamTopic, withStreamState } from "./stream-topics.ts";
 export { ONLY_FOR } from "./batch/only-for.ts";
+export { defaultDeadLetterTopic } from "./dead-letter-topic.ts";

@@ -1,6 +1,8 @@
 /**
  * A member of a share group whose id starts with this promises to send ShareReclaim to every new leader, which therefore waits for it. The
  * promise is part of the id because the ids are all that a newly elected controller knows of the members.
+ *
+ * Such a member also counts the attempts of its records and dead-letters them itself, so the group's delivery limit does not apply to it.
  */
 export const RECLAIMING_MEMBER_PREFIX = "ottla.";
 

@@ -386,7 +386,9 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
       },
     ],
     shareHeartbeat: [{ group: GROUP, memberId: "one", memberEpoch: 0, rack: "", topics: [name], initialConfigs: [] }],
-    shareFetch: [{ group: GROUP, memberId: "one", maxWaitMs: 0, maxRecords: 1, maxBytes: 0, partitions: [partition] }],
+    shareFetch: [
+      { group: GROUP, memberId: "one", maxWaitMs: 0, deliveryLimit: undefined, maxRecords: 1, maxBytes: 0, partitions: [partition] },
+    ],
     shareAcknowledge: [
       {
         group: GROUP,

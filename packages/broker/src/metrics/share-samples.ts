@@ -54,7 +54,7 @@ export function shareSamples(all: Iterable<SharePartition>, lost: Iterable<LostC
     {
       type: "counter",
       name: "ottla_share_group_dropped_records_total",
-      help: "Records that reached share.delivery.count.limit in a share group without a dead-letter topic",
+      help: "Records that were rejected or reached share.delivery.count.limit, and got no dead letter",
       values: lostCounts.map(({ group, topic, dropped }) => ({ labels: { group, topic }, value: dropped })),
     },
   ];

@@ -114,6 +114,7 @@ test("if the dead-letter topic is missing, dead records are dropped after half a
   expect(unfinished(rig)).toBe(1);
   await rig.host.clock.advance(20_000);
   expect(unfinished(rig)).toBe(0);
+  expect(rig.broker.samples().find(({ name }) => name === "ottla_share_group_dropped_records_total")?.values).toMatchObject([{ value: 2 }]);
 });
 
 test("setting a group's dead-letter topic requires permission to write to that topic", async () => {

@@ -74,9 +74,9 @@ export class DeadLetters {
       if (dead.length === 0) return;
       // After a successful write, the written records are finished. If writing fails for good, all of `dead` are finished, without dead
       // letters.
-      let finishedCount = dead.length;
+      let writtenCount = 0;
       try {
-        finishedCount = await this.#write(from, dead);
+        writtenCount = await this.#write(from, dead);
       } catch (error) {
         const pauseMs = RETRY_PAUSES_MS[failures++];
         const isRetriable = !(error instanceof ProtocolError) || error.retriable;
@@ -87,20 +87,20 @@ export class DeadLetters {
         this.#warn(from, dead, error);
       }
       failures = 0;
-      from.finishDead(dead.slice(0, finishedCount));
+      from.finishDead(writtenCount === 0 ? dead : dead.slice(0, writtenCount), { areDropped: writtenCount === 0 });
       onFinished();
     }
   }
 
   /** Writes as many of the records as fit into a batch.
-   * @returns how many records were written
+   * @returns how many records were written; 0 only if the group has no dead-letter topic
    * @throws ProtocolError, NetworkError */
   async #write(from: SharePartition, dead: readonly DeadRecord[]): Promise<number> {
     const { clock, config, image, records: recordReader } = this.#components;
     const settings = groupConfig(config, image.groupConfigs(from.group));
     const name = settings.errorsDeadletterqueueTopicName;
     // The group no longer has a dead-letter topic, so the records are finished without a dead letter.
-    if (name === "") return dead.length;
+    if (name === "") return 0;
     if (config.errorsDeadletterqueueAutoCreateTopicsEnable && !image.topicByName(name)) await this.#create(name);
     const topic = deadLetterTopic(config, image, name);
     const { maxMessageBytes } = effectiveSettings(config, image, topic);

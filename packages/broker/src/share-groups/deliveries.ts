@@ -1,9 +1,9 @@
-import { type pb, RECLAIMED_LOCK_ID } from "@ottla/protocol";
+import { type pb, RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "@ottla/protocol";
 import { Backlog, isBacklogRun } from "./backlog.ts";
 import { fetchLimit } from "./fetch-limit.ts";
 import { KeyOrder } from "./key-order.ts";
 import { Schedule } from "./schedule.ts";
-import { type DeadReason, decodeDeliveries, encodeDeliveries, type UnfinishedRun } from "./unfinished-run.ts";
+import { type DeadReason, decodeDeliveries, encodeDeliveries, MAX_DELIVERIES, type UnfinishedRun } from "./unfinished-run.ts";
 import { UnreportedChanges } from "./unreported-changes.ts";
 
 /** A record that a share group has read from the log and may still have to deliver, or to write to the dead-letter topic. */
@@ -61,7 +61,7 @@ export interface FoundRecord {
 export interface DeliveryLimits {
   /** Limit on the records that are locked at a time, by all members together. */
   readonly taken: number;
-  /** Limit on the delivery count of a record. */
+  /** Limit on the delivery count of a record. See {@link appliesLimitItself} for the exception. */
   readonly deliveries: number;
   /** If true, a dead record stays unfinished until it is in the dead-letter topic. If false, it is finished immediately. */
   readonly hasDeadLetterTopic: boolean;
@@ -133,7 +133,7 @@ export class Deliveries {
    * as one record.
    */
   removedCount = 0;
-  /** The records that have reached the delivery limit without a dead-letter topic; null if there are none. */
+  /** The dead records that were finished without a dead letter; null if there are none. */
   dropped: DroppedRecords | null = null;
 
   /** @param end every record before it is finished, except those that are restored */
@@ -303,7 +303,8 @@ export class Deliveries {
       if (record.member === member && record.deliveries === deliveries) return true;
       // The record's count includes only deliveries that have ended, unless the record is locked. So a claim needs a higher count.
       // Otherwise the claimed delivery is over: its lock has expired, or the member has released the record.
-      if (deliveries <= record.deliveries || deliveries > Math.max(limits.deliveries, record.deliveries + 1)) return false;
+      if (deliveries <= record.deliveries) return false;
+      if (deliveries > Math.max(appliesLimitItself(member) ? MAX_DELIVERIES : limits.deliveries, record.deliveries + 1)) return false;
       if (record.member === null ? !this.#takeTurnOfKey(record) : !mayDisplace) return false;
       // The stored end of a pause is rounded up, and clocks differ, so a record that the earlier leader has delivered may still be paused
       // or scheduled on this broker. The claim ends that wait.
@@ -390,9 +391,10 @@ export class Deliveries {
     for (const record of this.#lockedIn(first, last)) this.#finish(record);
   }
 
-  /** Marks locked records as dead, because their member has rejected them or their batch is corrupt. */
-  reject(first: number, last: number, limits: DeliveryLimits): void {
-    for (const record of this.#lockedIn(first, last)) this.#giveUp(record, limits, "rejected");
+  /** Marks locked records as dead, because their member has rejected them or their batch is corrupt.
+   * @param isDeadLettered true if the member has written them to a dead-letter topic of its own */
+  reject(first: number, last: number, limits: DeliveryLimits, isDeadLettered = false): void {
+    for (const record of this.#lockedIn(first, last)) this.#giveUp(record, limits, "rejected", isDeadLettered);
   }
 
   /** Up to `max` dead records that have yet to be written to the dead-letter topic, in ascending order of offsets. */
@@ -410,10 +412,12 @@ export class Deliveries {
   }
 
   /** Finishes dead records. Call this once they are in the dead-letter topic, or cannot be written there. */
-  finishDead(offsets: Iterable<number>): void {
+  finishDead(offsets: Iterable<number>, { areDropped = false } = {}): void {
     for (const offset of offsets) {
       const record = this.#unfinished.get(offset);
-      if (record && this.#dead.has(record)) this.#finish(record);
+      if (!record || !this.#dead.has(record)) continue;
+      if (areDropped) this.#countDropped(record);
+      this.#finish(record);
     }
   }
 
@@ -583,10 +587,14 @@ export class Deliveries {
     else if (record.key === null || this.#order.add(record.key, record)) this.#available.add(record);
   }
 
-  #giveUp(record: Unfinished, { hasDeadLetterTopic }: DeliveryLimits, reason: NonNullable<DeadReason>): void {
+  #countDropped({ offset }: Unfinished): void {
+    (this.dropped ??= { firstOffset: offset, count: 0 }).count++;
+  }
+
+  #giveUp(record: Unfinished, { hasDeadLetterTopic }: DeliveryLimits, reason: NonNullable<DeadReason>, isDeadLettered = false): void {
     this.givenUpCount++;
     if (!hasDeadLetterTopic) {
-      if (reason !== "rejected") (this.dropped ??= { firstOffset: record.offset, count: 0 }).count++;
+      if (!isDeadLettered) this.#countDropped(record);
       return this.#finish(record);
     }
     this.#locked.delete(record);
@@ -596,9 +604,10 @@ export class Deliveries {
   }
 
   #releaseRecord(record: Unfinished, limits: DeliveryLimits, pause: Pause | null): void {
+    const isDead = record.deliveries >= limits.deliveries && !appliesLimitItself(record.member);
     this.#locked.delete(record);
     record.member = null;
-    if (record.deliveries >= limits.deliveries) return this.#giveUp(record, limits, "failed too often");
+    if (isDead) return this.#giveUp(record, limits, "failed too often");
     this.#unreported.add(record.offset);
     if (pause === null) return void this.#available.add(record);
     const { from, pauseMs } = pause;
@@ -624,4 +633,12 @@ export class Deliveries {
     this.#unreported.add(record.offset);
     if (record.key !== null) this.#finished.unreported.push(record);
   }
+}
+
+/**
+ * Whether the member is a worker of `@ottla/client`, which dead-letters a record after its own number of attempts. The broker must not give
+ * up such a member's record, because the group's limit may be lower than that number, and the record would get no dead letter.
+ */
+function appliesLimitItself(member: string | null): boolean {
+  return member !== null && member.startsWith(RECLAIMING_MEMBER_PREFIX);
 }

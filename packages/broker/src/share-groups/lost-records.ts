@@ -12,12 +12,12 @@ export interface LostCounts {
   readonly topic: string;
   /** Records that retention or an administrator deleted before the group had finished them. */
   removed: number;
-  /** Records that reached the delivery limit while the group had no dead-letter topic. */
+  /** Records that were rejected or reached the delivery limit, and got no dead letter. */
   dropped: number;
 }
 
 /**
- * Counts and logs the records of this broker's partitions that a share group will never process, although no worker has rejected them. The
+ * Counts and logs the records of this broker's partitions that a share group will never process, and that no dead-letter topic has. The
  * counts outlast the share partitions, which are evicted when their group has no members: the very case in which most records are lost.
  */
 export class LostRecords {
@@ -72,7 +72,7 @@ export class LostRecords {
     this.#warnings.warn(
       keyOf(share),
       { group, topic, partition, offset, count },
-      `Share group "${group}" has dropped the record at offset ${offset} of partition ${partition} of topic "${topic}"${others}: no worker finished it in ${deliveryLimit} deliveries (share.delivery.count.limit). To keep such records, set errors.deadletterqueue.topic.name for the group`,
+      `Share group "${group}" has dropped the record at offset ${offset} of partition ${partition} of topic "${topic}"${others} without a dead letter: it was rejected, or no consumer finished it in ${deliveryLimit} deliveries (share.delivery.count.limit). To keep such records, remove deadLetterTopic: false from workers of @ottla/client, and set errors.deadletterqueue.topic.name for a group of other share consumers`,
     );
   }
 

@@ -14,7 +14,15 @@ test(
     const client = rig.client();
     const partitions = [{ topicId: uuidToBytes(topicId), partition: 0 }];
     const take = async (group: string): Promise<unknown> => {
-      const { answer } = await client.call("shareFetch", { group, memberId: "one", maxWaitMs: 0, maxRecords: 1, maxBytes: 0, partitions });
+      const { answer } = await client.call("shareFetch", {
+        group,
+        memberId: "one",
+        maxWaitMs: 0,
+        deliveryLimit: undefined,
+        maxRecords: 1,
+        maxBytes: 0,
+        partitions,
+      });
       return answer.case === "shareFetch" ? answer.value.partitions[0]?.taken : answer;
     };
     const sizes = (): number[] => Array.from(broker.inspect().shareGroups.all(), ({ size }) => size);
@@ -39,7 +47,15 @@ test("records that reach the delivery limit without a dead-letter topic are all 
   const partitions = [{ topicId: uuidToBytes(topicId), partition: 0 }];
   // The worker never acknowledges a record, so each of its locks expires.
   for (let fetches = 0; fetches < 6; fetches++) {
-    await worker.call("shareFetch", { group: "workers", memberId: "one", maxWaitMs: 0, maxRecords: 1, maxBytes: 0, partitions });
+    await worker.call("shareFetch", {
+      group: "workers",
+      memberId: "one",
+      maxWaitMs: 0,
+      deliveryLimit: undefined,
+      maxRecords: 1,
+      maxBytes: 0,
+      partitions,
+    });
     await host.clock.advance(3_000);
   }
   const metric = broker.samples().find(({ name }) => name === "ottla_share_group_dropped_records_total");

@@ -246,7 +246,9 @@ export class ShareGroups {
       opened.close(idleOrNotLeader());
       throw error;
     }
-    this.#open.get(key)?.close(idleOrNotLeader());
+    const replaced = this.#open.get(key);
+    replaced?.close(idleOrNotLeader());
+    if (replaced) this.lostRecords.collect(replaced);
     this.#open.set(key, opened);
     this.#recount();
     this.lostRecords.watch(opened);

@@ -40,6 +40,8 @@ export interface FetchRoom {
   readonly maxSentBytes: number;
   /** How many records the fetch has acquired from other partitions. */
   readonly fetchedBefore: number;
+  /** The member's own delivery limit, if it has one. The fetch shrinks as a record approaches it. */
+  readonly deliveryLimit?: number | undefined;
 }
 
 /** The numbers by which the controllers recognize a write that is late or comes from a previous leader. */
@@ -358,12 +360,12 @@ export class SharePartition implements WaitingFetch {
 
   async #acquireAvailable(
     member: string,
-    { maxRecords, maxBytes, maxSentBytes, fetchedBefore }: FetchRoom,
+    { maxRecords, maxBytes, maxSentBytes, fetchedBefore, deliveryLimit = this.deliveryLimit }: FetchRoom,
     isAbandoned: () => boolean,
   ): Promise<TakenRecords | null> {
     if (this.#handover !== null) this.#deliveries.setAsideBelow(this.#handover.endOffset);
     const lockEndMs = this.#lockEndMs();
-    const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits(), fetchedBefore);
+    const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits(deliveryLimit), fetchedBefore);
     if (taken.length === 0) return null;
     const lock = { lockId: this.#deliveries.lastLockId };
     // The number of acquired records that go into the response. The `finally` block releases the others without counting their delivery.
@@ -390,7 +392,7 @@ export class SharePartition implements WaitingFetch {
       if (given.length === 0) return null;
       const runs = runsOfTaken(given);
       this.observer?.onAcquired(member, runs, lockEndMs);
-      const endsFetch = runs.some(({ deliveries }) => isSuspect(deliveries, this.deliveryLimit));
+      const endsFetch = runs.some(({ deliveries }) => isSuspect(deliveries, deliveryLimit));
       return { records: Buffer.concat(batches, bytes), expandedBytes, taken: runs, count: given.length, lockId: lock.lockId, endsFetch };
     } finally {
       for (const { offset } of held(taken.slice(kept))) this.#deliveries.releaseUntouched(offset, offset);
@@ -416,7 +418,7 @@ export class SharePartition implements WaitingFetch {
     return count;
   }
 
-  /** The records that have reached the delivery limit without a dead-letter topic since the last call; null if there are none. */
+  /** The dead records that were finished without a dead letter since the last call; null if there are none. */
   takeDropped(): DroppedRecords | null {
     const { dropped } = this.#deliveries;
     this.#deliveries.dropped = null;
@@ -518,9 +520,9 @@ export class SharePartition implements WaitingFetch {
     const now = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     // For a release, `pauseMs` delays the next delivery.
     // `untouched` says that the member has not begun to process the released records, so the delivery does not count.
-    for (const { firstOffset: first, lastOffset: last, kind, pauseMs, untouched } of outcomes) {
+    for (const { firstOffset: first, lastOffset: last, kind, pauseMs, untouched, deadLettered } of outcomes) {
       if (kind === pb.ShareOutcome_Kind.ACCEPT) this.#deliveries.finish(first, last);
-      else if (kind === pb.ShareOutcome_Kind.REJECT) this.#deliveries.reject(first, last, limits);
+      else if (kind === pb.ShareOutcome_Kind.REJECT) this.#deliveries.reject(first, last, limits, deadLettered);
       else if (kind === pb.ShareOutcome_Kind.RENEW) this.#deliveries.renew(first, last, this.#lockEndMs());
       else this.#deliveries.release(first, last, limits, pauseMs > 0 ? { from: now, pauseMs } : null, untouched);
     }
@@ -582,8 +584,11 @@ export class SharePartition implements WaitingFetch {
   }
 
   /** Finishes dead records. Call this once they are in the dead-letter topic, or cannot be written there. */
-  finishDead(dead: readonly DeadRecord[]): void {
-    this.#deliveries.finishDead(dead.map(({ offset }) => offset));
+  finishDead(dead: readonly DeadRecord[], outcome: { readonly areDropped: boolean }): void {
+    this.#deliveries.finishDead(
+      dead.map(({ offset }) => offset),
+      outcome,
+    );
     this.wakeNext();
   }
 
@@ -660,8 +665,8 @@ export class SharePartition implements WaitingFetch {
     return this.#cachedSettings.values;
   }
 
-  #limits(): DeliveryLimits {
-    const { sharePartitionMaxRecordLocks: taken, shareDeliveryCountLimit: deliveries, errorsDeadletterqueueTopicName } = this.#settings;
+  #limits(deliveries = this.deliveryLimit): DeliveryLimits {
+    const { sharePartitionMaxRecordLocks: taken, errorsDeadletterqueueTopicName } = this.#settings;
     return { taken, deliveries, hasDeadLetterTopic: errorsDeadletterqueueTopicName !== "" };
   }
 

@@ -20,12 +20,15 @@ const FAILED_TOO_OFTEN = 1_000_000;
 /** Added instead of `FAILED_TOO_OFTEN` if a member has rejected the record, or its batch is corrupt. */
 const REJECTED = 2_000_000;
 
+/** The highest delivery count that can be stored. */
+export const MAX_DELIVERIES = FAILED_TOO_OFTEN - 1;
+
 /** Why a record waits to be written to the dead-letter topic; null while members may still acquire it. */
 export type DeadReason = "failed too often" | "rejected" | null;
 
 /** Packs a record's delivery count and the reason why it is dead, if it is, into the one number that the controllers store. */
 export function encodeDeliveries(deliveries: number, reason: DeadReason): number {
-  return deliveries + (reason === null ? 0 : reason === "rejected" ? REJECTED : FAILED_TOO_OFTEN);
+  return Math.min(deliveries, MAX_DELIVERIES) + (reason === null ? 0 : reason === "rejected" ? REJECTED : FAILED_TOO_OFTEN);
 }
 
 export function decodeDeliveries(encoded: number): { readonly deliveries: number; readonly reason: DeadReason } {

@@ -154,7 +154,14 @@ test("when unreadable records block a group from later records, its description 
   assert(share !== undefined);
   expect(share.activity.blockedReason).toBeFalsy();
   // A worker releases records that it cannot read with a pause, and without counting the delivery.
-  const release = { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: 60_000, untouched: true, deliveries: undefined, lockId: undefined };
+  const release = {
+    kind: pb.ShareOutcome_Kind.RELEASE,
+    pauseMs: 60_000,
+    untouched: true,
+    deliveries: undefined,
+    lockId: undefined,
+    deadLettered: undefined,
+  };
   for (;;) {
     const acquired = await rig.host.clock.run(
       share.acquire("two", { maxRecords: 2000, maxBytes: 1e9, maxSentBytes: 1e9, fetchedBefore: 0 }, () => false),

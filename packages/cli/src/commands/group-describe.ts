@@ -1,5 +1,5 @@
 import type { GroupDescription, GroupMember, PartitionLag, ShareProgress, TopicPartition } from "@ottla/client";
-import { escapeControlCharacters } from "@ottla/protocol";
+import { defaultDeadLetterTopic, escapeControlCharacters, ottlaCommand } from "@ottla/protocol";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { withoutUnknownGroups } from "../groups/listed-groups.ts";
@@ -44,10 +44,13 @@ export function describeCommand(context: CommandContext): Command {
           described.filter(({ type }) => (type === "share") === isShareGroup).map(({ group }) => group);
         const lags = await admin.groupLag(namesOf(false), { signal: context.signal });
         const progressOfShareGroups = hasProgress ? await admin.shareProgress(namesOf(true), { signal: context.signal }) : null;
+        const topics = new Set(namesOf(true).length === 0 ? [] : await admin.listTopics({ signal: context.signal }));
         const rows = described.map((group) => ({
           ...group,
           partitions: lags.filter((lag) => lag.group === group.group),
           ...(group.type === "share" && { progress: progressOfShareGroups?.filter((one) => one.group === group.group) ?? null }),
+          ...(group.type === "share" &&
+            topics.has(defaultDeadLetterTopic(group.group)) && { deadLetterTopic: defaultDeadLetterTopic(group.group) }),
         }));
         if (cluster.json)
           return showJson(
@@ -57,7 +60,7 @@ export function describeCommand(context: CommandContext): Command {
         if (rows.length === 0) context.terminal.error("There are no groups\n");
         for (const [at, group] of rows.entries())
           await context.terminal.write(
-            `${at === 0 ? "" : "\n"}${group.progress !== undefined ? describeShareGroup(group, group.progress) : describe(group)}`,
+            `${at === 0 ? "" : "\n"}${group.progress !== undefined ? describeShareGroup(group, group.progress) + deadLetterNote(group.deadLetterTopic) : describe(group)}`,
           );
       });
     });
@@ -136,6 +139,12 @@ function describeShareGroup({ group, state, members }: GroupDescription, progres
   ]);
   const blocked = progress.map(({ blockedReason }) => (blockedReason ? `Blocked: ${escapeControlCharacters(blockedReason)}\n` : ""));
   return `${escapeControlCharacters(group)}  ${facts.join(", ")}\n${rows.length === 0 ? "It has not begun yet\n" : table(columns, rows)}${blocked.join("")}`;
+}
+
+function deadLetterNote(topic: string | undefined): string {
+  return topic === undefined
+    ? ""
+    : `Dead jobs are kept in topic ${topic}; to run them again: ${ottlaCommand("topic send-back", [topic])}\n`;
 }
 
 export function membersCommand(context: CommandContext): Command {

@@ -21,6 +21,7 @@ export interface FetchingOptions {
   readonly cluster: Cluster;
   readonly settings: ShareSettings;
   readonly memberId: string;
+  readonly deliveryLimit: number;
   /** Sends acknowledgements (the outcomes of processing records) to the brokers, and tells them when this member leaves. */
   readonly acknowledger: Acknowledger;
   /** The brokers that may hold record locks for this member. The fetcher adds each one that it fetches from. */
@@ -156,6 +157,7 @@ export class ShareFetcher {
       maxRecords: Math.max(1, freeCapacity()),
       maxBytes: window.limitBytes,
       partitions: requested,
+      deliveryLimit: this.#options.deliveryLimit,
     };
     this.#options.nodes.add(node);
     const epoch = onFetch();

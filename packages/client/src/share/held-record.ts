@@ -36,7 +36,7 @@ export class HeldRecord implements Startable {
   readonly record: RawRecord;
   /** The delivery count, including this delivery. */
   readonly attempt: number;
-  /** Whether the delivery count has reached the group's limit. */
+  /** Whether the delivery count has reached this worker's limit, or the group's limit if an older broker has delivered the record. */
   readonly isLast: boolean;
   /** When it was received, on the monotonic clock. */
   readonly sinceMs: number;

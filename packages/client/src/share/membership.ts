@@ -3,7 +3,7 @@ import { type pb, ProtocolError, RECLAIMING_MEMBER_PREFIX, uuidFromBytes, uuidTo
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { GroupError } from "../errors.ts";
 import { needsExtensionsError } from "../transport/unsupported.ts";
-import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
+import type { ShareSettings, ShareRunSettings } from "./options.ts";
 
 /** The member epochs with which a heartbeat joins and leaves the group (KIP-932). */
 const JOIN_EPOCH = 0;
@@ -23,7 +23,7 @@ export class Membership {
   readonly #initialConfigs: pb.ConfigEntry[];
   #epoch = JOIN_EPOCH;
 
-  constructor(cluster: Cluster, settings: ShareSettings, { keepsOrder, retry }: ShareRunSettings) {
+  constructor(cluster: Cluster, settings: ShareSettings, { keepsOrder, deliveryLimit }: ShareRunSettings) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.id = RECLAIMING_MEMBER_PREFIX + uuidToText(uuidFromBytes(cluster.host.random.uuid()));
@@ -31,8 +31,8 @@ export class Membership {
       { name: "share.auto.offset.reset", value: settings.offsetReset },
       { name: "share.isolation.level", value: "read_committed" },
       { name: "share.order", value: keepsOrder ? "key" : "none" },
-      // The extra deliveries are for consumers that crash while they hold a record.
-      { name: "share.delivery.count.limit", value: String(retry.attempts + EXTRA_DELIVERIES_FOR_CRASHES) },
+      // This limit applies to Kafka's share consumers in the group, which share the delivery counts with this worker.
+      { name: "share.delivery.count.limit", value: String(deliveryLimit) },
     ];
   }
 

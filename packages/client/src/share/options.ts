@@ -1,3 +1,4 @@
+import { defaultDeadLetterTopic } from "@ottla/protocol";
 import type { OnDecodeError, RetryOptions } from "../consumer/api.ts";
 import { onDecodeErrorSetting } from "../consumer/bad-records.ts";
 import { type RetrySettings, retrySettings, timeoutSetting } from "../consumer/run/retry.ts";
@@ -8,7 +9,9 @@ import { checkedName, topicName, type Topic } from "../topic/topic.ts";
 import { type RateLimit, rateLimitSetting } from "./rate-limit.ts";
 
 /** The extra deliveries that a record gets on top of `retry.attempts`, for workers that crash while they hold its lock. */
-export const EXTRA_DELIVERIES_FOR_CRASHES = 5;
+const EXTRA_DELIVERIES_FOR_CRASHES = 5;
+/** With the default backoff, these attempts span 14 minutes, which outlasts an ordinary outage of a service that the jobs call. */
+const DEFAULT_ATTEMPTS = 20;
 
 /** The options of a consumer in a share group (KIP-932). */
 export interface ShareConsumerOptions<T extends string | Topic<unknown, unknown> = string> {
@@ -53,7 +56,7 @@ export interface ShareRunOptions<R> {
    * sets. A later member that asks for `key` is refused if the group does not have it.
    */
   readonly order?: "key";
-  /** How often a record is tried, and the backoff between its attempts. 5 attempts by default. */
+  /** How often a record is tried, and the backoff between its attempts. 20 attempts by default, which span 14 minutes. */
   readonly retry?: RetryOptions;
   /**
    * The time limit for one call of `eachRecord`; none by default. After it, the callback's signal aborts and the attempt fails with a
@@ -62,10 +65,10 @@ export interface ShareRunOptions<R> {
   readonly timeoutMs?: number;
   /**
    * The topic for records that failed `retry.attempts` times, or that their codec cannot decode. They get the headers `dead-letter.topic`,
-   * `.partition`, `.offset`, `.timestamp`, `.group`, `.attempts` and `.error`. Without such a topic they are discarded, which is logged as
-   * an error.
+   * `.partition`, `.offset`, `.timestamp`, `.group`, `.attempts` and `.error`. By default it is `ottla-dead-letters-GROUP`. A missing topic is
+   * created so that its records do not expire. With `false` such records are dropped, which is logged as an error.
    */
-  readonly deadLetterTopic?: string;
+  readonly deadLetterTopic?: string | false;
   readonly signal?: AbortSignal;
 }
 
@@ -88,7 +91,10 @@ export interface ShareRunSettings {
   readonly rateLimit: RateLimit | null;
   readonly keepsOrder: boolean;
   readonly retry: RetrySettings;
+  /** The delivery at which a record counts as failed, even if all its attempts ended in crashes. */
+  readonly deliveryLimit: number;
   readonly timeoutMs: number | null;
+  /** null if dead jobs are dropped. */
   readonly deadLetterTopic: string | null;
 }
 
@@ -127,7 +133,7 @@ export function shareSettings(options: ShareConsumerOptions<string | Topic<unkno
 }
 
 /** @throws OptionError */
-export function shareRunSettings<R>(options: ShareRunOptions<R>): ShareRunSettings {
+export function shareRunSettings<R>(options: ShareRunOptions<R>, group: string): ShareRunSettings {
   rejectUnknownOptions("run", options, [
     "eachRecord",
     "concurrency",
@@ -138,17 +144,24 @@ export function shareRunSettings<R>(options: ShareRunOptions<R>): ShareRunSettin
     "deadLetterTopic",
     "signal",
   ]);
-  const { eachRecord, deadLetterTopic } = options;
+  const { eachRecord, deadLetterTopic = defaultDeadLetterTopic(group) } = options;
   if (typeof eachRecord !== "function")
     throw new OptionError("eachRecord", "Cannot run without a function: pass eachRecord, which is called for each record");
+  if (typeof deadLetterTopic !== "string" && deadLetterTopic !== false)
+    throw new OptionError(
+      "deadLetterTopic",
+      `Cannot use deadLetterTopic: ${describeValue(deadLetterTopic)}: it must be a topic name, or false to drop the jobs that fail for good`,
+    );
+  const retry = retrySettings(options.retry, DEFAULT_ATTEMPTS);
   return {
     // The cast is safe: the topics' codecs have decoded the record, and `R` is derived from their types.
     callback: (record, delivery) => eachRecord(record as R & ReceivedRecord, delivery),
     concurrency: wholeNumberOption("concurrency", options.concurrency, 1, { min: 1, max: 2_000 }),
     rateLimit: rateLimitSetting(options.rateLimit),
     keepsOrder: enumOption<"key" | "none">("order", options.order, "none", ["key"]) === "key",
-    retry: retrySettings(options.retry, 5),
+    retry,
+    deliveryLimit: retry.attempts + EXTRA_DELIVERIES_FOR_CRASHES,
     timeoutMs: timeoutSetting(options.timeoutMs),
-    deadLetterTopic: deadLetterTopic === undefined ? null : checkedName(deadLetterTopic),
+    deadLetterTopic: deadLetterTopic === false ? null : checkedName(deadLetterTopic),
   };
 }

@@ -15,7 +15,8 @@ const ACK_BYTES = 128;
  * An acknowledgement: accept, release, reject or renew. A release delays the redelivery by `pauseMs`; with `untouched`, the delivery is not
  * counted.
  */
-export type Outcome = Pick<pb.ShareOutcome, "kind"> & Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched" | "deliveries" | "lockId">>;
+export type Outcome = Pick<pb.ShareOutcome, "kind"> &
+  Partial<Pick<pb.ShareOutcome, "pauseMs" | "untouched" | "deliveries" | "lockId" | "deadLettered">>;
 
 /** A record, with the broker that keeps its lock. */
 type AckTarget = Pick<HeldRecordId, "at" | "offset" | "node">;
@@ -195,7 +196,7 @@ function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcom
   for (const { held, outcome } of ascending) {
     const { topicId, partition } = held.at;
     const { offset } = held;
-    const { kind, pauseMs = 0, untouched = false, deliveries, lockId } = outcome;
+    const { kind, pauseMs = 0, untouched = false, deliveries, lockId, deadLettered } = outcome;
     let ofPartition = partitions.get(partitionKey(held.at));
     if (!ofPartition) {
       ofPartition = { topicId: uuidToBytes(topicId), partition, outcomes: [] };
@@ -207,9 +208,10 @@ function groupByPartition(batch: readonly PendingAck[]): pb.SharePartitionOutcom
       last.pauseMs === pauseMs &&
       last.untouched === untouched &&
       last.deliveries === deliveries &&
-      last.lockId === lockId;
+      last.lockId === lockId &&
+      last.deadLettered === deadLettered;
     if (last && hasSameOutcome && last.lastOffset + 1 === offset) last.lastOffset = offset;
-    else ofPartition.outcomes.push({ firstOffset: offset, lastOffset: offset, kind, pauseMs, untouched, deliveries, lockId });
+    else ofPartition.outcomes.push({ firstOffset: offset, lastOffset: offset, kind, pauseMs, untouched, deliveries, lockId, deadLettered });
   }
   return [...partitions.values()];
 }

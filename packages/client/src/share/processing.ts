@@ -1,20 +1,22 @@
 import { isThenable, messageOf, onAbort } from "@ottla/runtime";
-import { ottlaCommand, pb, type ProtocolError } from "@ottla/protocol";
+import { pb, type ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import { BadRecords } from "../consumer/bad-records.ts";
 import { codecFailedError, decodeRecord, stepsBeforeDecoding } from "../consumer/decode.ts";
 import type { RawRecord } from "../consumer/partition.ts";
-import { DeadLetterWriter } from "../consumer/run/dead-letters.ts";
 import { backoffAfter, FAILED_WHILE_STALLED, isCausedByClose, withTimeout } from "../consumer/run/retry.ts";
 import { ConsumeError, isUnrecoverable, RecordDecodeError } from "../errors.ts";
 import type { CodecStep } from "../topic/topic-codec.ts";
+import { JobDeadLetters } from "./dead-letters.ts";
 import type { HeldRecord } from "./held-record.ts";
 import type { LockRenewer } from "./locks.ts";
-import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
+import type { ShareSettings, ShareRunSettings } from "./options.ts";
+import type { Outcome } from "./outcomes.ts";
 
 const { ACCEPT, REJECT, RELEASE } = pb.ShareOutcome_Kind;
+const ACCEPTED: Outcome = { kind: ACCEPT };
 /** The backoff for a record that could not be written to the dead-letter topic. */
 const DEAD_LETTER_RETRY_MS = 60_000;
 
@@ -48,8 +50,9 @@ export class RecordProcessor {
   readonly #onFatalError: (error: unknown) => void;
   readonly #locks: LockRenewer;
   readonly #onDone: (record: RawRecord) => void;
-  readonly #deadLetters: DeadLetterWriter | null;
-  readonly #badRecords: BadRecords | null;
+  readonly #deadLetters: JobDeadLetters | null;
+  /** Carries out the option `onDecodeError`; null without it. */
+  readonly #badRecords: JobDeadLetters | BadRecords | null;
   /** Finished records whose acknowledgement failed, so that they may be redelivered. Collected for one log line. */
   readonly #failedAcks: HeldRecord[] = [];
   /** Whether any record has been processed yet, successfully or not. */
@@ -66,13 +69,14 @@ export class RecordProcessor {
     this.#locks = locks;
     this.#onDone = onDone;
     this.#deadLetters =
-      runSettings.deadLetterTopic === null ? null : new DeadLetterWriter(client, runSettings.deadLetterTopic, subscription.group);
+      runSettings.deadLetterTopic === null ? null : new JobDeadLetters(client, runSettings.deadLetterTopic, subscription.group);
     const { onDecodeError, group } = subscription;
-    this.#badRecords = onDecodeError === null ? null : new BadRecords(client, onDecodeError, group);
+    if (typeof onDecodeError === "string") this.#badRecords = new BadRecords(client, onDecodeError, group);
+    else this.#badRecords = onDecodeError && new JobDeadLetters(client, onDecodeError.deadLetterTopic, group);
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.#deadLetters?.close(), this.#badRecords?.closeProducer()]);
+    await Promise.all([this.#deadLetters?.close(), this.#badRecords instanceof JobDeadLetters && this.#badRecords.close()]);
   }
 
   /**
@@ -96,8 +100,8 @@ export class RecordProcessor {
     const { mark } = stalledSends;
     let isDecoded = false;
     try {
-      // Fail a suspected poison pill on its last delivery without running the callback. If the callback crashed this worker too, the broker
-      // would discard the record without a dead letter.
+      // Fail a suspected poison pill on its last delivery without running the callback. If the callback crashed this worker too, the record
+      // would never get its dead letter.
       if (this.mayBePoisonPill(held) && held.isLast)
         throw new Error(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
       const decoded = decodeRecord({ codecs, boundCodecs }, record);
@@ -105,7 +109,7 @@ export class RecordProcessor {
       const { telemetry } = this.#client;
       if (telemetry === null) await this.#call(decoded, held);
       else await telemetry.process(record, { group: this.#subscription.group, attempt, isJob: true }, () => this.#call(decoded, held));
-      this.#finish(held, ACCEPT);
+      this.#finish(held, ACCEPTED);
     } catch (error) {
       if (!isDecoded) await this.#handleUndecoded(held, error);
       else if (!isUnrecoverable(error) && stalledSends.anySince(mark)) await this.#releaseAfterStall(held, error);
@@ -123,12 +127,12 @@ export class RecordProcessor {
   async #handleUndecoded(held: HeldRecord, error: unknown): Promise<void> {
     if (error instanceof ConsumeError) return this.#stopAt(held, error);
     if (!(error instanceof RecordDecodeError) || this.#badRecords === null) return await this.#handleFailure(held, error);
+    if (this.#badRecords instanceof JobDeadLetters) return await this.#deadLetter(this.#badRecords, held, error, 0);
     try {
       await this.#badRecords.handle(held.record, error);
-      this.#finish(held, REJECT);
+      this.#finish(held, { kind: REJECT });
     } catch (failure) {
-      if (failure === error) this.#stopAt(held, error);
-      else this.#retryDeadLetter(held, failure);
+      this.#stopAt(held, failure);
     }
   }
 
@@ -174,9 +178,9 @@ export class RecordProcessor {
   }
 
   /** Acknowledges the record without waiting for the broker: the next record may begin meanwhile. */
-  #finish(held: HeldRecord, kind: typeof ACCEPT | typeof REJECT): void {
+  #finish(held: HeldRecord, outcome: Outcome): void {
     this.#hasProcessedAny = true;
-    void this.#locks.acknowledge(held, { kind }).then((error) => {
+    void this.#locks.acknowledge(held, outcome).then((error) => {
       if (error === null) return this.#onDone(held.record);
       this.#failedAcks.push(held);
       if (this.#failedAcks.length === 1) this.#cluster.host.clock.soon(() => this.#logFailedAcks(error));
@@ -217,7 +221,7 @@ export class RecordProcessor {
         `the first record of this worker, of ${topic}-${partition} at offset ${offset}, failed: ${messageOf(error)}. Later failures are logged as warnings; give the client a logger to see them`,
       );
     }
-    // Retry if both `attempts` and the group's delivery limit allow it. A decode error is not retried, because it would happen each time.
+    // Retry if both `attempts` and the delivery limit allow it. A decode error is not retried, because it would happen each time.
     const wantsRetry = attempt < attempts && !isRejected && !(error instanceof RecordDecodeError);
     if (wantsRetry && !held.isLast) {
       const pauseMs = backoffAfter(retry, attempt, error, logger);
@@ -228,35 +232,26 @@ export class RecordProcessor {
       void this.#locks.acknowledge(held, { kind: RELEASE, pauseMs });
       return;
     }
-    if (wantsRetry) {
-      const { group } = this.#subscription;
-      const fix = ottlaCommand("group config", [group], ["--set", `share.delivery.count.limit=${attempts + EXTRA_DELIVERIES_FOR_CRASHES}`]);
-      logger.error(
-        { topic, partition, offset },
-        `retry.attempts is ${attempts}, but share group "${group}" delivers a record at most ${attempt} times; to raise the limit, run ${fix}`,
-      );
-    }
     if (this.#deadLetters === null) {
       logger.error(
         { topic, partition, offset, error: messageOf(error) },
-        `the record of ${topic}-${partition} at offset ${offset} is discarded after ${attempt} attempts: ${messageOf(error)}. Set the option deadLetterTopic to keep such records`,
+        `the record of ${topic}-${partition} at offset ${offset} is dropped after ${attempt} attempts, because deadLetterTopic is false: ${messageOf(error)}`,
       );
       void this.#locks.acknowledge(held, { kind: REJECT });
       return;
     }
-    try {
-      await this.#deadLetters.add(record, error, attempt);
-      this.#finish(held, REJECT);
-    } catch (failure) {
-      this.#retryDeadLetter(held, failure);
-    }
+    await this.#deadLetter(this.#deadLetters, held, error, attempt);
   }
 
-  #retryDeadLetter(held: HeldRecord, failure: unknown): void {
-    const { topic, partition, offset } = held.record;
-    this.#cluster.logger.error({ topic, partition, offset, error: messageOf(failure) }, messageOf(failure));
-    // The record is redelivered later. `untouched` keeps this delivery from counting, so the broker does not discard the record without a
-    // dead letter.
-    void this.#locks.acknowledge(held, { kind: RELEASE, untouched: true, pauseMs: DEAD_LETTER_RETRY_MS });
+  async #deadLetter(deadLetters: JobDeadLetters, held: HeldRecord, error: unknown, attempts: number): Promise<void> {
+    try {
+      await deadLetters.add(held.record, error, attempts);
+      this.#finish(held, { kind: REJECT, deadLettered: true });
+    } catch (failure) {
+      const { topic, partition, offset } = held.record;
+      this.#cluster.logger.error({ topic, partition, offset, error: messageOf(failure) }, messageOf(failure));
+      // The record is redelivered later. `untouched` keeps this delivery from counting, so the record is not mistaken for a poison pill.
+      void this.#locks.acknowledge(held, { kind: RELEASE, untouched: true, pauseMs: DEAD_LETTER_RETRY_MS });
+    }
   }
 }

@@ -18,7 +18,7 @@ interface ReadContext {
 }
 
 /** Decodes the records that this share consumer has acquired from a broker. Records that cannot be read are released to other members.
- * @param deliveryLimit the highest delivery count that the group allows */
+ * @param deliveryLimit the highest delivery count that a record may reach */
 export async function decodeAcquiredRecords(
   { cluster, settings, acknowledger }: ReadContext,
   { at, node }: Pick<HeldRecordId, "at" | "node">,
@@ -45,10 +45,16 @@ export async function decodeAcquiredRecords(
     // Records that this consumer lacks the codec or the memory for may be valid. Their delivery is not counted, so that the group never
     // gives them up.
     const untouched = error instanceof ProtocolError && !provesCorruption(error);
-    for (const offset of attempts.keys()) {
+    for (const [offset, attempt] of attempts) {
       if (offset < firstOffset || offset > lastOffset) continue;
       attempts.delete(offset);
-      void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.RELEASE, pauseMs: UNREADABLE_PAUSE_MS, untouched, lockId });
+      // A corrupt record has no content that a dead letter could keep.
+      const { REJECT, RELEASE } = pb.ShareOutcome_Kind;
+      const isDead = !untouched && attempt >= deliveryLimit;
+      void acknowledger.acknowledge(
+        idOf(offset),
+        isDead ? { kind: REJECT } : { kind: RELEASE, pauseMs: UNREADABLE_PAUSE_MS, untouched, lockId },
+      );
     }
   };
   let start = 0;

@@ -52,7 +52,7 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
    *   RecordDecodeError with `onDecodeError: "stop"`
    */
   run(options: ShareRunOptions<R>): Promise<void> {
-    const settings = shareRunSettings(options);
+    const settings = shareRunSettings(options, this.#settings.group);
     const { deadLetterTopic } = settings;
     if (deadLetterTopic !== null && this.#settings.names.includes(deadLetterTopic))
       throw new OptionError(

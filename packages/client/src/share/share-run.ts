@@ -102,6 +102,7 @@ export class ShareRun {
       cluster,
       settings: subscription,
       memberId: this.#membership.id,
+      deliveryLimit: work.deliveryLimit,
       acknowledger: this.#acknowledger,
       nodes: this.#locks.nodes,
       freeCapacity: () => this.#room(),

@@ -1,3 +1,4 @@
+import { defaultDeadLetterTopic } from "@ottla/protocol";
 import { callAdmin, request } from "../api.ts";
 
 const CANDIDATES_MAX = 8;
@@ -6,8 +7,8 @@ const MAY_HOLD_DEAD_LETTERS = /dead|dlq|dlt|fail|error|reject|poison/i;
 const GROUP_HEADERS = new Set(["dead-letter.group", "__dlq.errors.group", "kafka_dlt-original-consumer-group"]);
 
 /**
- * Finds a group's dead-letter topics. Only a share group has a setting for that. Otherwise the consumer's code decides, so the latest
- * records of topics with a telling name are checked for the group's id.
+ * Finds a group's dead-letter topics. Only a share group has a setting and a default for that. The consumer's code may name others, so the
+ * latest records of topics with a telling name are checked for the group's id.
  */
 export async function findDeadLetterTopics(group: string, isShare: boolean, topics: readonly string[]): Promise<string[]> {
   const [all, settings] = await Promise.all([
@@ -15,13 +16,12 @@ export async function findDeadLetterTopics(group: string, isShare: boolean, topi
     isShare ? callAdmin("describeGroupConfigs", group).catch(() => []) : [],
   ]);
   const configured = settings.find(({ name }) => name === "errors.deadletterqueue.topic.name")?.value ?? "";
-  if (all.includes(configured)) return [configured];
+  const found = [...new Set(isShare ? [configured, defaultDeadLetterTopic(group)] : [])].filter((name) => all.includes(name));
   const isRelated = (name: string): boolean => [group, ...topics].some((part) => name.includes(part));
   const candidates = all
-    .filter((name) => MAY_HOLD_DEAD_LETTERS.test(name) && !topics.includes(name))
+    .filter((name) => MAY_HOLD_DEAD_LETTERS.test(name) && !topics.includes(name) && !found.includes(name))
     .sort((one, other) => Number(isRelated(other)) - Number(isRelated(one)))
     .slice(0, CANDIDATES_MAX);
-  const found: string[] = [];
   // A topic that the user may not read is not linked.
   for (const topic of candidates) if (await hasDeadLetterOf(group, topic).catch(() => false)) found.push(topic);
   return found;

@@ -1,5 +1,5 @@
 import { isActive } from "@ottla/metadata";
-import { mirrorSettings, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, mirrorSettings, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { metadataLimits, checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
 import { requireLevelOfSetting } from "../configs/required-level.ts";
 import { checkTiering } from "../configs/tiering.ts";
@@ -164,11 +164,20 @@ function create({ entry, config }: Context, { topic, partitions, factor }: Plan,
   );
   const resource = uuidFromBytes(topicId);
   const ofMirror = sourceId === null ? [] : [{ name: mirrorSettings.firstEpoch, value: String(leaderEpoch) }];
-  for (const { name, value } of [...topic.configs, ...ofMirror]) {
+  // A mirror has the settings of its source.
+  const implied = sourceId === null ? impliedConfigs(topic) : [];
+  for (const { name, value } of [...topic.configs, ...implied, ...ofMirror]) {
     if (value !== undefined)
       entry.write({ case: "config", value: { resourceType: pb.ResourceType.RESOURCE_TOPIC, resource, name, value } });
   }
   return created;
+}
+
+/** A default dead-letter topic keeps its records whoever creates it: a worker, an administrator, or a reader through auto-creation. */
+function impliedConfigs({ name: topicName, configs }: pb.NewTopic): pb.ConfigEntry[] {
+  if (!topicName.startsWith(DEAD_LETTER_TOPIC_PREFIX)) return [];
+  const given = new Set(configs.flatMap(({ name, value }) => (value === undefined ? [] : name)));
+  return Object.entries(DEAD_LETTER_TOPIC_CONFIGS).flatMap(([name, value]) => (given.has(name) ? [] : { name, value }));
 }
 
 function refused(topic: pb.NewTopic, error: unknown): pb.CreatedTopic {

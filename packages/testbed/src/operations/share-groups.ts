@@ -1,5 +1,7 @@
 import type { Admin, GroupDescription, ShareProgress, TopicPartition } from "@ottla/client";
 
+const RETRY_HINT = "; by default a failing job is retried for 14 minutes, so give the worker retry: { attempts: 2, backoffMs: 10 }";
+
 /**
  * Whether a share group will receive every record sent from now on. A group that starts at the latest offset does so only once a member has
  * fetched from each partition.
@@ -48,5 +50,5 @@ function describeProgress({ left, taken, waiting }: ShareProgress): string {
   if (left === null) return "no leader that responds";
   return taken === null
     ? `unfinished records (${left}), and no worker`
-    : `unfinished records (${left} in total, ${taken} locked by workers, ${waiting} scheduled for later)`;
+    : `unfinished records (${left} in total, ${taken} locked by workers, ${waiting} scheduled for later)${waiting === 0 ? "" : RETRY_HINT}`;
 }

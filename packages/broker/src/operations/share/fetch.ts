@@ -24,6 +24,7 @@ export async function shareFetch(
   const { group, memberId, maxRecords, partitions: wanted } = call;
   if (memberId === "" || maxRecords === 0)
     throw new ProtocolError("INVALID_REQUEST", "A share fetch needs a member id, and max_records of at least 1");
+  if (call.deliveryLimit === 0) throw new ProtocolError("INVALID_REQUEST", "The delivery_limit of a share fetch must be at least 1");
   // Watches the connection, to notice if the member's process dies. The returned signal aborts when the member leaves.
   const memberLeft = components.shareGroups.noteFetch(context.signal, group, memberId);
   const maxBytes = Math.min(call.maxBytes || components.config.fetchMaxBytes, components.config.fetchMaxBytes);
@@ -52,13 +53,15 @@ export async function shareFetch(
         const partition = findPartition(components, uuidFromBytes(topicId), index);
         const sharePartition = await components.shareGroups.open(group, partition);
         checked.push(sharePartition);
-        ({ lockMs, deliveryLimit } = sharePartition);
+        lockMs = sharePartition.lockMs;
+        deliveryLimit = call.deliveryLimit ?? sharePartition.deliveryLimit;
         const isAbandoned = (): boolean => context.signal.aborted || memberLeft.aborted;
         const room = {
           maxRecords: maxRecords - records,
           maxBytes: maxBytes - expandedBytes,
           maxSentBytes: limitBytes - bytes,
           fetchedBefore: records,
+          deliveryLimit,
         };
         const acquired = await sharePartition.acquire(memberId, room, isAbandoned);
         // `acquire` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks

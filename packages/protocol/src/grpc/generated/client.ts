@@ -7202,7 +7202,8 @@ export const DescribedQuota: MessageType<DescribedQuota> = messageType<Described
 /** A member's heartbeat. The answer names partitions that it should fetch from; others may fetch from them too. */
 export interface ShareHeartbeatCall {
   group: string;
-  /** Chosen by the member: a UUID. With the prefix "ottla." the member promises to send ShareReclaim to every new leader. */
+  /** Chosen by the member: a UUID. With the prefix "ottla." the member promises to send ShareReclaim to every new leader, and to reject
+   * the records that it gives up: share.delivery.count.limit does not apply to the records that it holds. */
   memberId: string;
   /** 0: joins; -1: leaves. */
   memberEpoch: number;
@@ -7300,9 +7301,11 @@ export interface ShareFetchCall {
   maxBytes: number;
   /** Led by the broker that is asked. */
   partitions: TopicPartition[];
+  /** The delivery at which this member rejects a record at the latest. Fetches shrink as a record approaches it. Absent: the group's limit. */
+  deliveryLimit: number | undefined;
 }
 export const ShareFetchCall: MessageType<ShareFetchCall> = messageType<ShareFetchCall>({
-  empty: () => ({ group: "", memberId: "", maxWaitMs: 0, maxRecords: 0, maxBytes: 0, partitions: [] }),
+  empty: () => ({ group: "", memberId: "", maxWaitMs: 0, maxRecords: 0, maxBytes: 0, partitions: [], deliveryLimit: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareFetchCall");
@@ -7325,12 +7328,16 @@ export const ShareFetchCall: MessageType<ShareFetchCall> = messageType<ShareFetc
         case 50:
           r.push(m.partitions, r.message(TopicPartition, "ShareFetchCall.partitions"), "ShareFetchCall.partitions");
           break;
+        case 56:
+          m.deliveryLimit = r.uint32("ShareFetchCall.deliveryLimit");
+          break;
         default:
           r.skip(tag, "ShareFetchCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.deliveryLimit !== undefined) w.uint32(m.deliveryLimit, "ShareFetchCall.deliveryLimit").tag(56);
     w.messages(m.partitions, TopicPartition, 50, "ShareFetchCall.partitions");
     if (m.maxBytes !== 0) w.uint32(m.maxBytes, "ShareFetchCall.maxBytes").tag(40);
     if (m.maxRecords !== 0) w.uint32(m.maxRecords, "ShareFetchCall.maxRecords").tag(32);
@@ -7345,7 +7352,7 @@ export interface ShareFetchAnswer {
   partitions: SharedPartition[];
   /** How long the records are locked. */
   lockMs: number;
-  /** How often a record is given out at most. */
+  /** How often a record is given out at most: the limit of the call, or else that of the group. Older brokers always apply the group's. */
   deliveryLimit: number;
 }
 export const ShareFetchAnswer: MessageType<ShareFetchAnswer> = messageType<ShareFetchAnswer>({
@@ -7623,9 +7630,11 @@ export interface ShareOutcome {
   /** The SharedPartition.lock_id with which the member got the records, or 0 if it has reclaimed them since. If one of them has another lock
    * now, the outcome fails with INVALID_RECORD_STATE, so that a retry cannot end a later delivery. Absent: the outcome is for any lock of the member. */
   lockId: number | undefined;
+  /** With REJECT: the member has written the records to a dead-letter topic, so they do not count as dropped. */
+  deadLettered: boolean | undefined;
 }
 export const ShareOutcome: MessageType<ShareOutcome> = messageType<ShareOutcome>({
-  empty: () => ({ firstOffset: 0, lastOffset: 0, kind: 0, pauseMs: 0, untouched: false, deliveries: undefined, lockId: undefined }),
+  empty: () => ({ firstOffset: 0, lastOffset: 0, kind: 0, pauseMs: 0, untouched: false, deliveries: undefined, lockId: undefined, deadLettered: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareOutcome");
@@ -7651,12 +7660,16 @@ export const ShareOutcome: MessageType<ShareOutcome> = messageType<ShareOutcome>
         case 56:
           m.lockId = r.uint64("ShareOutcome.lockId");
           break;
+        case 64:
+          m.deadLettered = r.bool("ShareOutcome.deadLettered");
+          break;
         default:
           r.skip(tag, "ShareOutcome");
       }
     }
   },
   write: (w, m) => {
+    if (m.deadLettered !== undefined) w.bool(m.deadLettered).tag(64);
     if (m.lockId !== undefined) w.uint64(m.lockId, "ShareOutcome.lockId").tag(56);
     if (m.deliveries !== undefined) w.uint32(m.deliveries, "ShareOutcome.deliveries").tag(48);
     if (m.untouched) w.bool(m.untouched).tag(40);

@@ -104,6 +104,7 @@ function outcomesOf(batches: readonly Batch[], mayRenew: boolean): pb.ShareOutco
           untouched: false,
           deliveries: undefined,
           lockId: undefined,
+          deadLettered: undefined,
         });
     }
   }

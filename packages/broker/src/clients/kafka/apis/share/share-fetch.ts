@@ -44,6 +44,7 @@ export async function handleShareFetch(
           group,
           memberId: member,
           maxWaitMs: Math.max(0, body.maxWaitMs),
+          deliveryLimit: undefined,
           maxRecords: body.maxRecords,
           maxBytes: Math.max(1, body.maxBytes),
           partitions: session.partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition })),

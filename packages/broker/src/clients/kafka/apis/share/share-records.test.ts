@@ -183,6 +183,7 @@ test("late acknowledgements are ignored below the start offset only, and only fo
       untouched: false,
       deliveries: undefined,
       lockId: undefined,
+      deadLettered: undefined,
     },
   ];
   const partitions = [{ topicId: uuidToBytes(rig.topicId), partition: 0, outcomes }];

@@ -1,0 +1,31 @@
+import { murmur2 } from "./batch/murmur2.ts";
+
+/** The names of the default dead-letter topics begin with this, so that a pattern such as /^orders/ does not match them. */
+export const DEAD_LETTER_TOPIC_PREFIX = "ottla-dead-letters-";
+
+/**
+ * The settings of a new dead-letter topic for jobs. A dead letter is the only lasting copy of its job, so the broker's defaults must not
+ * delete it. It has more headers than the job and is not compressed, so the topic accepts the largest record that the client can send.
+ */
+export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
+  "cleanup.policy": "delete",
+  "retention.ms": "-1",
+  "retention.bytes": "-1",
+  "max.message.bytes": String(8 * 1024 * 1024),
+};
+
+/** With the prefix and the hash, this many characters of a group's name stay within the 249 of a topic's name. */
+const MAX_GROUP_CHARACTERS = 200;
+const HASH_SUFFIX = /--[\da-f]{16}$/;
+
+/**
+ * The topic for the dead jobs of a share group whose workers name none. If the group's name cannot be used as it is, a hash keeps the topic
+ * apart from those of similar groups. That includes names with a dot, because the topics "a.b" and "a_b" cannot both exist.
+ */
+export function defaultDeadLetterTopic(group: string): string {
+  const readable = group.slice(0, MAX_GROUP_CHARACTERS).replace(/[^\w.-]/g, "_");
+  if (readable === group && !group.includes(".") && !HASH_SUFFIX.test(group)) return DEAD_LETTER_TOPIC_PREFIX + group;
+  const bytes = new TextEncoder().encode(group);
+  const hash = [bytes, bytes.toReversed()].map((each) => (murmur2(each) >>> 0).toString(16).padStart(8, "0")).join("");
+  return `${DEAD_LETTER_TOPIC_PREFIX}${readable}--${hash}`;
+}
