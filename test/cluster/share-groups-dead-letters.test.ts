@@ -173,3 +173,18 @@ test("a job is not dropped when workers die with it at the group's delivery limi
   expect(attempts).toEqual([1, 2, 3, 4]);
   expect(await jobs.left()).toBe(1);
 });
+
+test("a worker that could write to no topic at all writes its dead letter once it has the permissions", { tags: "slow" }, async () => {
+  await using jobs = await queue({ "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": true });
+  const { clock, admin } = jobs;
+  const [everybody, onTopics] = [{ principal: "User:*" }, { resourceType: "topic", resource: "*" }] as const;
+  const denial = { ...everybody, ...onTopics, operation: "write", deny: true } as const;
+  const onlyAlter = { ...everybody, resourceType: "cluster", resource: "kafka-cluster", operation: "alter" } as const;
+  await clock.run(admin.createAcls([{ ...everybody, ...onTopics, operation: "all" }, denial, onlyAlter]));
+  jobs.work({ eachRecord: giveUp });
+  await clock.advance(2_000);
+  expect(jobs.errors).toEqual([expect.stringContaining(`create,write topic:${DEAD_LETTERS}`)]);
+  await clock.run(admin.deleteAcls([denial]));
+  await clock.advance(65_000);
+  expect(await jobs.deadLetters()).toEqual(["mail"]);
+});

@@ -101,7 +101,7 @@ kafka-configs.sh --alter --entity-type groups --entity-name jobs \\
   --add-config errors.deadletterqueue.topic.name=dlq.jobs,errors.deadletterqueue.copy.record.enable=true
 \`\`\`
 
-The dead-letter topic receives rejected records, and those that reach \`share.delivery.count.limit\`. Without \`copy.record.enable\`, it receives only headers that point to the original, such as \`__dlq.errors.topic\`. If it cannot be written for 30 seconds, the records are skipped and the node logs them.
+The dead-letter topic receives rejected records, and those that reach \`share.delivery.count.limit\`. Without \`copy.record.enable\`, it receives only headers that point to the original, such as \`__dlq.errors.topic\`. If it cannot be written for 30 seconds, the records are skipped. The node logs and counts every record that it skips without a dead letter.
 
 As in Kafka, a record that keeps failing is [delivered with fewer others each time](share-groups.md#jobs-that-crash-their-worker). Also as in Kafka, a consumer that closes uses up one delivery of each record that it has fetched and not acknowledged, even if the application never saw the record. Where consumers come and go often, raise the delivery limit and set a dead-letter topic.
 

@@ -147,7 +147,7 @@ export function shareRunSettings<R>(options: ShareRunOptions<R>, group: string):
   const { eachRecord, deadLetterTopic = defaultDeadLetterTopic(group) } = options;
   if (typeof eachRecord !== "function")
     throw new OptionError("eachRecord", "Cannot run without a function: pass eachRecord, which is called for each record");
-  if (typeof deadLetterTopic !== "string" && deadLetterTopic !== false)
+  if (deadLetterTopic !== false && typeof deadLetterTopic !== "string")
     throw new OptionError(
       "deadLetterTopic",
       `Cannot use deadLetterTopic: ${describeValue(deadLetterTopic)}: it must be a topic name, or false to drop the jobs that fail for good`,
