@@ -2,8 +2,10 @@ import { chmod, mkdir, mkdtemp, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nodeHost, silentLogger } from "@ottla/host";
+import { Ottla } from "@ottla/client";
 import { Node } from "@ottla/node";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { run } from "../../packages/cli/src/program.ts";
 import { nodeObjectStores } from "../../packages/host/src/node/object-stores/node-object-stores.ts";
 
 const { signal } = new AbortController();
@@ -45,6 +47,20 @@ describe.skipIf(process.platform === "win32")("only the owner can read", () => {
     for (const name of names) await chmod(join(dataDir, name), 0o755);
     await runNode(dataDir);
     expect(await modesOf(dataDir, names)).toEqual(["755", "700", "700"]);
+  });
+
+  test("a capture, also one that replaces an open file", { tags: "slow" }, async () => {
+    useUmask(0o022);
+    const directory = await newDirectory();
+    const config = { "data.dir": join(directory, "data"), "grpc.listeners": "127.0.0.1:0", "http.listeners": "" };
+    await using node = await Node.start({ config, logger: silentLogger });
+    await using ottla = new Ottla({ bootstrap: node.bootstrap });
+    await ottla.producer().send("salaries", { value: "5000" });
+    await writeFile(join(directory, "replaced"), "");
+    const context = { terminal: { interactive: false, write: async () => {}, error: () => {} }, env: {}, signal };
+    for (const name of ["new", "replaced"])
+      expect(await run(["capture", "salaries", "-b", node.bootstrap.join(), "--out", join(directory, name)], context)).toBe(0);
+    expect(await modesOf(directory, ["new", "replaced"])).toEqual(["600", "600"]);
   });
 
   test("a backup in a directory, also one that an earlier release has begun", async () => {

@@ -1,4 +1,4 @@
-import { type FileHandle, open, writeFile } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import type { ConsumerRecord, Ottla, TopicPartition } from "@ottla/client";
 import { findEndOffsets, parsePosition, type Position, RecordDecoder, recordJson, seemsEncoded, findStartOffsets } from "@ottla/records";
 import { Command, Option } from "commander";
@@ -118,10 +118,10 @@ async function withOutput<T>(
   let file: FileHandle | undefined;
   try {
     const result = await use(async (line) => {
-      file ??= await open(path, "w");
+      file ??= await openPrivate(path);
       await file.write(line);
     });
-    if (file === undefined) await writeFile(path, "");
+    if (file === undefined) file = await openPrivate(path);
     return result;
   } finally {
     await file?.close();
@@ -170,4 +170,12 @@ async function* readSpans(
     if (record.offset + 1 >= end) unfinishedEnds.delete(labelOf(record));
     if (unfinishedEnds.size === 0) return;
   }
+}
+
+/** Opens a file for records, so that only its owner can read it. */
+async function openPrivate(path: string): Promise<FileHandle> {
+  const file = await open(path, "w", 0o600);
+  // A file that exists keeps its mode. A device such as /dev/null must keep it, and some file systems have no modes.
+  if ((await file.stat()).isFile()) await file.chmod(0o600).catch(() => {});
+  return file;
 }
