@@ -12,7 +12,8 @@ export function withoutOnlyForMark(metadata: string): string {
   return metadata === ONLY_FOR ? "" : metadata;
 }
 
-/** Whether the consumer that committed this metadata skips the records for other groups. `@ottla/sql` appends the mark to its own. */
+/** Whether the consumer that committed this metadata skips the records for other groups. `@ottla/sql` and `@ottla/streams` add
+ * the mark to their own, as a word or a field. */
 export function hasOnlyForMark(metadata: string): boolean {
-  return metadata === ONLY_FOR || metadata.endsWith(` ${ONLY_FOR}`);
+  return metadata.split(/[ ;]/).includes(ONLY_FOR);
 }

@@ -1,6 +1,6 @@
 import type { TopicPartitionOffset } from "@ottla/client";
 import { delay } from "@ottla/host";
-import { withStreamState } from "@ottla/protocol";
+import { ONLY_FOR, withStreamState } from "@ottla/protocol";
 import type { StorePartitionWrites } from "../state/state.ts";
 import type { SharedTime } from "./shared-time.ts";
 import type { Delivery, Send } from "./delivery.ts";
@@ -192,7 +192,8 @@ export class Committer {
       topic: input.topic,
       partition: input.partition,
       offset: input.position,
-      metadata,
+      // The last field says that the application skips the dead letters of other groups. The client adds it to empty metadata by itself.
+      metadata: metadata === "" ? "" : `${metadata};${ONLY_FOR}`,
       input,
     }));
   }
