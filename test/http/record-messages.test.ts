@@ -1,9 +1,13 @@
+import http2 from "node:http2";
+import { buffer } from "node:stream/consumers";
+import { setImmediate } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { type ClientReadableStream, credentials, loadPackageDefinition, type ServiceError } from "@grpc/grpc-js";
 import { load } from "@grpc/proto-loader";
 import { Ottla } from "@ottla/client";
+import { pb, services } from "@ottla/protocol";
 import { TestNode } from "@ottla/testbed";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 
 interface Written {
   readonly places: readonly { readonly partition: number; readonly offset: number }[];
@@ -58,4 +62,26 @@ test("a client that gRPC's own tools make from the contract writes and reads rec
   } finally {
     records.close();
   }
+});
+
+test("a reader that pauses near the end of a Read gets all records, and its connection stays open", async () => {
+  await using node = await TestNode.start();
+  await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  const sent = Array.from({ length: 200 }, () => ({ value: "x".repeat(1000) }));
+  await ottla.producer().sendAll("orders", sent);
+  // Plain HTTP/2, because grpc-js reads ahead. The records exceed its window of 64 KiB, and fit into the node's send buffer.
+  const connection = http2.connect(`http://${node.bootstrap[0]}`);
+  onTestFinished(() => connection.destroy());
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const stream = connection.request({ ":method": "POST", ":path": `/${services.read}`, "content-type": "application/grpc" });
+  const request = pb.ReadRequest.encode(pb.ReadRequest.create({ topic: "orders" }));
+  stream.end(Buffer.concat([Buffer.of(0, 0, 0, 0, request.length), request]));
+  let status: unknown;
+  stream.on("trailers", (trailers) => (status = trailers["grpc-status"]));
+  // Once the node has queued the last record, it watches the delivery with an interval.
+  while (vi.getTimerCount() === 0) await setImmediate();
+  vi.advanceTimersByTime(60_000);
+  expect((await buffer(stream)).length).toBeGreaterThan(200_000);
+  expect([status, connection.destroyed]).toEqual(["0", false]);
 });

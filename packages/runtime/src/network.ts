@@ -188,6 +188,11 @@ export interface Service {
    */
   readonly forProbes?: boolean;
   /**
+   * True if a peer applies backpressure by not reading. The last messages of a closed session then wait for it as long as it answers pings.
+   * Otherwise a peer that does not take them loses its connection.
+   */
+  readonly peerMayPause?: boolean;
+  /**
    * Called for each new session. Returns the attributes that are sent to the dialling side, or throws {@link NetworkError} to refuse the
    * session. Return a promise to delay the answer until the client is authenticated.
    */

@@ -10,6 +10,8 @@ import { ReflectionService } from "./reflection-service.ts";
 
 /** The streaming gRPC methods that the broker serves to clients. */
 const STREAMS = [services.produce, services.fetch, services.call];
+/** The methods of `ottla.v1.Records`, which the gateway serves. */
+const RECORD_CALLS: readonly string[] = [services.write, services.read];
 
 type ErrorCallbacks = Required<Pick<ListenOptions, "onForeignProtocol" | "onFailed">>;
 
@@ -20,7 +22,7 @@ type ErrorCallbacks = Required<Pick<ListenOptions, "onForeignProtocol" | "onFail
 export class GrpcListeners {
   readonly #config: NodeConfig;
   /** Stand-ins that refuse clients until {@link serve} provides the broker's real services. */
-  readonly #services = new LateServices([...STREAMS, services.write, services.read]);
+  readonly #services = new LateServices([...STREAMS, ...RECORD_CALLS]);
   readonly #health: HealthService;
   readonly #reflection: ReflectionService | null;
   readonly #network: Network;
@@ -51,11 +53,13 @@ export class GrpcListeners {
       () =>
         `This is the listener of node ${nodeId} for clients (grpc.listeners); its listener for other nodes (node.listeners) is ${this.#nodeAddress()}`,
     );
+    // The callers of `ottla.v1.Records` read at their own pace.
+    const served = this.#services.services.map((service) => ({ ...service, peerMayPause: RECORD_CALLS.includes(service.name) }));
     this.#listeners = await openListeners(
       this.#network,
       "grpc.listeners",
       grpcListeners,
-      [...this.#services.services, ...this.#health.services, ...(this.#reflection?.services ?? []), ...misdirected],
+      [...served, ...this.#health.services, ...(this.#reflection?.services ?? []), ...misdirected],
       {
         maxFrameBytes: grpcMaxMessageBytes,
         maxSessions: maxConnections,

@@ -174,13 +174,16 @@ export class GrpcListener implements Listener {
     });
   }
 
-  /** Destroys the peer's socket if the stream of a closed session neither closes nor delivers for {@link UNREAD_CLOSE_TIMEOUT_MS}. */
-  #destroySocketUnless(streamClosed: Promise<void>, { peer, traffic }: GrpcSession): void {
+  /**
+   * Destroys the peer's socket if the stream of a closed session neither closes nor delivers for {@link UNREAD_CLOSE_TIMEOUT_MS}. A peer
+   * that may pause is spared until the listener closes; if it dies, the keepalive ends its connection.
+   */
+  #destroySocketUnless(streamClosed: Promise<void>, { peer, traffic }: GrpcSession, { peerMayPause }: Service): void {
     let { sentBytes } = traffic;
     const timer = setInterval(() => {
       const hasDelivered = traffic.sentBytes - sentBytes >= UNREAD_CLOSE_PROGRESS_BYTES;
       ({ sentBytes } = traffic);
-      if (!hasDelivered) this.#sockets.get(peer)?.destroy();
+      if (!hasDelivered && (!peerMayPause || this.#closing)) this.#sockets.get(peer)?.destroy();
     }, UNREAD_CLOSE_TIMEOUT_MS);
     void streamClosed.then(() => clearInterval(timer));
   }
@@ -230,7 +233,7 @@ export class GrpcListener implements Listener {
         (session, streamClosed) => {
           this.#sessions.set(session, streamClosed);
           void streamClosed.then(() => this.#sessions.delete(session));
-          void session.closed.then(() => this.#destroySocketUnless(streamClosed, session));
+          void session.closed.then(() => this.#destroySocketUnless(streamClosed, session, service));
         },
       );
     };
