@@ -37,7 +37,7 @@ test("a topic uses the settings of its node unless it has its own", () => {
     remoteLogDeleteOnDisable: false,
     minCleanableDirtyRatio: 0.5,
     minCompactionLagMs: 0,
-    maxCompactionLagMs: Number.MAX_SAFE_INTEGER,
+    maxCompactionLagMs: 604_800_000,
     deleteRetentionMs: 86_400_000,
     retentionMs: -1,
     retentionBytes: -1,

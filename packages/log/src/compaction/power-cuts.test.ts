@@ -5,7 +5,7 @@ import { KeyedLog } from "./keyed-log.test.kit.ts";
 const stride = Number(process.env["SWEEP_STRIDE"]);
 const baseSeed = Number(process.env["SWEEP_SEED"]);
 
-/** Compacts twice, the second time with expired tombstones, while records are appended. */
+/** Compacts twice, the second time up to the log end and with expired tombstones, while records are appended. */
 async function play(keyed: KeyedLog): Promise<void> {
   await keyed.open();
   const fill = async (from: number): Promise<void> => {
@@ -19,6 +19,7 @@ async function play(keyed: KeyedLog): Promise<void> {
   await fill(0);
   await keyed.compact();
   await fill(16);
+  await keyed.rig.run(keyed.log.sealSegments());
   await keyed.compact({ deleteRetentionMs: 0 });
   await fill(32);
   await keyed.rig.run(keyed.directory?.close({ brokerEpoch: 1 }) ?? Promise.resolve());

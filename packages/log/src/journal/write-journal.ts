@@ -142,6 +142,13 @@ export class WriteJournal {
     return this.#frame.isDurable;
   }
 
+  /** Trims the active file before its time if it has entries of this log, unless a trim is running. */
+  dropCopiesOf(name: string): void {
+    if (this.#files?.active.logs.has(name) !== true || this.#files.retired.isSealed) return;
+    this.#files.active.isSealed = true;
+    this.#wake();
+  }
+
   /** Stops waiting for a log whose removal is durable. */
   forget(name: string): void {
     this.#files?.active.logs.delete(name);

@@ -217,6 +217,15 @@ export class LogStatus {
     return findCompactableRange(this.#core, limits);
   }
 
+  /**
+   * The wall-clock time of the first append that compaction cannot reach, because the synced mark has not left its segment; Infinity if
+   * there is none.
+   */
+  get unsealedSinceMs(): number {
+    const { segments, syncedMark } = this.#core;
+    return segments.find(({ endOffset, sizeBytes }) => endOffset > syncedMark.segmentBase && sizeBytes > 0)?.createdMs ?? Infinity;
+  }
+
   /** What recovery found when the log was opened. */
   get recovery(): Recovery {
     return this.#core.recovery;

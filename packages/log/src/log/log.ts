@@ -219,6 +219,14 @@ export class Log extends LogStatus {
   }
 
   /**
+   * Lets compaction reach all batches so far, without waiting for another append: closes the active segment, and moves the synced mark
+   * past it. The write journal drops its copies of them soon after.
+   */
+  sealSegments(): Promise<void> {
+    return this.#maintenance.sealSegments();
+  }
+
+  /**
    * Makes a failed log accept appends again once the cause is gone, such as a full disk. Verifies the batches written since the last sync,
    * as recovery does.
    * @throws LogFailedError when the log cannot be reopened, such as after a failed sync

@@ -13,6 +13,7 @@ import type { Gap } from "./log-status.ts";
 import { reopen } from "./reopen.ts";
 import { reset } from "./reset.ts";
 import { writeRepair, findRepairTarget } from "./repair.ts";
+import { openSegment } from "./segment-files.ts";
 import { skipOverGap } from "./skip.ts";
 import { truncate } from "./truncate.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -120,6 +121,21 @@ export class LogMaintenance {
   roll(): Promise<void> {
     return this.#core.exclusive(async () => {
       if (this.#core.active.sizeBytes > 0) this.#appender.roll();
+    });
+  }
+
+  sealSegments(): Promise<void> {
+    return this.#core.exclusive(async () => {
+      const core = this.#core;
+      if (core.failure !== null || core.closed) return;
+      const { syncer } = this.#appender.writer;
+      const next = core.active.sizeBytes > 0 ? this.#appender.roll() : core.active;
+      await syncer.syncTo(next.base);
+      // Without a file for the new segment, recovery would append to the previous one again.
+      if (next.sizeBytes === 0) core.resources.files.release(await openSegment(core, next));
+      // Appends may have arrived meanwhile. Their sync then moves the mark.
+      await (next.sizeBytes === 0 ? syncer.markEmptySegment(next) : syncer.syncTo(next.endOffset));
+      core.resources.journal.dropCopiesOf(core.name);
     });
   }
 

@@ -138,6 +138,8 @@ class Recovery {
     for (const [at, base] of bases.entries()) {
       const summary = known.get(base);
       const next = bases[at + 1];
+      // A segment gets its time with its first batch.
+      const createdMs = summary?.sizeBytes === 0 ? undefined : summary?.createdMs;
       if (base !== this.#end.offset) {
         // An overlap, or a gap that reaches beyond the synced mark, is treated as a torn tail. A gap in the durable part means that files
         // are missing.
@@ -147,7 +149,7 @@ class Recovery {
       if (summary !== undefined && base < this.#recoveryPoint.segmentBase) {
         this.#segments.push(Segment.fromSummary(summary));
         this.#end = { offset: summary.endOffset, segmentBase: base, position: summary.sizeBytes, headerCrc: null };
-      } else if (!(await this.#scan(base, next, summary?.maxTimestamp ?? -1, summary?.createdMs))) {
+      } else if (!(await this.#scan(base, next, summary?.maxTimestamp ?? -1, createdMs))) {
         return this.#tornTail.deleteSegments(bases.slice(at + 1));
       }
     }
@@ -250,6 +252,8 @@ class Recovery {
       this.#addMissingFiles(this.#syncedMark.offset);
       this.#startSegmentAt(this.#syncedMark.offset);
     } else if (this.#damage.some((range) => range.until === this.#end.offset)) this.#startSegmentAt(this.#end.offset);
+    // The empty file of the last segment may be missing. Appends to the segment before the recovery point would never be scanned.
+    else if (this.#recoveryPoint.segmentBase === this.#end.offset) this.#startSegmentAt(this.#end.offset);
     // If all segments lie before the log's start offset, delete them and continue at the start offset.
     if (this.#end.offset < this.#startOffset) {
       const removed = this.#segments.filter((segment) => segment.onDisk).map((segment) => segment.base);

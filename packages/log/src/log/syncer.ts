@@ -1,6 +1,6 @@
 import { isMissing, type Timer } from "@ottla/host";
 import { isOutOfFiles, LogFailedError } from "../errors.ts";
-import type { Mark } from "../directory/mark.ts";
+import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
 import type { OpenFile } from "../directory/open-files.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
@@ -130,6 +130,17 @@ export class Syncer {
     if (offset <= this.#core.syncedMark.offset) return Promise.resolve();
     this.requestSync(offset);
     return this.#syncedWaiters.wait(offset);
+  }
+
+  /**
+   * Moves the synced mark from the end of the previous segment to the start of `segment`, as its first append would.
+   * @param segment the active segment, which must be empty and have its file. All batches before it must be synced
+   */
+  markEmptySegment(segment: Segment): Promise<void> {
+    this.#writtenEnd = markAtSegmentStart(segment.base);
+    this.#unsynced.set(segment, null);
+    this.requestSync(segment.base);
+    return this.idle();
   }
 
   /** Resolves once the log needs none of the entries that it has given to the journal so far. */

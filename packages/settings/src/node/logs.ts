@@ -128,9 +128,9 @@ export const logSettings = {
     doc: "The minimum time that a record is kept before compaction may remove it, in milliseconds.",
   }),
   logCleanerMaxCompactionLagMs: long({
-    default: Number.MAX_SAFE_INTEGER,
+    default: 7 * 24 * hour,
     min: 1,
-    doc: "The age in milliseconds at which records are compacted even if little of the log is new.",
+    doc: "The age in milliseconds at which records are compacted, even if little of the log is new or nothing more is written. It limits how long an overwritten or deleted value stays. Kafka has no limit by default.",
   }),
   logCleanerDeleteRetentionMs: long({
     default: 24 * hour,

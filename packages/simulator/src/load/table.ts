@@ -14,6 +14,7 @@ export const tableSettings = {
   "segment.bytes": "1024",
   "min.cleanable.dirty.ratio": "0.2",
   "min.compaction.lag.ms": "500",
+  "max.compaction.lag.ms": "2000",
   "delete.retention.ms": "3000",
   "flush.policy": "commit",
 };

@@ -78,6 +78,7 @@ export class Compactor {
   async #round(): Promise<void> {
     // Compaction requires the same metadata.version as transactions.
     if (this.#options.image.metadataVersion < METADATA_VERSION_WITH_TRANSACTIONS) return;
+    await this.#sealOverdueSegments();
     const skipped = new Set<Partition>();
     for (let isIdle = true; ; isIdle = false) {
       const dirty = await this.#dirtyPartitions(skipped);
@@ -90,6 +91,19 @@ export class Compactor {
         if (partition.dirtyRatio(this.#options.clock.wallMs()) === null) continue;
         if (!(await this.#compact(partition))) skipped.add(partition);
       }
+    }
+  }
+
+  /** The active segment is never compacted, and in a quiet partition no append closes it after max.compaction.lag.ms. */
+  async #sealOverdueSegments(): Promise<void> {
+    const { partitions, clock, logger } = this.#options;
+    for (const partition of partitions.all()) {
+      if (this.#stopped) return;
+      if (!partition.mayCompact || clock.wallMs() - partition.log.unsealedSinceMs <= partition.settings.maxCompactionLagMs) continue;
+      await partition.log.sealSegments().catch((error: unknown) => {
+        const name = nameOf(partition);
+        logger.error({ partition: name, err: error }, `Cannot roll a new segment to compact the log of ${name}; trying again later`);
+      });
     }
   }
 
@@ -118,7 +132,7 @@ export class Compactor {
     const pace = new Pace(clock, () => this.#settings.logCleanerIoMaxBytesPerSecond);
     this.#pace = pace;
     const begunMs = clock.monotonicMs();
-    const name = `partition ${partition.index} of topic ${partition.topicName}`;
+    const name = nameOf(partition);
     try {
       const done = await partition.compact(clock.wallMs(), { mapBytes, secret: random.bytes(SECRET_BYTES), codecs, pace });
       if (done === null) return false;
@@ -146,4 +160,8 @@ export class Compactor {
       `Compacted the log of ${partition} up to offset ${until}: ${formerBytes} bytes became ${bytes}`,
     );
   }
+}
+
+function nameOf({ index, topicName }: Partition): string {
+  return `partition ${index} of topic ${topicName}`;
 }
