@@ -3,7 +3,14 @@ export { isDenied } from "./admin/access/is-denied.ts";
 export { missingRight } from "./admin/access/missing-right.ts";
 export { summarizeCluster } from "./admin/cluster/health-summary.ts";
 export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
-export { countTroubles, needsPreferredElection, troubleOf, troubleTexts, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
+export {
+  countTroubles,
+  findUnreplicatedTopics,
+  needsPreferredElection,
+  troubleOf,
+  troubleTexts,
+  withUnreadyLeader,
+} from "./admin/cluster/partition-trouble.ts";
 export { describeSegments } from "./admin/cluster/segments.ts";
 export { DATABASE_RESET_MARK, findDatabaseAdvice } from "./admin/groups/group-offsets.ts";
 export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";

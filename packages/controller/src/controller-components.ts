@@ -69,6 +69,7 @@ export async function openComponents(
       metadataVersions: versions,
       onFatal: (error) => options.onFatal(error),
       nodeAddress: () => options.nodeAddress(),
+      whyNotFound: options.whyNotFound,
       dial: (...parameters) => options.dial(...parameters),
     },
     {

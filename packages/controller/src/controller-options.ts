@@ -23,6 +23,8 @@ export interface ControllerOptions {
   onFatal(error: Error): void;
   /** The address at which other nodes reach this node's listener. */
   nodeAddress(): Address;
+  /** Why the node must not found a cluster now, although its listed voters are ready; null if it may. */
+  readonly whyNotFound?: (() => string | null) | undefined;
   /**
    * Opens a session (a two-way stream) to a service of another controller.
    * @param peer has node id -1 when only the address is known, from controller.quorum.bootstrap.servers

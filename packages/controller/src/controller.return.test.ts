@@ -62,6 +62,9 @@ test("a cluster that grew from one controller starts again after all were stoppe
   // The default list of a node that founds a cluster alone.
   const alone = { config: { controllerQuorumVoters: [{ nodeId: 1, address: { host: "localhost", port: 9095 } }] } };
   await cluster.start(1, alone);
+  await cluster.settled();
+  cluster.crash(1);
+  await cluster.restart(1);
   const broker = await ClusterBroker.join(cluster);
   for (const nodeId of [2, 3]) {
     await cluster.start(nodeId, joining);
@@ -73,7 +76,7 @@ test("a cluster that grew from one controller starts again after all were stoppe
   await cluster.leader();
   const { reply } = await broker.run({ case: "describeQuorum", value: {} });
   expect(reply.case === "describeQuorum" ? reply.value.members.map(({ host }) => host) : []).toEqual(["node1", "node2", "node3"]);
-  await cluster.restart(1, alone);
+  await cluster.restart(1);
   await allVote(cluster);
   await cluster.close();
 });

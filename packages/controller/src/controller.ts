@@ -1,6 +1,7 @@
 import { NetworkError, type Attributes, type Metric, type Session } from "@ottla/host";
 import { Acls, type BoundUsage, Credentials } from "@ottla/metadata";
 import { assert, services, type pb, uuidFromBytes } from "@ottla/protocol";
+import { foundsAlone } from "@ottla/settings";
 import { installReceived } from "./checkpoint/received.ts";
 import type { ControllerInspection, ControllerOptions, ControllerStatus } from "./controller-options.ts";
 import {
@@ -55,7 +56,8 @@ export class Controller implements AsyncDisposable {
    * Opens log and checkpoints and joins the quorum. An empty controller creates a cluster, alone or with the other listed voters, or waits
    * for the state of an existing one. If log, vote or checkpoints are damaged and other controllers exist, the directory is moved aside and
    * the controller starts with an empty one.
-   * @throws Error naming the directory when its content is damaged, belongs to another cluster or was written by a newer version
+   * @throws Error naming the directory when its content is damaged, belongs to another cluster or was written by a newer version; and
+   *   if the cluster has other voters, but the settings name none
    */
   static async start(options: ControllerOptions): Promise<Controller> {
     const { logger, nodeId, directory, version } = options;
@@ -66,6 +68,13 @@ export class Controller implements AsyncDisposable {
       if (!(error instanceof DamagedControllerError) || !hasOtherControllers(options)) throw error;
       await controller.#moveAside(error);
       await controller.#open(null);
+    }
+    const voterIds = controller.status.voters.map((voter) => voter.nodeId);
+    if (foundsAlone(options.config) && voterIds.some((id) => id !== nodeId)) {
+      await controller.close({ handOver: false });
+      throw new Error(
+        `Cannot start controller ${nodeId}: its settings name no other voter, so it would found a second cluster if it lost its disk; set controller.quorum.voters=${voterIds.map((id) => `${id}@HOST:PORT`).join(",")}, with the node.listeners address of each voter`,
+      );
     }
     logger.info({ directory, version }, `Controller ${nodeId} has started`);
     return controller;

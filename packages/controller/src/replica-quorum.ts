@@ -25,6 +25,7 @@ export function quorumSettings(
     // Decodes the voters' addresses from a log entry that changes the voters.
     addressesIn: (data) => pb.Entry.decode(data).records.flatMap(({ record }) => addressesOf(votersNamedBy(record))),
     nodeAddress: () => options.nodeAddress(),
+    whyNotFound: options.whyNotFound,
     metadataVersions,
     // Builds the first log entry of a new cluster; `level` is its metadata.version.
     encodeFoundingEntry: (voters, level) => foundingEntry(host, config, options.nodeAddress(), voters, level),

@@ -6,6 +6,7 @@ import { formatAddress, isLoopback } from "@ottla/protocol";
 import { httpApiScope, type NodeConfig, speaksTls } from "@ottla/settings";
 import { inOpeningOrder, reachableAddress } from "./listeners/addresses.ts";
 import { BoundWatch } from "./bound-watch.ts";
+import { FormerCluster } from "./cluster/former-cluster.ts";
 import { ClientSockets } from "./listeners/client-sockets.ts";
 import { GrpcListeners } from "./listeners/grpc-listeners.ts";
 import { KafkaListeners } from "./listeners/kafka-listeners.ts";
@@ -46,6 +47,7 @@ export class NodeComponents {
   readonly #environment: NodeEnvironment;
   /** The listeners for other nodes. */
   readonly #nodes: NodeListeners;
+  readonly #formerCluster: FormerCluster;
   readonly #certificates: Certificates;
   readonly #security: ListenerSecurity;
   /** Authenticates and authorizes requests for /metrics. */
@@ -105,10 +107,12 @@ export class NodeComponents {
       { onForeignProtocol, onFailed: this.#requestErrorLogger("grpc") },
       () => this.health().ready,
     );
+    this.#formerCluster = new FormerCluster(environment.loaded, clock);
     this.#nodes = new NodeListeners({
       config,
       network,
       processId: environment.processId,
+      formerCluster: this.#formerCluster,
       clusterId: () => environment.directory.clusterId ?? this.#controller?.clusterId ?? null,
       clientAddresses: () => this.clients.bootstrap,
       onOtherCluster: (peer, text) => clientWarnings.warn("another cluster", { peer }, text),
@@ -277,7 +281,7 @@ export class NodeComponents {
     // ready.
     let joined: Promise<void> = Promise.resolve();
     if (processRoles.includes("controller")) {
-      const controller = await startController(this.#environment, this.#nodes, this.#security.nodeTls);
+      const controller = await startController(this.#environment, this.#nodes, this.#security.nodeTls, this.#formerCluster);
       this.#controller = controller;
       this.#cleanups.push(() => controller.close());
       inspector.controller?.(controller);

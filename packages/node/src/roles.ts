@@ -4,6 +4,7 @@ import { type Attributes, type Clock, createSessionPair, type Host, type Logger,
 import { services, version } from "@ottla/protocol";
 import type { LoadedConfig } from "@ottla/settings";
 import { dialNode, type Dialler } from "./cluster/dial.ts";
+import type { FormerCluster } from "./cluster/former-cluster.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import type { GrpcListeners } from "./listeners/grpc-listeners.ts";
 import type { KafkaListeners } from "./listeners/kafka-listeners.ts";
@@ -34,7 +35,12 @@ function diallerOf({ host, processId }: NodeEnvironment, tls: NodeTls | null): D
 }
 
 /** Starts the controller and serves it at the node listeners. */
-export async function startController(environment: NodeEnvironment, listener: NodeListeners, tls: NodeTls | null): Promise<Controller> {
+export async function startController(
+  environment: NodeEnvironment,
+  listener: NodeListeners,
+  tls: NodeTls | null,
+  formerCluster: FormerCluster,
+): Promise<Controller> {
   const { host, loaded, logger, fatal, directory } = environment;
   const { config } = loaded;
   const dialler = diallerOf(environment, tls);
@@ -48,6 +54,7 @@ export async function startController(environment: NodeEnvironment, listener: No
     logger: logger.child({ part: "controller" }),
     onFatal: fatal.raise,
     nodeAddress: () => listener.address,
+    whyNotFound: () => formerCluster.whyNotFound(),
     dial: ({ nodeId, address }, ...stream) => dialNode(dialler, address, nodeId === UNKNOWN_NODE ? null : nodeId, ...stream),
   });
   // A session is a stream of messages between two nodes. Its attributes are the key-value pairs of the handshake.

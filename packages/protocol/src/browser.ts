@@ -2,6 +2,7 @@
 
 export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./binary-types.ts";
 export { describeHold, holdNeedsAttention } from "./share-holds.ts";
+export { describeUnreplicated } from "./unreplicated.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 export { OWN_TOPIC_PREFIX, ownerOfStreamTopic, type StreamState, streamStateOf, streamTopic, withStreamState } from "./stream-topics.ts";
 export { ONLY_FOR } from "./batch/only-for.ts";

@@ -183,8 +183,17 @@ export class Discovery {
     const { nodeId, directoryId, listed, bootstrap, metadataVersions, logger, host } = this.#options;
     const duplicateId = this.#duplicateIdError.update(this.#outbound.duplicateIdError);
     if (duplicateId !== null) return this.#engine.fail(new Error(`The controllers refuse this node: ${duplicateId}`));
+    const objection = this.#options.whyNotFound?.() ?? null;
     const state = checkFounding(
-      { nodeId, directoryId, listed, hasBootstrapServers: bootstrap.length > 0, metadataVersions, links: () => this.#outbound.links },
+      {
+        nodeId,
+        directoryId,
+        listed,
+        hasBootstrapServers: bootstrap.length > 0,
+        objection,
+        metadataVersions,
+        links: () => this.#outbound.links,
+      },
       this.#options.clusterId(),
     );
     if (state.kind === "ready") {

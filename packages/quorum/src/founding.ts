@@ -23,6 +23,8 @@ export interface FoundingOptions {
   readonly listed: readonly Peer[];
   /** Whether controller.quorum.bootstrap.servers is set. */
   readonly hasBootstrapServers: boolean;
+  /** Why the node forbids founding a cluster now; null if it does not. */
+  readonly objection: string | null;
   readonly metadataVersions: MetadataVersions;
   /**
    * The connections to the other controllers, by node id. A link's `handshake` is what the peer said about itself; null while it is not
@@ -37,7 +39,7 @@ export interface FoundingOptions {
  * cluster: the other voters are then either not empty or not reachable.
  */
 export function checkFounding(options: FoundingOptions, clusterId: string | null): FoundingState {
-  const { nodeId, directoryId, listed, hasBootstrapServers, metadataVersions, links } = options;
+  const { nodeId, directoryId, listed, hasBootstrapServers, objection, metadataVersions, links } = options;
   if (clusterId !== null)
     return wait([
       `this node belongs to cluster ${clusterId}, but its controller is empty: it waits to receive the state from the other controllers`,
@@ -48,6 +50,7 @@ export function checkFounding(options: FoundingOptions, clusterId: string | null
         ? "this controller joins an existing cluster: it waits to receive the state from the controllers in controller.quorum.bootstrap.servers"
         : `controller.quorum.voters (${voterListText(listed)}) does not name this node: it waits to receive the state from those voters`,
     ]);
+  if (objection !== null) return wait([objection]);
   const ownList = voterListText(listed);
   const voters = [{ nodeId, directoryId: directoryId as string }];
   const waitingFor: string[] = [];

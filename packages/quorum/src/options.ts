@@ -48,6 +48,8 @@ export interface QuorumOptions {
   nodeAddress(): Address;
   /** Null while this node belongs to no cluster. A node with a cluster id never founds another cluster. */
   clusterId(): string | null;
+  /** Why the node must not found a cluster now, although its listed voters are ready; null if it may. */
+  readonly whyNotFound?: (() => string | null) | undefined;
   /** The levels of metadata.version that this controller supports. */
   readonly metadataVersions: MetadataVersions;
   /** Encodes the first entry of a new cluster with these voters and this level of metadata.version. */

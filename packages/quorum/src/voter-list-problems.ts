@@ -23,8 +23,6 @@ export function voterListProblem(
   const expected = new Set([...voters.map((voter) => voter.nodeId), ...replacing]);
   if (listedIds.size === expected.size && [...expected].every((id) => listedIds.has(id))) return null;
   const isVoter = voters.some((voter) => voter.nodeId === nodeId);
-  // A single node that founded its own cluster lists only itself, and the cluster may have grown since.
-  if (isVoter && listedIds.size === 1 && listedIds.has(nodeId)) return null;
   const voterAddresses = addresses.filter((peer) => voters.some((voter) => voter.nodeId === peer.nodeId));
   const actualVoters =
     voterAddresses.length === voters.length ? voterListText(voterAddresses) : voters.map((voter) => voter.nodeId).join(",");

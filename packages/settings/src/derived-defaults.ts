@@ -27,6 +27,11 @@ export function withDerivedDefaults(config: NodeConfig): NodeConfig {
   return { ...config, processRoles, listeners, nodeListeners, controllerQuorumVoters, inheritsLogin: { http: false, node: false } };
 }
 
+/** Whether these settings make a node with an empty data directory found a cluster without hearing from any other node. */
+export function foundsAlone({ nodeId, controllerQuorumVoters: voters }: Pick<NodeConfig, "nodeId" | "controllerQuorumVoters">): boolean {
+  return voters.length === 1 && voters[0]?.nodeId === nodeId;
+}
+
 /** @param voterAddress this node's address in controller.quorum.voters, if it is listed there */
 function defaultNodeListener({ grpcListeners }: NodeConfig, voterAddress: Address | undefined): Address {
   if (voterAddress !== undefined) return { host: isLoopback(voterAddress.host) ? voterAddress.host : "0.0.0.0", port: voterAddress.port };

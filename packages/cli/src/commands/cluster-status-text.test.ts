@@ -39,6 +39,26 @@ test("the status names transactions that hold readers up: open for over a minute
   );
 });
 
+test("the status names a topic with one replica on three brokers, with the command that replicates it", () => {
+  const node = { host: "a", port: 9093, rack: "", version: "", broker: true, voter: true, fenced: false, draining: false };
+  const registration = { brokerEpoch: 1, shuttingDown: false, endpoints: [] };
+  const replicas = { replicas: [1], inSyncReplicas: [1], offlineReplicas: [], eligibleReplicas: [], adding: [], removing: [] };
+  const view: ClusterView = {
+    cluster: { ...cluster, nodes: [1, 2, 3].map((nodeId) => ({ nodeId, ...node, ...registration })) },
+    topics: [{ name: "orders", id: "", partitions: [{ partition: 0, leader: 1, leaderEpoch: 0, minInSync: 1, ...replicas }] }],
+    quorum,
+    directories: [],
+    silent: [],
+    transactions: [],
+    missingRights: [],
+    mayDescribeNodes: true,
+    isKafka: false,
+  };
+  expect(statusText(summarizeCluster(view, Date.now()), view, ["-b", "a:9093"])).toMatch(
+    /^Needs attention\nTopic orders has one replica.* ottla topic alter orders --replication-factor 3 -b a:9093\n/,
+  );
+});
+
 test("the status names certificates that end within 30 days", () => {
   const disk = (nodeId: number, days: number): ClusterView["directories"][number] => ({
     nodeId,

@@ -1,6 +1,6 @@
 import type { ClusterNode, ClusterSummary } from "@ottla/client";
 import { type ClusterView, troubleOf } from "@ottla/client/internal";
-import { holdLine } from "@ottla/protocol";
+import { describeUnreplicated, holdLine } from "@ottla/protocol";
 import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { counted, formatAge, formatBytes } from "../output/size.ts";
@@ -43,6 +43,7 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
     ...(status.nearLimits ?? []).map(({ message }) => `${message}\n`),
     ...shareGroupNotices(status, connectionFlags),
+    ...unreplicatedNotices(status, view, connectionFlags),
     ...longTransactionNotice(status),
     ...backupNotice(status.backup),
     ...certificateNotices(status),
@@ -60,6 +61,21 @@ function shareGroupNotices({ shareGroupHolds: holds = [] }: ClusterSummary, conn
   const lines = holds.slice(0, LISTED_MAX).map((hold) => `${holdLine(hold, connectionFlags)}\n`);
   return holds.length > LISTED_MAX
     ? [...lines, "More share groups keep topics beyond the default retention: add --json to list them\n"]
+    : lines;
+}
+
+function unreplicatedNotices(
+  { unreplicatedTopics: topics = [] }: ClusterSummary,
+  { isKafka }: ClusterView,
+  connectionFlags: readonly string[],
+): string[] {
+  const lines = topics.slice(0, LISTED_MAX).map((topic) => {
+    const { text, command } = describeUnreplicated(topic, isKafka ? [] : connectionFlags);
+    // The command needs a gRPC listener, which Apache Kafka does not have.
+    return `${text} ${command}${isKafka ? " (with the address of a gRPC listener; on Kafka, use kafka-reassign-partitions)" : ""}\n`;
+  });
+  return topics.length > LISTED_MAX
+    ? [...lines, `${topics.length - LISTED_MAX} more topics have one replica: add --json to list them\n`]
     : lines;
 }
 

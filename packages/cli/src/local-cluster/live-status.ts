@@ -1,5 +1,5 @@
 import type { ClusterDescription, Ottla, PartitionDescription, SecurityOptions } from "@ottla/client";
-import { countTroubles, troubleTexts } from "@ottla/client/internal";
+import { countTroubles, findUnreplicatedTopics, troubleTexts } from "@ottla/client/internal";
 import { authorizationOf, type HttpPage, fetchHttpPage } from "../http-page.ts";
 import { tlsOptions } from "../open-socket.ts";
 import { counted } from "../output/size.ts";
@@ -77,7 +77,8 @@ export class StatusPoller {
     const call = { timeoutMs };
     try {
       const [cluster, topics] = await Promise.all([admin.describeCluster(call), admin.describeTopics(undefined, call)]);
-      return { cluster, topics: topics.length, partitions: topics.flatMap(({ partitions }) => partitions) };
+      const unreplicated = findUnreplicatedTopics(cluster, topics).length;
+      return { cluster, topics: topics.length, unreplicated, partitions: topics.flatMap(({ partitions }) => partitions) };
     } catch {
       return null;
     }
@@ -126,6 +127,8 @@ export class StatusPoller {
 interface ClusterState {
   readonly cluster: ClusterDescription;
   readonly topics: number;
+  /** The number of topics that have one replica. */
+  readonly unreplicated: number;
   readonly partitions: readonly PartitionDescription[];
 }
 
@@ -142,7 +145,7 @@ function roleOf(node: { nodeId: number; voter: boolean; broker: boolean }, contr
   return [...controller, ...(node.broker ? ["broker"] : [])].join(", ");
 }
 
-function healthOf({ cluster, topics, partitions }: ClusterState): string {
+function healthOf({ cluster, topics, unreplicated, partitions }: ClusterState): string {
   const fenced = cluster.nodes.filter((node) => node.broker && node.fenced).map(({ nodeId }) => nodeId);
   const troubles = [
     ...(cluster.controllerId < 0 ? ["no controller leads"] : []),
@@ -150,5 +153,8 @@ function healthOf({ cluster, topics, partitions }: ClusterState): string {
     ...(fenced.length > 0 ? [`fenced: ${fenced.join(", ")}`] : []),
   ];
   const size = `${counted(topics, "topic")}, ${counted(partitions.length, "partition")}`;
-  return troubles.length === 0 ? `Healthy: ${size}` : `Unhealthy: ${troubles.join(", ")} (${size})`;
+  if (troubles.length > 0) return `Unhealthy: ${troubles.join(", ")} (${size})`;
+  return unreplicated === 0
+    ? `Healthy: ${size}`
+    : `Needs attention: ${counted(unreplicated, "topic")} with one replica, see ottla cluster status (${size})`;
 }

@@ -1,5 +1,5 @@
 import type { ClusterHealth, ControllerOutage } from "@ottla/client";
-import { describeHold, holdNeedsAttention } from "@ottla/protocol";
+import { describeHold, describeUnreplicated, holdNeedsAttention } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { CommandLine } from "../components.tsx";
 import { count, durationText, plural, timeText } from "../format.ts";
@@ -8,6 +8,7 @@ import { BackupWarning } from "./backup.tsx";
 
 const TRANSACTIONS_NAMED = 5;
 const HOLDS_NAMED = 10;
+const TOPICS_NAMED = 10;
 const approximately = new Intl.NumberFormat("en", { notation: "compact", compactDisplay: "long", maximumSignificantDigits: 3 });
 
 /** Shows the verdict of `ottla cluster status`, and judges nothing itself.
@@ -15,10 +16,10 @@ const approximately = new Intl.NumberFormat("en", { notation: "compact", compact
 export function Health({ health, records }: { health: ClusterHealth; records: number | undefined }): JSX.Element {
   const { headline, troubles, longTransactions, endingCertificates, nearLimits = [], backup, missingRights, underWay } = health;
   const warnings = [...(backup?.warnings ?? []), ...nearLimits.map(({ message }) => message)];
-  const { shareGroupHolds: holds = [] } = health;
+  const { shareGroupHolds: holds = [], unreplicatedTopics = [] } = health;
   const hasWarnings =
     holds.some(holdNeedsAttention) ||
-    troubles.length + longTransactions.length + endingCertificates.length + warnings.length > 0 ||
+    troubles.length + longTransactions.length + endingCertificates.length + warnings.length + unreplicatedTopics.length > 0 ||
     backup?.behind === true;
   const notes = [...missingRights, ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
   return (
@@ -56,6 +57,18 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
             );
           })}
           {holds.length > HOLDS_NAMED ? <li>More share groups keep topics beyond the default retention</li> : null}
+          {unreplicatedTopics.slice(0, TOPICS_NAMED).map((topic) => {
+            const { text, command } = describeUnreplicated(topic);
+            return (
+              <li key={text}>
+                {text}
+                <CommandLine text={`npx ${command}`} />
+              </li>
+            );
+          })}
+          {unreplicatedTopics.length > TOPICS_NAMED ? (
+            <li>{count(unreplicatedTopics.length - TOPICS_NAMED)} more topics have one replica</li>
+          ) : null}
           {endingCertificates.map(({ nodeId, endsMs }) => (
             <li key={nodeId}>
               The certificate of node {nodeId} {endsMs < Date.now() ? "expired" : "expires"} at {timeText(endsMs)}

@@ -1,5 +1,6 @@
 import { nearLimits } from "@ottla/metadata";
-import type { pb } from "@ottla/protocol";
+import { formatAddress, type pb, ProtocolError } from "@ottla/protocol";
+import { foundsAlone } from "@ottla/settings";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Context } from "../commands/context.ts";
 import type { QuorumView } from "../commands/quorum-view.ts";
@@ -7,10 +8,18 @@ import { writeEvent } from "./events.ts";
 import { boundUsages } from "../bound-usages.ts";
 
 /** Adds, removes or replaces one voter. An entry may hold only one voters record, because Raft takes its voters from the entry. */
-export function changeVoters({ entry, quorum }: Context, call: pb.ChangeVotersCall): pb.ChangeVotersAnswer {
-  writeVoters(entry, quorum, quorum.changedVoters(call, entry.state.votersRecord), "an operator asked for it");
-  const { voters } = entry.state;
+export function changeVoters({ entry, quorum, config }: Context, call: pb.ChangeVotersCall): pb.ChangeVotersAnswer {
+  const record = quorum.changedVoters(call, entry.state.votersRecord);
   const members = quorum.members();
+  if (record.voters.length > entry.state.voters.length && foundsAlone(config)) {
+    const list = members.map((member) => `${member.nodeId}@${formatAddress(member)}`).join(",");
+    throw new ProtocolError(
+      "INVALID_REQUEST",
+      `Cannot add controller ${call.nodeId} to the voters: the settings of node ${quorum.nodeId} name no other voter, so it would found a second cluster if it lost its disk; first restart node ${quorum.nodeId} with controller.quorum.voters=${list}, and keep that setting`,
+    );
+  }
+  writeVoters(entry, quorum, record, "an operator asked for it");
+  const { voters } = entry.state;
   return {
     members: voters.map((voter) => {
       const member = members.find((each) => each.nodeId === voter.nodeId);

@@ -19,6 +19,7 @@ async function nodeTwo() {
   );
   const warnings: string[] = [];
   const nodes = new NodeListeners({
+    formerCluster: { onListening() {}, onCalled() {} },
     config,
     network,
     processId: "this",

@@ -12,6 +12,7 @@ import {
 } from "@ottla/host";
 import { formatAddress, isLoopback, type pb, services } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
+import type { FormerCluster } from "../cluster/former-cluster.ts";
 import { checkHandshake } from "../cluster/handshake.ts";
 import { checkNodeCertificate } from "../cluster/node-certificate.ts";
 import { reachableAddress } from "./addresses.ts";
@@ -27,6 +28,7 @@ export interface NodeListenersOptions {
   readonly config: NodeConfig;
   readonly network: Network;
   readonly processId: string;
+  readonly formerCluster: Pick<FormerCluster, "onListening" | "onCalled">;
   clusterId(): string | null;
   /** The addresses for clients, for the error message to clients that dial this listener by mistake. */
   clientAddresses(): readonly string[];
@@ -82,6 +84,7 @@ export class NodeListeners {
       onFailed,
       ...(tls === undefined ? {} : { tls }),
     });
+    this.#options.formerCluster.onListening();
   }
 
   /** Provides the real services. Until then, sessions for them are refused. */
@@ -135,6 +138,7 @@ export class NodeListeners {
       checkNodeCertificate(session.certificate, Number(session.attributes["ottla-node-id"]), service.name);
     // The peer is answered with the attributes of the handshake and those of the service.
     const answer = this.#checkHandshake(session);
+    this.#options.formerCluster.onCalled(session.attributes);
     const accepted = service.accept(session);
     return accepted instanceof Promise ? accepted.then((later) => ({ ...answer, ...later })) : { ...answer, ...accepted };
   }

@@ -268,7 +268,8 @@ export interface ClusterSummary {
   readonly healthy: boolean | null;
   /**
    * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers, there are
-   * {@link nearLimits} or overdue {@link shareGroupHolds}, or the {@link backup} is behind or has warnings, although the cluster itself is `healthy`.
+   * {@link nearLimits}, {@link unreplicatedTopics} or overdue {@link shareGroupHolds}, or the {@link backup} is behind or has warnings,
+   * although the cluster itself is `healthy`.
    */
   readonly headline: string;
   readonly topics: number;
@@ -291,6 +292,8 @@ export interface ClusterSummary {
   readonly nearLimits?: readonly NearLimit[];
   /** The share groups that keep a topic beyond the default retention, the most pressing first. Left out if there is none. */
   readonly shareGroupHolds?: readonly ShareGroupHold[];
+  /** The topics with a partition that has one replica, in a cluster of three or more brokers. Left out if there is none. */
+  readonly unreplicatedTopics?: readonly string[];
   /** Voters that the leading controller has not heard from for a while. */
   readonly silentVoters: readonly number[];
   /**

@@ -3,7 +3,14 @@ import type { TransactionListing } from "../transactions/api.ts";
 import type { BrokerUsage, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
 import { outageVerdict } from "./controller-outage.ts";
 import type { ClusterView } from "./health-view.ts";
-import { countTroubles, needsPreferredElection, partitionCountTexts, troubleTexts, withUnreadyLeader } from "./partition-trouble.ts";
+import {
+  countTroubles,
+  findUnreplicatedTopics,
+  needsPreferredElection,
+  partitionCountTexts,
+  troubleTexts,
+  withUnreadyLeader,
+} from "./partition-trouble.ts";
 
 /** A voter counts as silent when the leader has not heard from it for this long. */
 const SILENT_VOTER_MS = 3_000;
@@ -75,12 +82,16 @@ export function summarizeCluster(
   // `shareGroupHolds` says more than the limit held_retention, which is there for the alert and the log.
   const nearLimits = [quorum, ...directories].flatMap((source) => source?.nearLimits ?? []).filter(({ name }) => name !== "held_retention");
   const backupNeedsAttention = backup?.behind === true || (backup?.warnings.length ?? 0) > 0;
+  const unreplicatedTopics = findUnreplicatedTopics(cluster, topics);
   return {
     healthy,
-    // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix.
+    // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix. So does
+    // a topic with one replica, which somebody may have chosen.
     headline: headlineOf(
       healthy,
-      longTransactions.length > 0 || nearLimits.length > 0 || shareGroupHolds.some(holdNeedsAttention) || backupNeedsAttention,
+      longTransactions.length + nearLimits.length + unreplicatedTopics.length > 0 ||
+        shareGroupHolds.some(holdNeedsAttention) ||
+        backupNeedsAttention,
     ),
     topics: topics.length,
     partitions: partitions.length,
@@ -98,6 +109,7 @@ export function summarizeCluster(
     ),
     ...(nearLimits.length > 0 && { nearLimits }),
     ...(shareGroupHolds.length > 0 && { shareGroupHolds }),
+    ...(unreplicatedTopics.length > 0 && { unreplicatedTopics }),
     silentVoters,
     longTransactions,
     ...(backup && (backup.enabled || backup.behind) && { backup }),

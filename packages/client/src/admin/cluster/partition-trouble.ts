@@ -1,5 +1,5 @@
 import type { PartitionDescription, TopicDescription } from "../topics/api.ts";
-import type { LogDirDescription } from "./api.ts";
+import type { ClusterDescription, LogDirDescription } from "./api.ts";
 
 type Trouble = "offline" | "below-min-isr" | "under-replicated";
 
@@ -33,6 +33,12 @@ export function troubleTexts(counts: Readonly<Record<Trouble, number>>): string[
 /** @returns the count as a text, with the words for one or for several partitions; nothing if it is 0 */
 export function partitionCountTexts(count: number, one: string, several: string): string[] {
   return count === 0 ? [] : [count === 1 ? `1 partition ${one}` : `${count} partitions ${several}`];
+}
+
+/** The topics with a partition that has one replica. With fewer than three brokers there are none: two replicas would stop writes more often. */
+export function findUnreplicatedTopics({ nodes }: ClusterDescription, topics: readonly TopicDescription[]): string[] {
+  if (nodes.filter(({ broker, draining }) => broker && !draining).length < 3) return [];
+  return topics.filter(({ partitions }) => partitions.some(({ replicas }) => replicas.length === 1)).map(({ name }) => name);
 }
 
 /** Whether another replica leads although the preferred one, the first, is in sync. */
