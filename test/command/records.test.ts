@@ -54,13 +54,12 @@ test("JSON that was consumed is produced again, and a date finds its record", as
   expect(await ottla(["offsets", "topic", "dated", "--at", "2001-01-02", "--json"])).toMatchObject(ok(/"offset": 1/));
 });
 
-test("producing records that retention will soon delete gives a warning, with how to keep them", async () => {
+test("records from standard input that retention would delete at once are rejected, with how to keep them", async () => {
   await ottla(["topic", "create", "short"]);
-  const { stderr, code } = await ottla(["produce", "short", "--format", "json"], { input: '{"value":"old","timestamp":978307200000}\n' });
-  expect(code).toBe(0);
-  expect(stderr).toContain(
-    "Warning: records from 2001-01-01T00:00:00.000Z are older than the retention of topic short (retention.ms=604800000)",
-  );
+  const input = '{"key":"k","value":"old","timestamp":978307200000}\n';
+  const { stderr, code } = await ottla(["produce", "short", "--format", "json"], { input });
+  expect(code).toBe(1);
+  expect(stderr).toContain("from 2001-01-01T00:00:00.000Z, which the retention of topic short (retention.ms=604800000) would delete");
   expect(stderr).toContain("ottla topic alter short --set retention.ms=-1");
 });
 

@@ -93,6 +93,27 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     expect(await valuesOf("cities")).toEqual([[undefined, '{"id":7,"city":"Köln"}']]);
   });
 
+  test("a table without a header row and with an ambiguous number is loaded once the dialog says how to read it", async () => {
+    await open("stock");
+    await page.getByRole("button", { name: "Load a file…" }).click();
+    const dialog = page.getByRole("dialog");
+    const load = (): Promise<void> => dialog.getByRole("button", { name: "Load file" }).click();
+    await dialog.getByLabel("File").setInputFiles({ name: "stock.csv", mimeType: "text/csv", buffer: Buffer.from("7;1.200\n8;950\n") });
+    await load();
+    await dialog.getByRole("alert").getByText("looks like data").waitFor();
+    await dialog.getByLabel("Names of the columns").fill("id,amount");
+    await dialog.getByLabel("as numbers").check();
+    await load();
+    await dialog.getByRole("alert").getByText("decimal mark").waitFor();
+    await dialog.getByLabel("Decimal mark").selectOption("comma");
+    await load();
+    await page.getByText("Written to stock: 2").waitFor();
+    expect(await valuesOf("stock")).toEqual([
+      [undefined, '{"id":7,"amount":1200}'],
+      [undefined, '{"id":8,"amount":950}'],
+    ]);
+  });
+
   test("a record is written with headers, and a tombstone without content", async () => {
     await open("written");
     const dialog = page.getByRole("dialog");

@@ -342,7 +342,7 @@ test("common mistakes with curl are rejected with a hint that shows the correct 
   expect(await posted("listTopics", "")).toEqual([404, expect.stringContaining("/api/admin/listTopics")]);
   for (const body of ["{id:1}", "'{id:1}'"])
     expect(await posted("topics/orders/records", body)).toEqual([400, expect.stringContaining("single quotes")]);
-  expect(await posted("topics/orders/records", '{"sensor":"a","value":1}')).toEqual([400, expect.not.stringContaining("--data-binary")]);
+  expect(await posted("topics/orders/records", '{"value":1,"partition":-1}')).toEqual([400, expect.not.stringContaining("--data-binary")]);
   const proxied = '{"records":[{"value":{"id":1}}]}';
   expect(await posted("topics/orders/records", proxied, "application/vnd.kafka.json.v2+json")).toEqual([
     400,

@@ -44,11 +44,13 @@ test("a key goes to the same partition after a load as before, also if the file 
   expect((await copy.send("orders", records)).map(({ partition }) => partition)).toEqual(partitions);
 });
 
-test("old loaded records expire only if their topic sets retention.ms, and the default retention applies again after a reset", async () => {
+test("old loaded records do not expire, a topic's own retention.ms rejects them, and the default retention applies again after a reset", async () => {
   const file = join(directory, "old.jsonl");
   const timestamp = Date.now() - 40 * 86_400_000;
   await writeFile(file, ["orders", "clicks"].map((topic) => `${JSON.stringify({ topic, timestamp, value: "old" })}\n`).join(""));
   await using cluster = await startCluster({ topics: ["orders", { name: "clicks", configs: { "retention.ms": "86400000" } }] });
+  await expect(cluster.load(file)).rejects.toThrow("topic clicks would delete at once");
+  await writeFile(file, JSON.stringify({ topic: "orders", timestamp, value: "old" }));
   await cluster.load(file);
   await cluster.passTime("1s");
   expect(await cluster.received("orders")).toMatchObject([{ value: "old", timestamp }]);

@@ -11,7 +11,7 @@ import { type Caller, ClientPool, type ConnectedClient } from "./callers.ts";
 import { answerLogIn, type BrowserSession, shouldOpenPasswordDialog } from "./http/log-in.ts";
 import { crossOriginHeaders, crossOriginError } from "./http/origin.ts";
 import { sendPageFile } from "./http/page.ts";
-import { Parameters } from "./http/parameters.ts";
+import { Parameters, rejectParameters } from "./http/parameters.ts";
 import { readRecords } from "./reading/read-records.ts";
 import { NODE_TARGET, type Target } from "./target.ts";
 import { limitHeldBatches } from "./reading/read-budget.ts";
@@ -190,6 +190,7 @@ export class Gateway {
     // `#answer` has already handled POST to /api/login and /api/logout. GET /api/login answers an anonymous caller with 401, because only a
     // 401 makes a browser ask for name and password. This lets a user log in where logging in is optional.
     if (name === "login") {
+      rejectParameters(url);
       if (caller.user === null) throw new ProtocolError("SASL_AUTHENTICATION_FAILED", "Log in as a user of the cluster");
       return reply(response, 200, { user: caller.user });
     }
@@ -197,7 +198,8 @@ export class Gateway {
     return this.#answerCall(name, exchange);
   }
 
-  #answerOverview({ response, caller }: Exchange): void {
+  #answerOverview({ response, url, caller }: Exchange): void {
+    rejectParameters(url);
     const { isReadOnly, hasRights, grpcSecurityProtocol } = this.#options;
     reply(response, 200, {
       records: "/api/topics/TOPIC/records",
@@ -239,17 +241,19 @@ export class Gateway {
   async #answerPage(topic: string, { request, response, url, caller, client, signal }: Exchange): Promise<void> {
     if (request.method !== "POST") return refuseMethod(response, url.pathname, "POST");
     caller.requirePermission("read", topic);
-    const { cursor }: { cursor?: unknown } = (await readJsonBody(request, signal, client.bodyMemory, MAX_PAGE_BODY_BYTES)) ?? {};
-    if (typeof cursor !== "string")
-      throw new ProtocolError("INVALID_REQUEST", 'The body must be {"cursor":"…"}, with the "next" or "previous" of a page');
+    const { cursor, ...others }: { cursor?: unknown } = (await readJsonBody(request, signal, client.bodyMemory, MAX_PAGE_BODY_BYTES)) ?? {};
+    if (typeof cursor !== "string" || Object.keys(others).length > 0)
+      throw new ProtocolError(
+        "INVALID_REQUEST",
+        'The body must be {"cursor":"…"}, with the "next" or "previous" of a page. Other parameters belong in the URL',
+      );
     const query = new URLSearchParams([...url.searchParams, ["cursor", cursor]]);
     await readRecords({ client, clock: this.#options.host.clock, thread: this.#thread }, topic, request, response, query, signal);
   }
 
   async #answerSendBack(topic: string, { request, response, url, caller, client, signal }: Exchange): Promise<void> {
     if (request.method !== "GET" && request.method !== "POST") return refuseMethod(response, url.pathname, "GET, POST");
-    if (url.search !== "")
-      throw new ProtocolError("INVALID_REQUEST", `${url.pathname} has no parameters; a POST has its options in the body`);
+    rejectParameters(url);
     caller.requirePermission("read", topic);
     if (request.method === "GET")
       return reply(response, 200, { sent: Object.fromEntries(await findSentBack(client.ottla, topic, signal)) });
@@ -279,6 +283,7 @@ export class Gateway {
 
   async #answerAdmin(method: string, { request, response, url, caller, client, signal }: Exchange): Promise<void> {
     if (request.method !== "POST") return refuseMethod(response, url.pathname, "POST");
+    rejectParameters(url);
     if (!isReadingMethod(method) && adminMethods.includes(method)) this.#requireWritable(method);
     if (callNames.includes(method)) caller.requireCallPermission(method);
     const args = await readJsonBody(request, signal, client.bodyMemory);

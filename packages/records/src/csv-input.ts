@@ -1,10 +1,13 @@
 import { isUtf8 } from "node:buffer";
-import { limits } from "@ottla/protocol";
+import { escapeControlCharacters, limits } from "@ottla/protocol";
 import { InputError } from "./errors.ts";
-import { isFirstRowIncomplete, detectCsvLayout } from "./csv-layout.ts";
+import { asStrings, type CellWriter } from "./csv-cells.ts";
+import { EXAMINED_ROWS, judgeFirstRow } from "./csv-header.ts";
+import { isFirstRowIncomplete, detectCsvLayout, shorten } from "./csv-layout.ts";
 import { type CsvRow, csvRows, tooManyColumnsError } from "./csv-rows.ts";
-import type { Reader } from "./input.ts";
+import type { ParsedRecord, Reader } from "./input.ts";
 import { type Line, lineLocation, MAX_LINE_BYTES, tooLongError } from "./lines.ts";
+import type { DecimalMark } from "./number-notation.ts";
 import { peek } from "./peek.ts";
 import { nameOf } from "./source.ts";
 import { tsvToCsv } from "./tab-quotes.ts";
@@ -14,6 +17,8 @@ import { type Advice, advice, option } from "./advice.ts";
 export interface CsvInput {
   /** The names of the columns; undefined: the first row has them. */
   readonly columns: readonly string[] | undefined;
+  /** Whether the first row is a header. Undefined: it is one unless `columns` are given, and it must not look like data. */
+  readonly hasHeaderRow?: boolean | undefined;
   /** The column whose text becomes the record's key. */
   readonly keyColumn: string | undefined;
   /** The text between columns; undefined: detected from the first row, else a comma. */
@@ -25,11 +30,9 @@ export interface CsvInput {
    * none. Undefined: none, and a hint is printed.
    */
   readonly numbers: boolean | readonly string[] | undefined;
+  /** Undefined to detect it. */
+  readonly decimal?: DecimalMark | undefined;
 }
-
-/** Returns the JSON for a cell of a column.
- * @param place the source and line of the cell, for error messages */
-export type WriteCell = (column: string, cell: string, place: string) => string;
 
 /**
  * Turns each row into a JSON object with a member for each column. Empty lines are skipped, and so are rows of empty cells, which
@@ -37,9 +40,9 @@ export type WriteCell = (column: string, cell: string, place: string) => string;
  * @param warn called for the first row of empty cells, for quotes that may belong to the text, and for a table without rows
  */
 export function csvReader(
-  { columns, keyColumn, delimiter, hasQuotes, numbers }: CsvInput,
+  { columns, hasHeaderRow, keyColumn, delimiter, hasQuotes, numbers }: CsvInput,
   warn: (text: string | Advice) => void,
-  write: WriteCell = (_, cell) => JSON.stringify(cell),
+  write: CellWriter = asStrings,
   maxRecordBytes = MAX_LINE_BYTES,
 ): Reader {
   let warned = false;
@@ -67,34 +70,52 @@ export function csvReader(
       const missing = typeof numbers === "object" ? numbers.find((name) => !names.has(name)) : undefined;
       if (missing !== undefined)
         throw new InputError(`${nameOf(source)} has no column "${missing}" for numbers; it has ${header.join(", ")}`);
-      return rowParser(header, keyColumn, { source, number: headerLine }, write);
+      return rowParser(header, keyColumn, { source, number: headerLine }, (names, cells, place) =>
+        write({ columns: names, cells, place, hasCommas: layout.delimiter === "," && names.length > 1 }),
+      );
     };
-    // If the options name the columns, there is no header line, so its number is given as 0. Otherwise the loop takes the names from the
-    // first row.
+    const placeOf = ({ line }: CsvRow): string => lineLocation({ source, number: line });
+    const textsOf = ({ cells }: CsvRow, place: string): string[] => {
+      if (cells.length > limits.csvColumns) throw tooManyColumnsError(place);
+      if (isTooLongAsJson(cells, maxRecordBytes)) throw tooLongError(`${place}, as JSON,`, maxRecordBytes);
+      return cells.map((cell) => textOf(cell, place));
+    };
+    /** @param below the rows after it that have arrived, which is at least one unless the input has ended */
+    const parserOfHeader = (header: CsvRow, below: readonly CsvRow[]): RowParser => {
+      const place = placeOf(header);
+      const names = textsOf(header, place);
+      const sample = below.slice(0, EXAMINED_ROWS).map(({ cells }) => cells);
+      const verdict = hasHeaderRow === true ? "header" : judgeFirstRow(header.cells, sample);
+      const shown = escapeControlCharacters(shorten(names.join(", ")));
+      if (verdict === "data")
+        throw new InputError(
+          advice`${place} looks like data, not like a header: ${shown}. If the file has no header row, name its columns, such as ${option("columns", "id,name")}; if this row is the header, add ${option("header-row")}`,
+        );
+      const parser = parserOf(names, header.line);
+      if (below.length === 0)
+        warn(
+          advice`Warning: ${nameOf(source)} has only one row, which was read as the header; if it is data, give the names with ${option("columns")}\n`,
+        );
+      else if (verdict === "unknown")
+        warn(
+          advice`Hint: ${place} was read as the header: ${shown}. If it is data, give the names with ${option("columns")}; ${option("header-row")} suppresses this hint\n`,
+        );
+      return parser;
+    };
+    // If the options name the columns, the number of the header line is given as 0.
     let parseRow = columns === undefined ? null : parserOf(columns, 0);
-    let hasRows = false;
-    for await (const row of csvRows(source, csv, layout, maxRecordBytes)) {
-      const { line, cells } = row;
-      const place = lineLocation({ source, number: line });
-      const texts = (): string[] => {
-        if (cells.length > limits.csvColumns) throw tooManyColumnsError(place);
-        if (isTooLongAsJson(cells, maxRecordBytes)) throw tooLongError(`${place}, as JSON,`, maxRecordBytes);
-        return cells.map((cell) => textOf(cell, place));
-      };
-      if (parseRow === null) parseRow = parserOf(texts(), line);
-      else {
-        const parse = parseRow;
-        hasRows = true;
-        yield {
-          line,
-          parse: () => (skipIfEmpty(row, place) ? null : parse(texts(), place)),
-        };
+    let header: CsvRow | undefined;
+    for await (const rows of csvRows(source, csv, layout, maxRecordBytes)) {
+      if (hasHeaderRow ?? columns === undefined) header ??= rows.shift();
+      if (header !== undefined && rows.length > 0) parseRow ??= parserOfHeader(header, rows);
+      const parse = parseRow;
+      if (parse === null) continue;
+      for (const row of rows) {
+        const place = placeOf(row);
+        yield { line: row.line, parse: () => (skipIfEmpty(row, place) ? null : parse(textsOf(row, place), place)) };
       }
     }
-    if (!hasRows && parseRow !== null && columns === undefined)
-      warn(
-        advice`Warning: ${nameOf(source)} has only one row, which was read as the header; if it is data, give the names with ${option("columns")}\n`,
-      );
+    if (header !== undefined && parseRow === null) parserOfHeader(header, []);
   };
 }
 
@@ -113,14 +134,14 @@ function textOf(cell: Buffer, place: string): string {
   throw new InputError(advice`${place} is not UTF-8; name the encoding of the file, such as ${option("encoding", "windows-1252")}`);
 }
 
-type RowParser = (cells: readonly string[], place: string) => { value: string; key?: string } | null;
+type RowParser = (cells: readonly string[], place: string) => ParsedRecord | null;
 
 /** @throws InputError when the header looks like a title row, two columns have the same name, or the key column is missing */
 function rowParser(
   header: readonly string[],
   keyColumn: string | undefined,
   { source, number: headerLine }: Pick<Line, "source" | "number">,
-  write: WriteCell,
+  write: (columns: readonly string[], cells: readonly string[], place: string) => ReturnType<CellWriter>,
 ): RowParser {
   const skipHeader = advice`leave out the header with ${option("lines", `${headerLine + 1}-`)}`;
   if (header.length > limits.csvColumns) throw tooManyColumnsError(option("columns"));
@@ -160,13 +181,14 @@ function rowParser(
         advice`${place} has "${cells[nameless] ?? ""}" in column ${nameless + 1}, which has no name; if the header is further down, remove the rows above it, or give all names with ${option("columns")} and ${skipHeader}`,
       );
     // The JSON is written by hand, because a JavaScript object would put columns with numeric names first.
+    const { json, numbers } = write(columns, cells, place);
     let members = "";
     for (const [at, cell] of cells.entries()) {
       const column = columns[at] ?? "";
       // Columns without a name are left out. Only text in a nameless first column is kept, under the name "".
-      if (column !== "" || (at === 0 && cell !== "")) members += `${members === "" ? "" : ","}${names[at]}:${write(column, cell, place)}`;
+      if (column !== "" || (at === 0 && cell !== "")) members += `${members === "" ? "" : ","}${names[at]}:${json[at]}`;
     }
     const key = cells[keyAt];
-    return { value: `{${members}}`, ...(key === undefined ? {} : { key }) };
+    return { value: `{${members}}`, ...(key === undefined ? {} : { key }), ...(numbers && { numbers }) };
   };
 }

@@ -29,9 +29,14 @@ const parserErrorTexts = (maxRowBytes: number): Partial<Record<CsvErrorCode, Adv
   CSV_MAX_RECORD_SIZE: advice`the row is longer than ${maxRowBytes} bytes, perhaps because a quote is not closed; if quotes are ordinary characters in this file, add ${option("no-quotes")}`,
 });
 
-/** Splits CSV into rows and cells. Skips empty lines.
+/** Splits CSV into rows and cells, and yields the rows that arrive together. Skips empty lines.
  * @throws InputError for malformed CSV, after all rows before it, naming the line and the cell */
-export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layout: CsvLayout, maxRowBytes: number): AsyncIterable<CsvRow> {
+export async function* csvRows(
+  source: string,
+  text: AsyncIterable<Buffer>,
+  layout: CsvLayout,
+  maxRowBytes: number,
+): AsyncIterable<CsvRow[]> {
   /** Rows that the parser has found and that are not yielded yet. */
   const parsedRows: CsvRow[] = [];
   let lineAfterLastRow = layout.firstLine;
@@ -96,11 +101,11 @@ export async function* csvRows(source: string, text: AsyncIterable<Buffer>, layo
       kept.append(kept.take().subarray(lastRowEnd - keptFrom));
       keptFrom = lastRowEnd;
     }
-    yield* parsedRows.splice(0);
+    yield parsedRows.splice(0);
     throwIfFailed(error);
   }
   const error = await errorOf((done) => parser.end(done));
-  yield* parsedRows.splice(0);
+  yield parsedRows.splice(0);
   throwIfFailed(error);
 }
 

@@ -14,7 +14,7 @@ const ALLOWED_LINGERS = 12;
 const HEADER_BYTES = 200;
 
 /** About how much memory a record takes while it is in flight. */
-function memoryOf({ key, value, headers }: OutgoingRecord): number {
+export function memoryOf({ key, value, headers }: OutgoingRecord): number {
   let bytes = (key?.length ?? 0) + (value?.length ?? 0);
   if (Array.isArray(headers))
     for (const [name, content] of headers as readonly (readonly [string, string | Uint8Array | null])[])

@@ -17,8 +17,11 @@ export { findEndOffsets, EndOffsetTracker, type Isolation, offsetsAt, type ReadE
 export { InputError, JsonSyntaxError, UsageError } from "./errors.ts";
 export { unescape } from "./escapes.ts";
 export { GrowingBuffer } from "./growing-buffer.ts";
+export { importRecords } from "./import-records.ts";
+export { ageMsOf, guessPartitions, retentionMsOf } from "./import-target.ts";
 export { InFlight } from "./in-flight.ts";
 export { type InputFormat, type InputGuard, type InputRecord, inputRecords } from "./input.ts";
+export { inputFormatOf, inputFormats, type InputOptions, rejectWithoutEffect } from "./input-options.ts";
 export { inOneLine, jsonMember, jsonParts, jsonString, type JsonType, jsonTypeOf, splitJson } from "./json-parts.ts";
 export { isJson, JsonChecker } from "./json-syntax.ts";
 export { LineRanges } from "./line-ranges.ts";
@@ -31,5 +34,4 @@ export { findStartOffsets } from "./start-offsets.ts";
 export { RecordDecoder } from "./record-decoder.ts";
 export { RecordEncoder } from "./record-encoder.ts";
 export { recordJson, recordJsonPieces } from "./record-json.ts";
-export { checkedEncoding } from "./text-encoding.ts";
 export { UnsentLines } from "./unsent-lines.ts";

@@ -90,7 +90,7 @@ test("headers may be an object", async () => {
   });
 });
 
-test("headers and partition of the command line apply to every record; a record's own partition wins", async () => {
+test("headers and partition of the command line apply to every record; a record that names another partition is rejected", async () => {
   const format = { ...json, headers: [["from", "cli"]] as const, partition: 1 };
   expect(await parseRecord('{"value":"v","headers":[["own","x"]]}', format)).toEqual({
     value: "v",
@@ -100,14 +100,14 @@ test("headers and partition of the command line apply to every record; a record'
       ["own", "x"],
     ],
   });
-  expect(await parseRecord('{"value":"v","partition":0}', format)).toMatchObject({ partition: 0 });
+  await expect(parseRecord('{"value":"v","partition":0}', format)).rejects.toThrow("--partition 1 has no effect");
 });
 
 test.each([
   ["no-separator", { ...plain, keySeparator: ":" }, 'in1.txt, line 1 has no key separator ":"'],
   ["{", json, "in1.txt, line 1 is not valid JSON"],
   ["{}", json, 'in1.txt, line 1 has no "value"'],
-  ['{"value":"v","vlaue":1}', json, 'unknown field "vlaue"'],
+  ['{"value":"v"}\n{"value":"v","vlaue":1}', json, 'unknown field "vlaue"'],
   ['{"value":{"base64":"no, text"}}', json, '"value" is not base64: "no, text"'],
   ['{"key":"\\ud800","value":"v"}', json, '"key" has half of a surrogate pair'],
   ['{"value":"v","partition":-1}', json, '"partition" is -1; expected a whole number from 0 upwards'],
@@ -140,10 +140,10 @@ test("JSON objects without the fields of a record are values, from a list or fro
   expect(await values(json, '{"id":1}\n{"value":2}\n')).toEqual(['{"id":1}', '{"value":2}']);
 });
 
-test("objects with fields of a record are values only with json-values", async () => {
-  const events = '[{"key":"a","level":3},{"value":1}]';
+test("objects after a record are values only with json-values", async () => {
+  const events = '[{"value":1},{"key":"a","level":3}]';
   await expect(read(json, events)).rejects.toThrow("To store each object itself as a value, use --format json-values");
-  expect(await values({ ...plain, format: "json-values" }, events)).toEqual(['{"key":"a","level":3}', '{"value":1}']);
+  expect(await values({ ...plain, format: "json-values" }, events)).toEqual(['{"value":1}', '{"key":"a","level":3}']);
 });
 
 test.each([
@@ -357,7 +357,7 @@ test("with --numbers the warning shortens a long cell, and escapes the control c
   expect(warnings[0]).toContain(`has "\\u001b[2J\\n${"x".repeat(35)}…", which`);
 });
 
-test.each(["007", "+5", "1,5", ".5", " 5", "0x10", "1e999", "12345678901234567890", "0.12345678901234567890", "NaN"])(
+test.each(["007", "+5", "1,5,", ".5", " 5", "0x10", "1e999", "12345678901234567890", "0.12345678901234567890", "NaN"])(
   "with --numbers a column stays text if it contains %s, which is not a JSON number or would lose digits",
   async (cell) => {
     expect(await values(numbers, `a;b\n1;2\n${cell};3\n`)).toEqual(['{"a":"1","b":2}', `{"a":"${cell}","b":3}`]);
@@ -387,8 +387,7 @@ test("without --numbers or --no-numbers a hint names the columns that have only 
 });
 
 test.each([
-  ["decimal commas", "1234,5", "-7,75"],
-  ["thousands separators", "1,234.50", "2.000.000,00"],
+  ["spaces between thousands", "1 234,50", "2 000 000,00"],
   ["currency signs", "$12.50", "7 €"],
 ])("with --numbers a column in which all numbers have %s causes a warning", async (_, first, second) => {
   await values(numbers, `id,price\n1,"${first}"\n2,"${second}"\n`);

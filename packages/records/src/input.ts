@@ -1,15 +1,15 @@
-import { stat } from "node:fs/promises";
 import type { OutgoingRecord } from "@ottla/client";
 import { limits } from "@ottla/protocol";
 import type { SchemaLabel } from "./decoded-record.ts";
 import { InputError } from "./errors.ts";
-import type { CsvInput, WriteCell } from "./csv-input.ts";
+import { asNumbers, asStrings, type CellNumbers, type CellWriter, forSchema, observing } from "./csv-cells.ts";
+import type { CsvInput } from "./csv-input.ts";
 import { lineReader } from "./line-input.ts";
 import type { LineRanges } from "./line-ranges.ts";
 import { MAX_LINE_BYTES } from "./lines.ts";
 import { Meter } from "./meter.ts";
-import { NumberColumns, numericCellJson } from "./number-columns.ts";
-import { nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
+import { NumberColumns } from "./number-columns.ts";
+import { isRereadable, nameOf, readText, type Source, STANDARD_INPUT } from "./source.ts";
 import { type Advice, advice, commandLineWording, option, worded, type Wording } from "./advice.ts";
 
 /** The hint that lists the columns which contain numbers names at most this many columns, and gives only a count of the rest. */
@@ -17,7 +17,7 @@ const HINTED_COLUMNS_MAX = 20;
 
 /** How `ottla produce` and the HTTP gateway turn their input into records. */
 export interface InputFormat {
-  readonly format: "line" | "json" | "json-values" | "csv";
+  readonly format: "line" | "json" | "json-records" | "json-values" | "csv";
   /** Whether the format is `line` only because nobody has chosen one. Input that looks like CSV or JSON then gets a hint. */
   readonly isDefault?: boolean;
   /** With format `line`: the text between key and value; undefined: the whole line is the value. */
@@ -26,6 +26,8 @@ export interface InputFormat {
   /** Headers for every record, before those of the record itself. */
   readonly headers: readonly (readonly [string, string])[];
   readonly partition: number | undefined;
+  /** `now` replaces the timestamps of the input; `keep` writes them even if retention would delete the records at once. */
+  readonly timestamps?: "now" | "keep" | undefined;
   /** The encoding of input that has no byte-order mark. If undefined, such input is not converted: it is UTF-8, or not text at all. */
   readonly encoding: string | undefined;
   /** The line ranges to send. Line numbers continue from one file to the next. */
@@ -61,6 +63,10 @@ export interface ParsedRecord {
   partition?: number;
   timestamp?: number;
   deliverAt?: number;
+  /** Whether Ottla has exported the record. */
+  isExported?: boolean;
+  /** Of a CSV row that is to be encoded. */
+  numbers?: CellNumbers;
   /** "text" by default. */
   notation?: { readonly key: Notation; readonly value: Notation };
 }
@@ -85,6 +91,7 @@ export interface ReaderOptions {
   /** The longest text of one record. */
   readonly maxRecordBytes: number;
   readonly encodes: boolean;
+  readonly timestamps: InputFormat["timestamps"];
   /** Tells the user of a problem, unless one of this kind was reported before. */
   readonly warnOnce: (kind: string, text: string | Advice) => void;
 }
@@ -95,8 +102,10 @@ export interface InputRecord {
   /** See {@link UnparsedRecord.sharesLine}. */
   readonly sharesLine: boolean;
   readonly record: OutgoingRecord;
+  /** See {@link ParsedRecord.isExported}. */
+  readonly isExported?: boolean;
   /** Only if the format `encodes`. `place` is the source and its line, for error messages. */
-  readonly origin?: { readonly place: string; readonly notation: ParsedRecord["notation"] };
+  readonly origin?: { readonly place: string; readonly notation: ParsedRecord["notation"]; readonly numbers?: CellNumbers | undefined };
 }
 
 /** Reads the records of the sources, one after the other, until the signal aborts. Without sources it reads standard input.
@@ -110,18 +119,10 @@ export async function* inputRecords(
 ): AsyncIterable<InputRecord> {
   const warn = (text: string | Advice): void => onWarning(worded(text, wording));
   const sources = files.length > 0 ? files : [STANDARD_INPUT];
-  const columns = new NumberColumns();
-  const findsNumbers = format.format === "csv" && format.csv.numbers === true;
-  if (findsNumbers) {
-    await findNumbers(sources, format, signal, columns);
-    if (!signal.aborted) columns.warnings.forEach((warning) => warn(warning));
-  }
-  const { numbers } = format.csv;
-  const declaredNumeric = new Set(typeof numbers === "object" ? numbers : []);
-  const read = await readerOf(format, warn, (column, cell, place) => {
-    if (declaredNumeric.has(column)) return numericCellJson(column, cell, place);
-    return findsNumbers ? columns.toJson(column, cell) : columns.observe(column, cell, place);
-  });
+  const columns = new NumberColumns(format.csv.decimal);
+  const write = format.format === "csv" ? await cellWriterOf(sources, format, signal, columns) : asStrings;
+  if (format.csv.numbers === true && !signal.aborted) columns.warnings.forEach((warning) => warn(warning));
+  const read = await readerOf(format, warn, write);
   // Each source continues the line numbers from the last entry of the source before it.
   let linesBefore = 0;
   reading: for (const source of sources) {
@@ -134,13 +135,19 @@ export async function* inputRecords(
       if (format.lines.isPast(line)) break reading;
       const parsed = format.lines.has(line) ? entry.parse() : null;
       if (parsed === null) continue;
-      const input = { line, sharesLine: entry.sharesLine === true, record: toOutgoingRecord(parsed, format, source, entry) };
+      const input = {
+        line,
+        sharesLine: entry.sharesLine === true,
+        isExported: parsed.isExported === true,
+        record: toOutgoingRecord(parsed, format, source, entry),
+      };
       if (format.encodes !== true) yield input;
       else
         yield {
           origin: {
             place: entry.place?.() ?? `${nameOf(source)}, line ${entry.line}`,
             notation: format.format === "csv" ? CSV_NOTATION : parsed.notation,
+            numbers: parsed.numbers,
           },
           ...input,
         };
@@ -156,29 +163,41 @@ export async function* inputRecords(
     );
 }
 
+/** Chooses how CSV cells become JSON, after a first pass over the input if that is needed or helps.
+ * @throws InputError if numeric columns are to be detected in a source that can be read only once, or are ambiguous */
+async function cellWriterOf(
+  sources: readonly Source[],
+  format: InputFormat,
+  signal: AbortSignal,
+  columns: NumberColumns,
+): Promise<CellWriter> {
+  const { numbers, decimal } = format.csv;
+  if (typeof numbers === "object") {
+    const named = new Set(numbers);
+    return observing(
+      columns,
+      asNumbers(columns, (column) => named.has(column)),
+    );
+  }
+  if (numbers !== true && format.encodes !== true) return numbers === undefined ? observing(columns, asStrings) : asStrings;
+  const readableOnce = sources[(await Promise.all(sources.map(isRereadable))).indexOf(false)];
+  if (numbers !== true && (readableOnce !== undefined || decimal !== undefined)) return observing(columns, forSchema(columns));
+  if (readableOnce !== undefined)
+    throw new InputError(
+      advice`${option("numbers")} reads its input twice, to find the columns that have only numbers, and ${nameOf(readableOnce)} can be read only once; save it as a file, and name that with ${option("file")}`,
+    );
+  await findNumbers(sources, format, signal, columns);
+  if (numbers !== true) return forSchema(columns);
+  if (!signal.aborted) columns.requireKnownMarks();
+  return asNumbers(columns, (column) => columns.hasOnlyNumbers(column));
+}
+
 /**
  * First pass over CSV input: finds the columns that contain only numbers. Rows outside `--lines` count too, so that a later command that
  * sends those rows gives their columns the same types.
- * @throws InputError for a source that can be read only once
  */
 async function findNumbers(sources: readonly Source[], format: InputFormat, signal: AbortSignal, columns: NumberColumns): Promise<void> {
-  for (const source of sources) {
-    // A regular file can be read twice, and so can a stream that has `reopen`. A missing file passes this check, because reading it reports
-    // the error.
-    const isRereadable =
-      typeof source === "string"
-        ? source !== STANDARD_INPUT && ((await stat(source).catch(() => null))?.isFile() ?? true)
-        : source.reopen !== undefined;
-    if (!isRereadable)
-      throw new InputError(
-        advice`${option("numbers")} reads its input twice, to find the columns that have only numbers, and ${nameOf(source)} can be read only once; save it as a file, and name that with ${option("file")}`,
-      );
-  }
-  const read = await readerOf(
-    format,
-    () => {},
-    (column, cell, place) => columns.observe(column, cell, place),
-  );
+  const read = await readerOf(format, () => {}, observing(columns, asStrings));
   for (const source of sources) {
     const forFirstPass = typeof source === "string" || source.reopen === undefined ? source : { ...source, bytes: source.reopen() };
     const meter = new Meter(format);
@@ -195,21 +214,20 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
   }
 }
 
-/** @param cellToJson converts a CSV cell to JSON text */
-async function readerOf(format: InputFormat, warn: (text: string | Advice) => void, cellToJson: WriteCell): Promise<Reader> {
+async function readerOf(format: InputFormat, warn: (text: string | Advice) => void, writeCells: CellWriter): Promise<Reader> {
   const warned = new Set<string>();
   const options: ReaderOptions = {
     maxRecordBytes: Math.min(format.guard?.maxRecordBytes ?? MAX_LINE_BYTES, MAX_LINE_BYTES),
     encodes: format.encodes === true,
+    timestamps: format.timestamps,
     warnOnce: (kind, text) => {
       if (!warned.has(kind)) warn(text);
       warned.add(kind);
     },
   };
-  // With "json" the reader detects whether the objects are whole records or only their values. With "json-values" they are always values.
-  if (format.format === "json") return (await import("./json-input.ts")).jsonReader(undefined, options);
-  if (format.format === "json-values") return (await import("./json-input.ts")).jsonReader("value", options);
-  if (format.format === "csv") return (await import("./csv-input.ts")).csvReader(format.csv, warn, cellToJson, options.maxRecordBytes);
+  if (format.format === "json" || format.format === "json-records" || format.format === "json-values")
+    return (await import("./json-input.ts")).jsonReader(format.format, options);
+  if (format.format === "csv") return (await import("./csv-input.ts")).csvReader(format.csv, warn, writeCells, options.maxRecordBytes);
   return lineReader(format, options);
 }
 
@@ -220,11 +238,15 @@ function toOutgoingRecord(own: ParsedRecord, format: InputFormat, source: Source
     throw new InputError(
       `${nameOf(source)}, line ${line} has ${headers.length} headers, including those for all records; at most ${limits.recordHeaders} are allowed`,
     );
-  const partition = own.partition ?? format.partition;
+  const partition = format.partition ?? own.partition;
+  if (own.partition !== undefined && own.partition !== partition)
+    throw new InputError(
+      advice`${option("partition", partition)} has no effect on ${nameOf(source)}, line ${line}, which names partition ${own.partition}; leave out the option, or remove "partition" from the records`,
+    );
   return {
     value: own.value,
     ...(own.key === undefined ? {} : { key: own.key }),
-    ...(own.timestamp === undefined ? {} : { timestamp: own.timestamp }),
+    ...(own.timestamp === undefined || format.timestamps === "now" ? {} : { timestamp: own.timestamp }),
     ...(own.deliverAt === undefined ? {} : { deliverAt: own.deliverAt }),
     ...(headers.length > 0 ? { headers } : {}),
     ...(partition === undefined ? {} : { partition }),

@@ -44,16 +44,51 @@ test.each(['{"records":[{"id":1}]}', '{"records":[{"value":1}],"page":2}', '{"re
 );
 
 test.each([
-  ['{"value":1,"timestamp":1790000000}', "Multiply it by 1000"],
+  '{"sensor":"s0","value":0}',
+  '{"timestamp":1700000000,"value":0,"topic":"sensor/a"}',
+  '{"timestamp":1700000000,"value":"on"}',
+  '{"timestamp":1700000000000,"value":21.5}',
+  '{"timestamp":"2026-03-01T06:00:00Z","key":"door","value":"open"}',
+  '{"key":"cpu","value":1,"timestamp":1700000000.5}',
+  '{"key":"cpu","value":1,"timestamp":1700000000000000}',
+  '{"topic":"kitchen","value":21.5}',
+  '{"key":"a","level":3}',
+  '{"partition":"/dev/sda1","value":93}',
+  '{"headers":"accept: */*","value":1}',
+  '{"offset":3,"value":1}',
+  '{"timestamp":1700000000000,"message":"started"}',
+])("the row %s of a plain file is stored whole", async (text) => {
+  expect((await readInput(json, `${text}\n${text}`)).records).toEqual([{ value: text }, { value: text }]);
+});
+
+test.each(['{"value":"on","timestamp":1700000000000}', '{"topic":"orders","key":"k","value":1}'])(
+  "%s may be a record or a value, so it is rejected until the format says which",
+  async (text) => {
+    await expect(readInput(json, text)).rejects.toThrow(/--format json-records.*--format json-values/);
+    expect((await readInput({ ...json, format: "json-records" }, text)).values).toEqual([expect.stringMatching(/^(on|1)$/)]);
+  },
+);
+
+test("a row that would lose its topic is rejected if the file began with a record", async () => {
+  await expect(readInput(json, '{"value":1}\n{"topic":"kitchen","value":2}')).rejects.toThrow(/line 2.*--format json-values/);
+});
+
+test("after an exported record, a line that was added by hand is a record too", async () => {
+  const text = '{"topic":"t","partition":0,"offset":0,"timestamp":5,"key":null,"value":1}\n{"topic":"t","value":2}';
+  expect((await readInput(json, text)).values).toEqual(["1", "2"]);
+});
+
+test.each([
   ['{"value":1,"deliverAt":1790000000}', "Multiply it by 1000"],
-  ['{"topic":"kitchen","value":21.5}', '"topic" is neither stored nor used'],
+  ['{"value":1,"timestamp":1790000000000}', "--format json-records"],
+  ['{"key":"k","value":1,"haeders":{}}', '"haeders"'],
 ])("%s gets one hint, however often it comes", async (text, hint) => {
   expect((await readInput(json, `${text}\n${text}`)).hints).toEqual([expect.stringContaining(hint)]);
 });
 
 test.each([
-  '{"value":1,"timestamp":1790000000000}',
-  '{"value":1,"timestamp":5}',
+  '{"key":"k","value":1,"timestamp":1790000000000}',
+  '{"sensor":"s0","value":0}',
   '{"topic":"t","offset":0,"timestamp":1790000000,"value":1}',
 ])("%s gets no hint", async (text) => expect((await readInput(json, text)).hints).toEqual([]));
 

@@ -1,20 +1,24 @@
 import { isUtf8 } from "node:buffer";
 import { InputError } from "./errors.ts";
 import type { ParsedRecord, Reader, ReaderOptions, UnparsedRecord } from "./input.ts";
+import { rejectWithoutEffect } from "./input-options.ts";
 import { type JsonDocument, jsonDocuments } from "./json-documents.ts";
 import { inOneLine, jsonParts, jsonTypeOf } from "./json-parts.ts";
-import { isBareValue, isWholeRecord, jsonRecordParser } from "./json-record.ts";
+import { fieldsOf, jsonRecordParser, jsonValuesHint, shown } from "./json-record.ts";
+import { shapeOf } from "./json-shape.ts";
 import { type Line, lineFeedsIn, lineLocation, tooLongError } from "./lines.ts";
 import { advice, option } from "./advice.ts";
+
+type Reading = "values" | "records" | "guessed-records";
 
 /**
  * Reads JSON values that each begin on a line of their own, or a single list of them. Accepts everything that `ottla consume --format json`
  * prints. A value is either a whole record, such as `{"key": …, "value": …}`, or only the value of a record.
- * @param kind "value" if all are values. If undefined, the first one decides for all of them
+ * @param format with "json", the first value decides for all of them
  */
-export function jsonReader(kind: "value" | undefined, options: ReaderOptions): Reader {
-  const { maxRecordBytes, warnOnce } = options;
-  let decided: "record" | "value" | undefined = kind;
+export function jsonReader(format: "json" | "json-records" | "json-values", options: ReaderOptions): Reader {
+  const { maxRecordBytes } = options;
+  let decided: Reading | undefined = format === "json" ? undefined : format === "json-values" ? "values" : "records";
   const parseRecord = jsonRecordParser(options);
   const parse = (json: Buffer, place: string): ParsedRecord | null => {
     if (json.length > maxRecordBytes) throw tooLongError(place, maxRecordBytes);
@@ -22,15 +26,8 @@ export function jsonReader(kind: "value" | undefined, options: ReaderOptions): R
       throw new InputError(
         advice`${place} is not UTF-8, which JSON requires; name the encoding of the text, such as ${option("encoding", "windows-1252")}, or write bytes as {"base64": …}`,
       );
-    if (decided === undefined) {
-      decided = isBareValue(json) ? "value" : "record";
-      if (decided === "value" && hasRecordsList(json))
-        warnOnce(
-          "envelope",
-          advice`Hint: ${place} has a list "records", but was stored as one record; to store each item as a record, send only the list. ${option("format", "json-values")} suppresses this hint\n`,
-        );
-    }
-    return decided === "record" ? parseRecord(json, place) : { value: inOneLine(json.toString().trim()) };
+    decided ??= readingOf(json, place, options);
+    return decided === "values" ? { value: inOneLine(json.toString().trim()) } : parseRecord(json, place, decided === "guessed-records");
   };
   const parseDocument = (document: JsonDocument): ParsedRecord | null => {
     if (document.kind === "malformed") throw document.error();
@@ -42,12 +39,13 @@ export function jsonReader(kind: "value" | undefined, options: ReaderOptions): R
     /** How many more lines have been counted than the text has. */
     let extraLines = 0;
     // An envelope is looked for in the first value, and in later ones only if that was one.
-    let mayBeEnvelope = kind === undefined;
+    let mayBeEnvelope = format !== "json-values";
     for await (const document of jsonDocuments(source, text)) {
       let list = document.kind === "list" ? document.bytes : null;
       if (document.kind === "value" && mayBeEnvelope) {
         list = envelopedRecords(document.bytes);
         mayBeEnvelope = list !== null;
+        if (mayBeEnvelope) decided ??= "records";
       }
       if (list === null) {
         counted = document.number + extraLines;
@@ -64,6 +62,35 @@ export function jsonReader(kind: "value" | undefined, options: ReaderOptions): R
       }
     }
   };
+}
+
+/** How to read an input that begins with this JSON.
+ * @throws InputError if that is ambiguous; UsageError */
+function readingOf(json: Buffer, place: string, { warnOnce, timestamps }: ReaderOptions): Reading {
+  const shape = shapeOf(json);
+  if (shape.kind === "ambiguous") {
+    const effect = shape.field === "topic" ? "is ignored" : "becomes the record's timestamp, from which retention counts";
+    throw new InputError(
+      advice`${place} may be a record or your own data. With ${option("format", "json-records")}, its "value" is the record's value, and its "${shape.field}" ${effect}. ${jsonValuesHint}`,
+    );
+  }
+  if (shape.kind !== "value") return shape.kind === "exported" ? "records" : "guessed-records";
+  rejectWithoutEffect(
+    { timestamps },
+    advice`on ${place}, which is stored whole, as a value; records need ${option("format", "json-records")}`,
+  );
+  const suppression = advice`${option("format", "json-values")} suppresses this hint\n`;
+  if (hasRecordsList(json))
+    warnOnce(
+      "shape",
+      advice`Hint: ${place} has a list "records", but was stored as one record; to store each item as a record, send only the list. ${suppression}`,
+    );
+  if (shape.despite !== undefined)
+    warnOnce(
+      "shape",
+      advice`Hint: each object is stored whole, because of ${shown(JSON.stringify(shape.despite))} in ${place}; if "value" is the value of a record, use ${option("format", "json-records")}. ${suppression}`,
+    );
+  return "values";
 }
 
 /** The items of a list within a document, each with the number of its line and its position in the list, from 1. */
@@ -85,7 +112,10 @@ function envelopedRecords(json: Buffer): Buffer | null {
   const [only, other] = jsonParts(json);
   if (only?.name !== "records" || other !== undefined || jsonTypeOf(only.json) !== "list") return null;
   const [first] = jsonParts(only.json);
-  return first !== undefined && isWholeRecord(first.json) ? only.json : null;
+  if (first === undefined) return null;
+  const { fields, unknown } = fieldsOf(first.json);
+  const isRecord = fields.has("value") && unknown === null && (!fields.has("topic") || shapeOf(first.json).kind !== "value");
+  return isRecord ? only.json : null;
 }
 
 function hasRecordsList(json: Buffer): boolean {

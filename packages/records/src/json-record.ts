@@ -8,47 +8,56 @@ import { inOneLine, jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
 import { isJson } from "./json-syntax.ts";
 import { type Advice, advice, option } from "./advice.ts";
 
-/** An object with any of these fields is taken for a whole record, and not for the value of a record. */
-const identifyingFields = new Set(["value", "key", "headers", "partition", "timestamp", "topic", "offset", "leaderEpoch"]);
 /** All fields that a record may have. */
-const recordFields = new Set([...identifyingFields, "deliverAt", "valueText"]);
+const recordFields = new Set([
+  "value",
+  "key",
+  "headers",
+  "partition",
+  "timestamp",
+  "topic",
+  "offset",
+  "leaderEpoch",
+  "deliverAt",
+  "valueText",
+]);
 /** Fields that only the output of Ottla has. */
 const schemaFields = new Set(["keySchema", "valueSchema", "keyError", "valueError", "capturedSchema"]);
 
-const jsonValuesHint = advice`To store each object itself as a value, use ${option("format", "json-values")}`;
+export const jsonValuesHint = advice`To store each object itself as a value, use ${option("format", "json-values")}`;
 /** As seconds these are the years 2001 to 2286; as milliseconds, the first months of 1970. */
 const LIKELY_SECONDS = { from: 1e9, until: 1e10 };
 const MAX_SHOWN_BYTES = 100;
 
 type Content = string | Uint8Array | null;
 
-/** Whether the JSON can only be the value of a record: it is no object, or has members and none of the {@link identifyingFields}. */
-export function isBareValue(json: Buffer): boolean {
-  if (jsonTypeOf(json) !== "object") return true;
-  const { fields, unknown } = fieldsOf(json);
-  return (fields.size > 0 || unknown !== null) && ![...fields.keys()].some((name) => identifyingFields.has(name));
-}
-
-/** Whether the JSON has a `value`, and only the fields of a record. */
-export function isWholeRecord(json: Buffer): boolean {
-  const { fields, unknown } = fieldsOf(json);
-  return fields.has("value") && unknown === null;
+/** Whether the fields are those of a record that says where it was stored. */
+export function isExported(fields: ReadonlyMap<string, Buffer>): boolean {
+  return fields.has("topic") && fields.has("offset") && fields.has("value") && (fields.has("partition") || fields.has("timestamp"));
 }
 
 /** Returns a function that parses a record, or throws an InputError that names `place` and what is wrong. It returns null for a schema
- * that `ottla capture` has saved. */
-export function jsonRecordParser({ warnOnce, encodes }: ReaderOptions): (json: Buffer, place: string) => ParsedRecord | null {
-  return (json, place) => {
+ * that `ottla capture` has saved. Its `isGuessed` says that only an earlier object has made the JSON a record. */
+export function jsonRecordParser({
+  warnOnce,
+  encodes,
+}: ReaderOptions): (json: Buffer, place: string, isGuessed: boolean) => ParsedRecord | null {
+  return (json, place, isGuessed) => {
     const { fields, unknown } = fieldsOf(json);
     const value = fields.get("value");
     if (value === undefined && fields.has("capturedSchema")) return null;
     if (value === undefined)
       throw new InputError(
-        advice`${place} has no "value"; with ${option("format", "json")} every record is {"value": …, "key": …, "headers": [["name", "value"]], "partition": …, "timestamp": …}. ${jsonValuesHint}`,
+        advice`${place} has no "value"; every record is {"value": …, "key": …, "headers": [["name", "value"]], "partition": …, "timestamp": …}. ${jsonValuesHint}`,
       );
     if (unknown !== null)
       throw new InputError(
         advice`${place} has an unknown field ${shown(JSON.stringify(unknown))}; the known fields are ${[...recordFields].join(", ")}. ${jsonValuesHint}`,
+      );
+    const dropped = isGuessed && !isExported(fields) ? ["topic", "offset"].find((name) => fields.has(name)) : undefined;
+    if (dropped !== undefined)
+      throw new InputError(
+        advice`${place} is read as a record, which would not store its "${dropped}"; ${option("format", "json-records")} ignores that field. ${jsonValuesHint}`,
       );
     const labeled = (["key", "value"] as const).find((part) => fields.has(`${part}Schema`));
     if (labeled !== undefined && !encodes)
@@ -68,13 +77,12 @@ export function jsonRecordParser({ warnOnce, encodes }: ReaderOptions): (json: B
       else if (name === "deliverAt") record.deliverAt = asWholeNumber(name, field, 0, place);
     }
     // An exported record says where it was stored, and is copied as it is.
-    if (fields.has("offset")) return record;
+    record.isExported = isExported(fields);
+    if (record.isExported) return record;
     if (isLikelySeconds(record.timestamp))
-      warnOnce("timestamp", secondsHint(place, "timestamp", record.timestamp, "retention may delete the record within minutes"));
+      warnOnce("timestamp", secondsHint(place, "timestamp", record.timestamp, "the record counts as decades old"));
     if (isLikelySeconds(record.deliverAt))
       warnOnce("deliverAt", secondsHint(place, "deliverAt", record.deliverAt, "the record is delivered immediately"));
-    if (fields.has("topic") && !fields.has("partition"))
-      warnOnce("topic", advice`Hint: ${place} was read as a whole record, so its "topic" is neither stored nor used. ${jsonValuesHint}\n`);
     return record;
   };
 }
@@ -83,7 +91,7 @@ export function jsonRecordParser({ warnOnce, encodes }: ReaderOptions): (json: B
  * The known fields of an object, and the name of its first unknown one. Of members with the same name the last one counts, as for
  * `JSON.parse`.
  */
-function fieldsOf(json: Buffer): { fields: Map<string, Buffer>; unknown: string | null } {
+export function fieldsOf(json: Buffer): { fields: Map<string, Buffer>; unknown: string | null } {
   const fields = new Map<string, Buffer>();
   let unknown: string | null = null;
   for (const { name, json: field } of jsonParts(json)) {
@@ -114,7 +122,7 @@ function originalText(value: Buffer, valueText: Buffer | undefined): string | nu
   return isJson(Buffer.from(text)) && inOneLine(text.trim()) === value.toString() ? text : null;
 }
 
-function isLikelySeconds(time: number | undefined): time is number {
+export function isLikelySeconds(time: number | undefined): time is number {
   return time !== undefined && time >= LIKELY_SECONDS.from && time < LIKELY_SECONDS.until;
 }
 
@@ -181,7 +189,7 @@ function asPair(json: Buffer, place: string): readonly [name: string, value: Buf
 }
 
 /** The beginning of JSON, in one line, for a message. */
-function shown(json: Buffer | string): string {
+export function shown(json: Buffer | string): string {
   const beginning = typeof json === "string" ? json.slice(0, MAX_SHOWN_BYTES) : json.toString("utf8", 0, MAX_SHOWN_BYTES);
   return `${beginning.replaceAll(/\s+/g, " ")}${json.length > MAX_SHOWN_BYTES ? "…" : ""}`;
 }

@@ -1,10 +1,17 @@
+import { getOrCreate } from "@ottla/host";
 import { escapeControlCharacters } from "@ottla/protocol";
+import { advice, option } from "./advice.ts";
+import type { NamedCells } from "./csv-cells.ts";
 import { InputError } from "./errors.ts";
+import { type DecimalMark, EXACT_DIGITS, isExact, jsonNumber } from "./number-notation.ts";
 
-/** Numbers as JSON writes them, so neither `007` nor `1,50`. */
-const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
-/** A double represents every decimal number with up to this many significant digits without loss. */
-const EXACT_DIGITS = 15;
+/** What {@link NumberColumns.read} returns for a number whose decimal mark is unknown. */
+export const AMBIGUOUS = Symbol("ambiguous");
+
+const MARKS: readonly DecimalMark[] = [".", ","];
+const WHOLE_NUMBER = /^-?(?:0|[1-9]\d{0,14})$/;
+/** Such as `1.200`. */
+const ROUND_THOUSANDS = /^-?[1-9]\d{0,2}([.,])\d\d0$/;
 
 /** Amounts as spreadsheets format them: with a decimal comma, separators between thousands, or a currency or percent sign. */
 const FORMATTED_NUMBER =
@@ -19,49 +26,91 @@ const SHOWN_CHARACTERS_MAX = 40;
 interface ColumnContent {
   numberCount: number;
   textCount: number;
-  /** Whether all cells that are not numbers are amounts in another notation, such as `1,50`. */
+  /** Whether all cells that are not numbers are amounts in another notation, such as `$1.50`. */
   areTextsFormattedNumbers: boolean;
   /** The first cell that is not a number, already quoted for a message, and its place in the input. */
   firstText: { readonly quoted: string; readonly place: string } | null;
-  /** If all cells that are not numbers hold the same short text, such as `n/a`, this is that text as JSON. Otherwise it is null. */
+  /** If all cells that are not numbers hold the same short text, such as `n/a`, this is that text. Otherwise it is null. */
   placeholder: string | null;
+  /** The decimal marks with which all numbers of the column can be read. */
+  marks: readonly DecimalMark[];
+  /** The first number that has a point or a comma, and its place in the input. */
+  firstWithMark: { readonly cell: string; readonly place: string } | null;
+  hasWholeNumbers: boolean;
+  /** The separator in a cell such as `1.200`; null if there is no such cell. */
+  roundSeparator: string | null;
+  /** The mark with which numbers were read so far. In a single pass, later rows may show that it was wrong. */
+  usedMark: DecimalMark | null;
 }
 
-/** Finds the CSV columns that contain only numbers and empty cells, and writes the cells of those columns as JSON numbers. */
+/**
+ * Finds the CSV columns that contain only numbers and empty cells, and the decimal mark of each. `1.200` alone may be 1200 or 1.2. Then the
+ * other numbers of its column decide, else those of the other columns, else commas between the columns stand for a decimal point.
+ */
 export class NumberColumns {
   readonly #columns = new Map<string, ColumnContent>();
+  readonly #givenMark: DecimalMark | undefined;
+  /** For each mark, the numeric columns that can be read only with it. */
+  readonly #shownBy = { ".": new Set<ColumnContent>(), ",": new Set<ColumnContent>() };
+  #hasCommas = true;
+
+  /** @param givenMark the decimal mark, if the user has named it */
+  constructor(givenMark: DecimalMark | undefined) {
+    this.#givenMark = givenMark;
+  }
 
   /** The columns with only numbers so far. */
   get names(): string[] {
-    return [...this.#columns].filter(([, { textCount }]) => textCount === 0).map(([column]) => column);
+    return [...this.#columns.keys()].filter((column) => this.hasOnlyNumbers(column));
   }
 
-  /** Records whether the cell is a number, and returns the cell as a JSON string.
-   * @param place where the row is in the input */
-  observe(column: string, cell: string, place: string): string {
-    if (cell === "") return '""';
-    let content = this.#columns.get(column);
-    if (content === undefined)
-      this.#columns.set(
-        column,
-        (content = { numberCount: 0, textCount: 0, areTextsFormattedNumbers: true, firstText: null, placeholder: null }),
-      );
-    const json = JSON.stringify(cell);
-    if (isNumber(cell)) content.numberCount++;
-    else {
-      const isRepeated = content.textCount === 0 ? cell.length <= SHOWN_CHARACTERS_MAX : json === content.placeholder;
-      content.placeholder = isRepeated ? json : null;
-      content.textCount++;
-      content.areTextsFormattedNumbers &&= cell.length <= SHOWN_CHARACTERS_MAX && FORMATTED_NUMBER.test(cell);
-      content.firstText ??= { quoted: quoteShortened(cell), place };
+  hasOnlyNumbers(column: string): boolean {
+    return this.#columns.get(column)?.textCount === 0;
+  }
+
+  observe({ columns, cells, hasCommas, place }: NamedCells): void {
+    this.#hasCommas &&= hasCommas;
+    for (const [at, cell] of cells.entries()) {
+      if (cell === "") continue;
+      const content = getOrCreate(this.#columns, columns[at] ?? "", () => emptyColumn(this.#givenMark));
+      observeCell(content, cell, place);
+      const [mark, other] = content.marks;
+      if (mark === undefined || other !== undefined) continue;
+      if (looksNumeric(content)) this.#shownBy[mark].add(content);
+      else this.#shownBy[mark].delete(content);
     }
-    return json;
   }
 
-  /** Returns a cell as JSON: a number (null if empty) where {@link observe} has seen only numbers in the column, otherwise a string. */
-  toJson(column: string, cell: string): string {
-    if (this.#columns.get(column)?.textCount !== 0) return JSON.stringify(cell);
-    return cell === "" ? "null" : cell;
+  /** Reads a cell that has been observed.
+   * @returns the number as JSON; null if the cell is no number */
+  read(column: string, cell: string): string | null | typeof AMBIGUOUS {
+    if (WHOLE_NUMBER.test(cell)) return cell;
+    const content = this.#columns.get(column);
+    if (content === undefined || MARKS.every((mark) => jsonNumber(cell, mark) === null)) return null;
+    if (!/[.,]/.test(cell)) return cell;
+    const mark = this.#markOf(content);
+    if (mark === null || (content.usedMark ??= mark) !== mark) return AMBIGUOUS;
+    return jsonNumber(cell, mark);
+  }
+
+  /** @throws InputError if a column with only numbers can be read in two ways */
+  requireKnownMarks(): void {
+    for (const [column, content] of this.#columns)
+      if (content.textCount === 0 && content.firstWithMark !== null && this.#markOf(content) === null)
+        throw ambiguousNumberError(content.firstWithMark.place, column, content.firstWithMark.cell);
+  }
+
+  /** Null if the input does not show it. */
+  #markOf({ marks, hasWholeNumbers, roundSeparator }: ColumnContent): DecimalMark | null {
+    if (this.#givenMark !== undefined) return this.#givenMark;
+    if (!marks.includes(",")) return ".";
+    const shown = MARKS.filter((mark) => this.#shownBy[mark].size > 0);
+    // Beside decimal points, "1,2" may well be a list.
+    if (shown.length > 1) return null;
+    if (!marks.includes(".")) return ",";
+    const mark = shown[0] ?? (this.#hasCommas ? "." : null);
+    // A program that writes 1.2 as 1.200 writes 950 as 950.000.
+    return hasWholeNumbers && mark === roundSeparator ? null : mark;
   }
 
   /** The warnings about columns that the user probably expects to become numbers, but that stay strings. */
@@ -79,9 +128,49 @@ export class NumberColumns {
     return [
       ...described,
       ...(moreCount > 0 ? [more] : []),
-      `Hint: to store a column as numbers, make each of its cells either empty, which is stored as null, or a number such as -12.5, with no leading zeros, no separators between thousands and at most ${EXACT_DIGITS} digits\n`,
+      `Hint: to store a column as numbers, make each of its cells either empty, which is stored as null, or a number such as -12.5, with no leading zeros, no unit, the decimal mark of the other cells and at most ${EXACT_DIGITS} digits\n`,
     ];
   }
+}
+
+function emptyColumn(mark: DecimalMark | undefined): ColumnContent {
+  return {
+    numberCount: 0,
+    textCount: 0,
+    areTextsFormattedNumbers: true,
+    firstText: null,
+    placeholder: null,
+    marks: mark === undefined ? MARKS : [mark],
+    firstWithMark: null,
+    hasWholeNumbers: false,
+    roundSeparator: null,
+    usedMark: null,
+  };
+}
+
+function observeCell(content: ColumnContent, cell: string, place: string): void {
+  if (WHOLE_NUMBER.test(cell)) {
+    content.numberCount++;
+    content.hasWholeNumbers = true;
+    return;
+  }
+  const isFormatted = cell.length <= SHOWN_CHARACTERS_MAX && FORMATTED_NUMBER.test(cell);
+  // An amount such as `3,50 €` stays a string, but it shows the decimal mark too.
+  const digits = isFormatted ? cell.replaceAll(/[^-\d.,]/g, "") : cell;
+  const marks = content.marks.filter((mark) => jsonNumber(digits, mark) !== null);
+  const [mark] = marks;
+  if (mark !== undefined) content.marks = marks;
+  if (mark !== undefined && isExact(jsonNumber(cell, mark))) {
+    content.numberCount++;
+    if (/[.,]/.test(cell)) content.firstWithMark ??= { cell, place };
+    content.roundSeparator ??= ROUND_THOUSANDS.exec(cell)?.[1] ?? null;
+    return;
+  }
+  const isRepeated = content.textCount === 0 ? cell.length <= SHOWN_CHARACTERS_MAX : cell === content.placeholder;
+  content.placeholder = isRepeated ? cell : null;
+  content.textCount++;
+  content.areTextsFormattedNumbers &&= isFormatted;
+  content.firstText ??= { quoted: quoteShortened(cell), place };
 }
 
 /**
@@ -94,29 +183,13 @@ function looksNumeric({ numberCount, textCount, placeholder, areTextsFormattedNu
 }
 
 /** Quotes the user's text for a message of one line, with control characters escaped. */
-function quoteShortened(text: string): string {
+export function quoteShortened(text: string): string {
   const shown = text.length > SHOWN_CHARACTERS_MAX ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text;
   return escapeControlCharacters(JSON.stringify(shown));
 }
 
-/** Returns the JSON for a cell in a column that the user has declared numeric: the number, or null for an empty cell.
- * @param place where the row is in the input, for the error message
- * @throws InputError if the cell is not a number */
-export function numericCellJson(column: string, cell: string, place: string): string {
-  if (cell === "") return "null";
-  if (isNumber(cell)) return cell;
-  throw new InputError(
-    `${place} has ${quoteShortened(cell)} in column ${quoteShortened(column)}, which is not a JSON number of at most ${EXACT_DIGITS} digits; remove this column from the list of numeric columns`,
+export function ambiguousNumberError(place: string, column: string, cell: string): InputError {
+  return new InputError(
+    advice`${place} has ${quoteShortened(cell)} in column ${quoteShortened(column)}, and the input does not show clearly which decimal mark it uses; add ${option("decimal", "point")} for numbers such as 1,200.50, or ${option("decimal", "comma")} for 1.200,50`,
   );
-}
-
-/** Whether the text is a JSON number that loses no digits as a double. Long ids would lose digits, so they stay strings. */
-function isNumber(text: string): boolean {
-  if (!NUMBER.test(text) || !Number.isFinite(Number(text))) return false;
-  if (text.length <= EXACT_DIGITS) return true;
-  const digits = text
-    .replace(/[eE].*$/, "")
-    .replace(/\D/g, "")
-    .replace(/^0+/, "");
-  return digits.length <= EXACT_DIGITS || Number.isSafeInteger(Number(text));
 }

@@ -8,10 +8,13 @@ import { type RecordPart, schemaIdHeaders } from "./decoded-record.ts";
 import type { Encoding, SchemaChoice } from "./encoding.ts";
 import { InputError, UsageError } from "./errors.ts";
 import type { InputRecord, Notation } from "./input.ts";
+import { rejectWithoutEffect } from "./input-options.ts";
 import { jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
 import { isJson } from "./json-syntax.ts";
+import { ambiguousNumberError } from "./number-columns.ts";
 
 type Schemas = typeof import("@ottla/schemas");
+type NumberOf = Parameters<ChosenEncoder["fromCells"]>[1];
 type HeaderPair = readonly [string, string | Uint8Array | null];
 
 const MAX_ENCODERS = 1000;
@@ -49,6 +52,11 @@ export class RecordEncoder {
     const place = origin?.place ?? `line ${line}`;
     let headers = (record.headers ?? []) as readonly HeaderPair[];
     const encoded = { ...record };
+    const numberOf: NumberOf = (column, cell) => {
+      const number = origin?.numbers?.get(column);
+      if (number === null) throw ambiguousNumberError(place, column, cell);
+      return number ?? cell;
+    };
     for (const part of ["key", "value"] as const) {
       const content = record[part];
       const notation = origin?.notation?.[part] ?? "text";
@@ -56,7 +64,7 @@ export class RecordEncoder {
       const others = headers.filter(([name]) => name !== schemaIdHeaders[part]);
       const encoder = await this.#encoderFor(part, notation, this.#encoding.idsInHeaders || others.length < headers.length, place);
       if (encoder === null) continue;
-      encoded[part] = this.#write(encoder, content, notation, `${place}: the ${part}`);
+      encoded[part] = this.#write(encoder, content, notation, `${place}: the ${part}`, numberOf);
       headers = encoder.header === null ? others : [...others, [encoder.header.key, encoder.header.value]];
     }
     if (headers.length > 0) encoded.headers = headers;
@@ -79,6 +87,8 @@ export class RecordEncoder {
         advice`${place} was decoded by schema ${label.id}${label.name === null ? "" : ` (${label.name})`}, which ${found}; choose one with ${option(`${part}-schema`, subject)}`,
       );
     }
+    if (encoder !== null && encoder.schema.type !== "PROTOBUF")
+      rejectWithoutEffect({ [`${part}-message`]: message }, `with a schema of type ${encoder.schema.type}; it chooses a Protobuf message`);
     // Most topics have plain keys.
     if (encoder !== null || (part === "key" && named === null && message === undefined)) return encoder;
     throw new UsageError(
@@ -107,11 +117,11 @@ export class RecordEncoder {
     return encoder;
   }
 
-  #write(encoder: ChosenEncoder, content: string | Uint8Array, notation: Notation, what: string): Uint8Array {
+  #write(encoder: ChosenEncoder, content: string | Uint8Array, notation: Notation, what: string, numberOf: NumberOf): Uint8Array {
     if (typeof content !== "string" && !isUtf8(content))
       throw new InputError(`${what} is not UTF-8; only JSON and text can be encoded by a schema`);
     const given = typeof content === "string" ? Buffer.from(content) : asBuffer(content);
-    const text = notation === "cells" ? encoder.fromCells(cellsOf(given)) : given.toString();
+    const text = notation === "cells" ? encoder.fromCells(cellsOf(given), numberOf) : given.toString();
     const isValid = isJson(given);
     // Text such as 42 is a number or a string, whichever the schema takes. And `consume --json` writes plain JSON values as strings.
     const asString = typeof notation === "object" || notation === "cells" ? [] : [JSON.stringify(text)];

@@ -1,4 +1,5 @@
 import { createReadStream, fstatSync } from "node:fs";
+import { stat } from "node:fs/promises";
 import type { Readable } from "node:stream";
 import { messageOf } from "@ottla/host";
 import { InputError } from "./errors.ts";
@@ -23,6 +24,12 @@ export type Source = string | SourceBytes;
 export function nameOf(source: Source): string {
   if (typeof source !== "string") return source.name;
   return source === STANDARD_INPUT ? "standard input" : source;
+}
+
+/** A regular file can be read twice, and so can a stream that has `reopen`. A missing file passes, because reading it reports the error. */
+export async function isRereadable(source: Source): Promise<boolean> {
+  if (typeof source !== "string") return source.reopen !== undefined;
+  return source !== STANDARD_INPUT && ((await stat(source).catch(() => null))?.isFile() ?? true);
 }
 
 /** Reads a source until its end or the signal. Decompresses gzip, and converts text to UTF-8 if a byte-order mark or `encoding` names

@@ -42,6 +42,6 @@ test("consume --to a time warns of records in an open transaction, and not once 
     throw new Error("cancelled");
   });
   await expect(aborted).rejects.toThrow("cancelled");
-  expect(meanwhile).toEqual({ values: "01", errors: expect.stringContaining("open transaction were not read") });
+  expect(meanwhile).toEqual({ values: "01", errors: expect.stringContaining("open transaction are not read") });
   await expect.poll(consume).toEqual({ values: "01", errors: "" });
 });

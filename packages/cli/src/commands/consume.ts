@@ -19,6 +19,7 @@ import {
   type RecordFormat,
   recordFormat,
   type RecordPart,
+  rejectWithoutEffect,
   findStartOffsets,
   unescape,
 } from "@ottla/records";
@@ -27,7 +28,7 @@ import { joinGroup } from "../records/group-member.ts";
 import { monitorBatches } from "../records/read-monitor.ts";
 import { RecordPrinter } from "../records/record-printer.ts";
 import { waitForTopics } from "../records/wait-for-topics.ts";
-import { openRegistry, type RegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
+import { openRegistry, type RegistryFlags, rejectRegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
 
 /** How often offsets are committed. If the command is killed, the group gets the records since the last commit again. */
 const commitIntervalMs = 500;
@@ -114,11 +115,12 @@ export function consumeCommand(context: CommandContext): Command {
       "read from replicas in this rack (broker.rack of their nodes) if replica.selector.class of the cluster allows it",
     )
     .addHelpText("after", examples)
-    .action(async (topics: string[], options: Options) => {
+    .action(async (topics: string[], options: Options, command: Command) => {
       const cluster = clusterOptions(options, context);
       if (options.partition.length > 0 && topics.length > 1)
         throw new UsageError(`--partition requires exactly one topic, got ${topics.length}`);
       const formatName = cluster.json ? "json" : options.format;
+      rejectUnusedOptions(options, formatName, (name) => command.getOptionValueSource(name) === "cli");
       const format = await formatOf(formatName, options, context);
       const decoder = options.decode
         ? await RecordDecoder.open(await openRegistry(options, cluster), ["key", "value"], { keepsBranches: formatName === "json" })
@@ -136,6 +138,23 @@ export function consumeCommand(context: CommandContext): Command {
       };
       await withClient(cluster, (ottla) => consume(ottla, request, context));
     });
+}
+
+/** @param isGiven whether the user has given an option that has a default
+ * @throws UsageError */
+function rejectUnusedOptions(options: Options, format: string, isGiven: (name: string) => boolean): void {
+  const isTable = format === "csv" || format === "spreadsheet";
+  const printsKey = format === "json" || format.includes("%k");
+  const printsValue = format === "json" || format === "value" || format.includes("%v");
+  const withFormat = `with --format ${JSON.stringify(format)}`;
+  if (options.follow && isGiven("to")) rejectWithoutEffect({ to: options.to }, "with --follow, which never stops reading");
+  if (options.format !== format && isGiven("format")) rejectWithoutEffect({ format }, "with --json, which is short for --format json");
+  if (!isTable) rejectWithoutEffect({ columns: options.columns, delimiter: options.delimiter }, `${withFormat}; it needs --format csv`);
+  if (!printsKey) rejectWithoutEffect({ "key-type": options.keyType }, `${withFormat}, which prints no keys; put %k into a pattern`);
+  if (!printsValue) rejectWithoutEffect({ "value-type": options.valueType }, `${withFormat}; it needs value, json or a pattern with %v`);
+  if (!options.decode) rejectRegistryFlags(options, "without --decode");
+  else if (!printsKey && !printsValue && !isTable && !format.includes("%S"))
+    rejectWithoutEffect({ decode: true }, `${withFormat}, which prints neither keys nor values`);
 }
 
 function typeOption(part: RecordPart): Option {
@@ -164,8 +183,6 @@ async function formatOf(format: string, options: Options, { terminal }: CommandC
     };
     return csvFormat({ columns: options.columns?.split(","), delimiter, formulas: format === "spreadsheet" ? "escape" : { onKept } });
   }
-  for (const option of ["columns", "delimiter"] as const)
-    if (options[option] !== undefined) throw new UsageError(`--${option} goes with --format csv, not with ${format}`);
   return recordFormat(format, options.decode);
 }
 

@@ -1,5 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { partitionOfKey } from "@ottla/protocol";
 import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { command } from "./command.test.kit.ts";
@@ -119,7 +120,7 @@ test("a delimiter that CSV cannot have, or that has no use, is refused", async (
   expect(await produce("semicolons", "a\n", "--format", "csv", "--delimiter", "\\n")).toMatchObject({ code: 2 });
   expect(await ottla("consume", "semicolons", "--delimiter", ";")).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining("--delimiter goes with --format csv, not with value"),
+    stderr: expect.stringContaining('--delimiter has no effect with --format "value"; it needs --format csv'),
   });
 });
 
@@ -146,4 +147,90 @@ test("records that do not fit into the columns end CSV with what to do", { tags:
   expect(await ottla("consume", "mixed", "--format", "csv", "--from", "2")).toMatchObject({
     stderr: expect.stringContaining("offset 2 of mixed/0 is not a JSON object"),
   });
+});
+
+test.each([
+  ["produce --format json -k :", "--key-separator has no effect"],
+  ["produce --format csv -k :", "--key-separator has no effect"],
+  ["produce --format json --columns a", "--columns has no effect"],
+  ["produce --format json --no-quotes", "--no-quotes has no effect"],
+  ["produce --no-numbers", "--no-numbers has no effect"],
+  ["produce --format csv --decimal comma", "--decimal has no effect"],
+  ["produce --format csv --numbers --encode", "--numbers has no effect"],
+  ["produce --key-schema 1", "--key-schema has no effect"],
+  ["produce --timestamps now", "--timestamps has no effect"],
+  ["produce --registry http://localhost:1", "--registry has no effect"],
+  ["produce --acks 0 --print-offsets", "--print-offsets has no effect"],
+  ["consume --follow --to 5", "--to has no effect"],
+  ["consume --json --format csv", "--format has no effect"],
+  ["consume --key-type long", "--key-type has no effect"],
+  ["consume --format %k --value-type long", "--value-type has no effect"],
+  ["consume --format %o --decode", "--decode has no effect"],
+  ["consume --registry-user ann", "--registry-user has no effect"],
+])("ottla %s is rejected, because an option has no effect", async (line, message) => {
+  const [name = "", ...options] = line.split(" ");
+  const outcome = name === "produce" ? await produce("unused", "", ...options) : await ottla(name, "unused", ...options);
+  expect(outcome).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
+});
+
+const DAY_MS = 86_400_000;
+const exported = (ageDays: number, partition = 0, key: string | null = null): string =>
+  `${JSON.stringify({ topic: "ledger", partition, offset: 0, timestamp: Date.now() - ageDays * DAY_MS, key, value: "entry" })}\n`;
+
+async function retentionOf(topic: string): Promise<unknown> {
+  const [described] = await node.ottla.admin().describeConfigs([{ topic }], { names: ["retention.ms"] });
+  return described?.configs[0]?.value;
+}
+
+test.each([
+  ["month-old-copy", exported(30)],
+  ["fresh-copy", exported(0)],
+  ["old-records", '{"key":"k","value":1,"timestamp":978307200000}'],
+])("the topic %s, which an import creates, keeps its records for ever", async (topic, input) => {
+  expect(await produce(topic, input, "--format", "json")).toMatchObject({ code: 0, stderr: expect.stringContaining("retention.ms=-1") });
+  expect(await retentionOf(topic)).toBe("-1");
+});
+
+test("a topic that an import of new records creates has the default retention", async () => {
+  await produce("new-records", JSON.stringify({ key: "k", value: 1, timestamp: Date.now(), partition: 2 }), "--format", "json");
+  expect(await retentionOf("new-records")).toBe(String(7 * DAY_MS));
+});
+
+test("an import into a topic whose retention would delete one of its records writes nothing, and says what to do", async () => {
+  await node.ottla.admin().createTopic({ name: "weekly" });
+  const input = exported(0) + exported(30);
+  expect(await produce("weekly", input, "--format", "json")).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/Line 2 .*retention.*ottla topic alter weekly --set retention.ms=-1.*--timestamps now/),
+  });
+  expect((await ottla("consume", "weekly")).stdout).toBe("");
+  expect(await produce("weekly", input, "--format", "json", "--timestamps", "now")).toMatchObject({ code: 0 });
+  expect((await ottla("consume", "weekly", "--from", "-1h")).stdout).toBe("entry\nentry\n");
+  expect(await produce("weekly", input, "--format", "json", "--timestamps", "keep")).toMatchObject({ code: 0 });
+});
+
+test("an old record at the end of a long file stops the import before anything is written", { tags: "slow" }, async () => {
+  await node.ottla.admin().createTopic({ name: "long-weekly" });
+  expect(await produce("long-weekly", exported(0).repeat(12_000) + exported(30), "--format", "json")).toMatchObject({ code: 1 });
+  expect((await ottla("consume", "long-weekly")).stdout).toBe("");
+});
+
+test("old records may be imported into a compacted topic, which has no retention", async () => {
+  await node.ottla.admin().createTopic({ name: "table-copy", configs: { "cleanup.policy": "compact" } });
+  const outcome = await produce("table-copy", exported(30, 0, "k"), "--format", "json");
+  expect(outcome).toMatchObject({ code: 0, stderr: expect.not.stringContaining("retention") });
+});
+
+test("a copy gets the partitions that its keys need, although the last partition of the original is empty", async () => {
+  const keys = Array.from({ length: 40 }, (_, at) => `customer-${at}`).map((key) => [partitionOfKey(Buffer.from(key), 6), key] as const);
+  const lines = keys.flatMap(([partition, key]) => (partition === 5 ? [] : exported(0, partition, key)));
+  await produce("six", lines.join(""), "--format", "json");
+  expect((await node.ottla.admin().describeTopics(["six"]))[0]?.partitions).toHaveLength(6);
+});
+
+test("a copy into a topic with too few partitions writes nothing", async () => {
+  await node.ottla.admin().createTopic({ name: "narrow", partitions: 1 });
+  const input = exported(0) + exported(0, 3);
+  expect(await produce("narrow", input, "--format", "json")).toMatchObject({ code: 1, stderr: expect.stringContaining("--partitions 4") });
+  expect((await ottla("consume", "narrow")).stdout).toBe("");
 });

@@ -1,7 +1,8 @@
 import type { Ottla, OutgoingRecord, ProduceError, Producer, RecordMetadata } from "@ottla/client";
 import { nodeClock } from "@ottla/host";
 import { Command, Option } from "commander";
-import { InputError, UsageError } from "../exit-codes.ts";
+import { repeatedFlags } from "../connection/repeated-flags.ts";
+import { InputError } from "../exit-codes.ts";
 import {
   type ClusterFlags,
   clusterOptions,
@@ -15,25 +16,23 @@ import { ProgressLine } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
 import { describeUnresponsiveBrokers, StallNotice } from "../output/stall-notice.ts";
 import { counted, formatCount, formatDuration } from "../output/size.ts";
-import { AutoPartitions } from "../records/auto-partitions.ts";
 import {
-  checkedDelimiter,
-  checkedEncoding,
   encodingOf,
-  type EncodingOptions,
+  importRecords,
   type InputFormat,
+  inputFormatOf,
+  inputFormats,
+  type InputOptions,
   inputRecords,
-  LineRanges,
   RecordEncoder,
+  rejectWithoutEffect,
   throwIfStdinIsDirectory,
   STANDARD_INPUT,
-  unescape,
   InFlight,
   UnsentLines,
 } from "@ottla/records";
 import { RateLimit } from "../records/rate-limit.ts";
-import { RetentionWarning } from "../records/retention-warning.ts";
-import { openRegistry, type RegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
+import { openRegistry, type RegistryFlags, rejectRegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
 
 /**
  * When the command falls behind --rate, it sends faster to make up for at most this much time. That covers late timers, and avoids a burst
@@ -41,18 +40,9 @@ import { openRegistry, type RegistryFlags, withRegistryOptions } from "../schema
  */
 const RATE_CATCH_UP_MS = 100;
 
-interface Options extends ClusterFlags, RegistryFlags, EncodingOptions {
+interface Options extends ClusterFlags, RegistryFlags, InputOptions {
   dryRun: boolean;
   file: string[];
-  format: InputFormat["format"];
-  keySeparator?: string;
-  keyColumn?: string;
-  columns?: string;
-  delimiter?: string;
-  quotes: boolean;
-  numbers?: boolean;
-  encoding?: string;
-  lines?: string;
   header: string[];
   partition?: string;
   rate?: string;
@@ -78,18 +68,30 @@ export function produceCommand(context: CommandContext): Command {
     .addOption(
       new Option(
         "--format <format>",
-        'line: the line is the value; json: {"key": …, "value": …, "headers": …, "timestamp": …}, or objects that are values themselves; json-values: every object is a value; csv: each row becomes a JSON object',
+        'line: the line is the value; json: {"key": …, "value": …, "headers": …, "timestamp": …}, or objects that are values themselves; json-records: every object is such a record; json-values: every object is a value; csv: each row becomes a JSON object',
       )
-        .choices(["line", "json", "json-values", "csv"])
+        .choices(inputFormats)
         .default("line"),
     )
     .option("-k, --key-separator <text>", "lines are key, separator, value; \\t is a tab")
     .option("--key-column <name>", "the CSV column that is also used as the key")
     .option("--columns <names>", "names for CSV without a header: id,name,…")
+    .option("--header-row", "the first row of CSV is a header, even if it looks like data or --columns gives other names")
     .option("--delimiter <text>", "text between the columns of CSV (default: whichever of , ; tab and | the first row has)")
     .option("--no-quotes", "treat quotes in CSV as ordinary characters")
     .option("--numbers", "write CSV columns that contain only numbers as JSON numbers; reads each file twice")
     .option("--no-numbers", "write all CSV cells as strings (the default), and print no hint about --numbers")
+    .addOption(
+      new Option("--decimal <mark>", "how CSV writes numbers: point for 1,200.50, comma for 1.200,50 (default: as the file shows)").choices(
+        ["point", "comma"],
+      ),
+    )
+    .addOption(
+      new Option(
+        "--timestamps <which>",
+        "now: JSON records get the current time; keep: they keep theirs, even if retention deletes them at once (default: they keep theirs, and such records are rejected)",
+      ).choices(["now", "keep"]),
+    )
     .option("--encoding <name>", "encoding of the input, such as windows-1252 (default: UTF-8, or what its byte-order mark says)")
     .option(
       "--lines <numbers>",
@@ -119,7 +121,17 @@ export function produceCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       const encoding = encodingOf(options);
       const isDefault = command.getOptionValueSource("format") === "default";
-      const format = { ...inputFormat(options), isDefault, encodes: encoding !== null };
+      // Commander gives --no-quotes a default.
+      const given = { ...options, quotes: options.quotes === false ? false : undefined };
+      const format: InputFormat = {
+        ...inputFormatOf(given, encoding !== null, (name) => `--${name}`),
+        isDefault,
+        headers: [...parseKeyValues("--header", options.header)],
+        partition: options.partition === undefined ? undefined : parseWholeNumber("--partition", options.partition, 0),
+      };
+      if (encoding === null) rejectRegistryFlags(options, "without --encode");
+      if (options.acks === "0")
+        rejectWithoutEffect({ "print-offsets": options.printOffsets || undefined }, "with --acks 0, which gets no offsets");
       const rateLimit = new RateLimit(
         options.rate === undefined ? undefined : parseWholeNumber("--rate", options.rate, 1),
         RATE_CATCH_UP_MS,
@@ -145,39 +157,12 @@ export function produceCommand(context: CommandContext): Command {
           lingerMs,
           files: options.file,
           printOffsets: options.printOffsets,
+          connectionFlags: repeatedFlags(options, cluster),
           cluster,
           context,
         });
       });
     });
-}
-
-/** @throws UsageError for a wrong value, and for a CSV option that is used with another format */
-function inputFormat(options: Options): InputFormat {
-  const csvFlags = [
-    ...(options.columns === undefined ? [] : ["--columns"]),
-    ...(options.keyColumn === undefined ? [] : ["--key-column"]),
-    ...(options.delimiter === undefined ? [] : ["--delimiter"]),
-    ...(options.quotes ? [] : ["--no-quotes"]),
-    ...(options.numbers === undefined ? [] : [options.numbers ? "--numbers" : "--no-numbers"]),
-  ];
-  if (csvFlags[0] !== undefined && options.format !== "csv")
-    throw new UsageError(`${csvFlags[0]} goes with --format csv, not with ${options.format}`);
-  return {
-    format: options.format,
-    keySeparator: options.keySeparator === undefined ? undefined : unescape(options.keySeparator),
-    csv: {
-      columns: options.columns?.split(","),
-      keyColumn: options.keyColumn,
-      delimiter: options.delimiter === undefined ? undefined : checkedDelimiter(unescape(options.delimiter)),
-      hasQuotes: options.quotes,
-      numbers: options.numbers,
-    },
-    headers: [...parseKeyValues("--header", options.header)],
-    partition: options.partition === undefined ? undefined : parseWholeNumber("--partition", options.partition, 0),
-    encoding: options.encoding === undefined ? undefined : checkedEncoding("--encoding", options.encoding),
-    lines: options.lines === undefined ? new LineRanges() : LineRanges.parse("--lines", options.lines),
-  };
 }
 
 interface ProduceJob {
@@ -190,6 +175,7 @@ interface ProduceJob {
   readonly lingerMs: number;
   readonly files: readonly string[];
   readonly printOffsets: boolean;
+  readonly connectionFlags: readonly string[];
   readonly cluster: ClusterOptions;
   readonly context: CommandContext;
 }
@@ -222,10 +208,6 @@ async function produceAll(job: ProduceJob): Promise<void> {
     () => describeUnresponsiveBrokers(ottla.admin(), signal),
     () => ottla.context.cluster.progress.roundTripMs,
   );
-  // Warns once if records are older than the topic's retention.
-  const retention = new RetentionWarning(ottla, topic, terminal);
-  // JSON records can name their partition. AutoPartitions creates a missing topic, and adds partitions to it as the records need them.
-  const autoPartitions = format.format === "json" ? new AutoPartitions(ottla, topic, signal) : null;
   const inFlight = new InFlight(nodeClock, { lingerMs: job.lingerMs });
   // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
@@ -247,13 +229,19 @@ async function produceAll(job: ProduceJob): Promise<void> {
   };
   try {
     const stopped = AbortSignal.any([signal, failed.signal]);
-    for await (const input of inputRecords(files, format, stopped, (text) => terminal.error(text))) {
+    const inputs = importRecords(files, format, {
+      admin: ottla.admin(),
+      topic,
+      isDryRun: false,
+      connectionFlags: job.connectionFlags,
+      clock: nodeClock,
+      signal: stopped,
+      onWarning: (text) => terminal.error(text),
+    });
+    for await (const input of inputs) {
       const { line } = input;
       const record = encoder === null ? input.record : await encoder.encode(input);
       stall.begin();
-      const prepared = autoPartitions?.prepare(record);
-      if (prepared) await prepared;
-      await retention.check(record);
       const pause = rateLimit.waitForTurn(signal);
       if (pause !== null) await pause;
       await inFlight.waitForRoom();

@@ -45,7 +45,8 @@ beforeAll(async () => {
 afterAll(() => Promise.all([node[Symbol.asyncDispose](), rm(directory, { recursive: true })]));
 
 async function run(...args: string[]): Promise<{ code: number; output: string; errors: string }> {
-  const { printed, code } = command(node, ...args, ...(args.includes("--registry") ? [] : ["--registry", node.schemaRegistry]));
+  const needsRegistry = args.some((arg) => /^--(?:encode|decode|schemas|value-schema)$/.test(arg)) && !args.includes("--registry");
+  const { printed, code } = command(node, ...args, ...(needsRegistry ? ["--registry", node.schemaRegistry] : []));
   return { code: await code, ...printed };
 }
 

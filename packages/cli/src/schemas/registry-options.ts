@@ -1,5 +1,6 @@
 import type { SchemaRegistryOptions, SecurityOptions } from "@ottla/client";
 import { isLoopback } from "@ottla/protocol";
+import { rejectWithoutEffect } from "@ottla/records";
 import type { SchemaRegistry } from "@ottla/schemas";
 import { type Command, Option } from "commander";
 import { renewing } from "../connection/renewal.ts";
@@ -44,6 +45,20 @@ export function withRegistryOptions(command: Command): Command {
   for (const [flags, description] of options)
     command.addOption(new Option(flags, description).helpGroup("Options for the schema registry:"));
   return command;
+}
+
+/** For a command line that does not use the registry.
+ * @param reason continues "The option has no effect"
+ * @throws UsageError */
+export function rejectRegistryFlags(flags: RegistryFlags, reason: string): void {
+  const given = {
+    registry: flags.registry,
+    "registry-user": flags.registryUser,
+    "registry-password-file": flags.registryPasswordFile,
+    "registry-token-file": flags.registryTokenFile,
+    "registry-ca": flags.registryCa,
+  };
+  rejectWithoutEffect(given, reason);
 }
 
 /** A client of the registry that the flags and variables name. The schema libraries are loaded only now.

@@ -10,6 +10,8 @@ import { isPending, useLoaded } from "./use-loaded.ts";
 
 const kinds = {
   json: { title: "JSON: a value on each line, or a list", type: "application/json", flags: ["--format", "json"] },
+  "json-values": { title: "JSON: each object is stored whole (json-values)", type: "application/json", flags: [] },
+  "json-records": { title: "JSON: each object has a key and a value (json-records)", type: "application/json", flags: [] },
   csv: { title: "CSV: each row becomes a JSON object", type: "text/csv", flags: ["--format", "csv"] },
   text: { title: "Text: each line is a record", type: "text/plain", flags: [] },
 } as const;
@@ -31,6 +33,17 @@ const delimiters = [
   [",", "comma"],
   [";", "semicolon"],
   ["\\t", "tab"],
+] as const;
+
+const decimalMarks = [
+  ["", "detect automatically"],
+  ["point", "point: 1,200.50"],
+  ["comma", "comma: 1.200,50"],
+] as const;
+const timestampChoices = [
+  ["", "keep them, but stop if retention would delete a record"],
+  ["now", "now"],
+  ["keep", "keep them, even if retention deletes the records"],
 ] as const;
 
 function kindOf(name: string): Kind {
@@ -56,6 +69,10 @@ export function LoadFileDialog({ topic, close, written }: { topic: string; close
   const [encoding, setEncoding] = useState("");
   const [delimiter, setDelimiter] = useState("");
   const [parsesNumbers, setParsesNumbers] = useState(false);
+  const [columns, setColumns] = useState("");
+  const [hasHeaderRow, setHasHeaderRow] = useState(false);
+  const [decimal, setDecimal] = useState("");
+  const [timestamps, setTimestamps] = useState("");
   const subjects = useTopicSchemas(topic);
   const schema = subjects.value?.value;
   const saved = useLoaded(() => savedFormOf(file), file);
@@ -65,12 +82,19 @@ export function LoadFileDialog({ topic, close, written }: { topic: string; close
   const encodes = wantsEncoding ?? (savedForm === "decoded" || (savedForm !== "stored" && schema !== undefined));
   const registryFlags = useRegistryFlags();
   const isCsv = kind === "csv";
+  const mayHaveRecords = kind === "json" || kind === "json-records";
+  const readsNumbers = isCsv && (parsesNumbers || encodes);
   // Each [name, value] is both a query parameter of the upload and a flag of the equivalent command, which the dialog shows. "" is a flag
   // without a value.
   const options = [
+    ...(kind === "json-values" || kind === "json-records" ? [["format", kind] as const] : []),
+    ...(mayHaveRecords && timestamps !== "" ? [["timestamps", timestamps] as const] : []),
+    ...(isCsv && columns !== "" ? [["columns", columns] as const] : []),
+    ...(isCsv && hasHeaderRow ? [["header-row", ""] as const] : []),
     ...(isCsv && keyColumn !== "" ? [["key-column", keyColumn] as const] : []),
     ...(isCsv && delimiter !== "" ? [["delimiter", delimiter] as const] : []),
-    ...(isCsv && parsesNumbers ? [["numbers", ""] as const] : []),
+    ...(isCsv && parsesNumbers && !encodes ? [["numbers", ""] as const] : []),
+    ...(readsNumbers && decimal !== "" ? [["decimal", decimal] as const] : []),
     ...(encoding === "" ? [] : [["encoding", encoding] as const]),
     ...(encodes ? [["encode", ""] as const] : []),
   ];
@@ -82,8 +106,8 @@ export function LoadFileDialog({ topic, close, written }: { topic: string; close
     const query = new URLSearchParams(options.map(([name, value]) => [name, value])).toString();
     const path = `api/topics/${encodeURIComponent(topic)}/records?${query}`;
     const upload = { method: "POST", headers: { "content-type": kinds[kind].type }, body: file };
-    // Otherwise the records before the first invalid one would be written.
-    if (encodes) await request(`${path}&dry-run`, upload);
+    // Otherwise the records before the first invalid or expired one would be written.
+    if (encodes || mayHaveRecords) await request(`${path}&dry-run`, upload);
     written(await produceResultMessage(topic, await request(path, upload)));
   };
   const flags = [...kinds[kind].flags, ...options.flatMap(([name, value]) => (value === "" ? [`--${name}`] : [`--${name}`, value]))];
@@ -118,11 +142,25 @@ export function LoadFileDialog({ topic, close, written }: { topic: string; close
       ) : null}
       {isCsv ? <Dropdown title="Delimiter" of={delimiters} value={delimiter} choose={setDelimiter} /> : null}
       {isCsv ? (
+        <>
+          <label>
+            Names of the columns, if there is no header row
+            <input value={columns} placeholder="id,name" onInput={(event) => setColumns(event.currentTarget.value)} autocomplete="off" />
+          </label>
+          <label class="check">
+            <input type="checkbox" checked={hasHeaderRow} onChange={(event) => setHasHeaderRow(event.currentTarget.checked)} /> The first
+            row is a header row, even if it looks like data
+          </label>
+        </>
+      ) : null}
+      {isCsv && !encodes ? (
         <label class="check">
           <input type="checkbox" checked={parsesNumbers} onChange={(event) => setParsesNumbers(event.currentTarget.checked)} /> Store
           columns of numbers as numbers
         </label>
       ) : null}
+      {readsNumbers ? <Dropdown title="Decimal mark" of={decimalMarks} value={decimal} choose={setDecimal} /> : null}
+      {mayHaveRecords ? <Dropdown title="Timestamps" of={timestampChoices} value={timestamps} choose={setTimestamps} /> : null}
       {schema === undefined && savedForm !== "decoded" ? null : (
         <label class="check">
           <input type="checkbox" checked={encodes} onChange={(event) => setWantsEncoding(event.currentTarget.checked)} />

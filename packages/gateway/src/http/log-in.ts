@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { type Clock, deadline } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import { readJsonBody } from "./body.ts";
+import { rejectParameters } from "./parameters.ts";
 import { reply } from "./reply.ts";
 
 /** The sender of a login request is not authenticated yet, so its body is limited in size and time. */
@@ -40,6 +41,7 @@ export async function answerLogIn(received: LogInRequest, clock: Clock, signal: 
   const { request, response, url } = received;
   const limit = deadline(clock, BODY_TIMEOUT_MS, "Sending the request", signal);
   const sent = await readJsonBody(request, limit.signal, null, MAX_BODY_BYTES).finally(() => limit.cancel());
+  rejectParameters(url);
   if (url.pathname === "/api/logout") {
     response.setHeader("set-cookie", received.logOut());
     return reply(response, 200, {});

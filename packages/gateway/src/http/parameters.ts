@@ -1,14 +1,23 @@
 import { UsageError } from "@ottla/records";
 
+/** For a path that takes no parameters.
+ * @throws UsageError */
+export function rejectParameters({ searchParams }: URL): void {
+  void new Parameters(searchParams, []);
+}
+
 /** The parameters of a URL. Each may be given once, and a misspelt one is refused. */
 export class Parameters {
   readonly #given: URLSearchParams;
 
   /** @throws UsageError naming the parameter */
   constructor(given: URLSearchParams, known: readonly string[], repeatable: readonly string[] = []) {
+    const all = [...known, ...repeatable];
     for (const name of new Set(given.keys())) {
-      if (!known.includes(name) && !repeatable.includes(name))
-        throw new UsageError(`There is no parameter ${JSON.stringify(name)}; there are ${[...known, ...repeatable].join(", ")}`);
+      if (!all.includes(name))
+        throw new UsageError(
+          `There is no parameter ${JSON.stringify(name)}; ${all.length === 0 ? "this path takes none" : `there are ${all.join(", ")}`}`,
+        );
       if (!repeatable.includes(name) && given.getAll(name).length > 1) throw new UsageError(`${name} is given more than once`);
     }
     this.#given = given;

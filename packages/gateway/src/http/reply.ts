@@ -93,7 +93,7 @@ export function failureOf(error: unknown): Failure | null {
 
 /** The options of `ottla produce` are parameters of the URL here, such as `key-column=id`. */
 export const urlWording: Wording = {
-  option: (name, value) => (value === undefined ? name : `${name}=${value}`),
+  option: (name, value) => (value === undefined ? name.replace(/^no-(.*)/, "$1=false") : `${name}=${value}`),
   invocation: "request",
 };
 

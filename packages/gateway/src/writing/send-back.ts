@@ -5,7 +5,7 @@ import type { ConnectedClient } from "../callers.ts";
 import { readJsonBody } from "../http/body.ts";
 import { urlWording } from "../http/reply.ts";
 import type { ReadingThread } from "../thread/reading-thread.ts";
-import { formatOf, writeOptionsOf } from "./write-format.ts";
+import { writeOptionsOf } from "./write-format.ts";
 
 const MAX_RECORDS = 10_000;
 
@@ -16,7 +16,7 @@ interface Services {
 
 /** A dead letter that the user has changed. */
 interface Edit {
-  /** The record as for `format=json`. */
+  /** The record as for `format=json-records`. */
   readonly line: string;
   /** If given, the record is encoded as a write to this topic with `encode` would be. */
   readonly encodeFor?: string;
@@ -43,11 +43,10 @@ function isEdit(edited: unknown): edited is Edit | undefined {
 }
 
 async function parse({ client, thread }: Services, { line, encodeFor }: Edit, signal: AbortSignal): Promise<SendBackOptions["edited"]> {
-  const query = new URLSearchParams(encodeFor === undefined ? "format=json" : "format=json&encode");
-  const { encoding } = writeOptionsOf(query);
+  const query = new URLSearchParams(encodeFor === undefined ? "format=json-records" : "format=json-records&encode");
+  const { format, encoding } = writeOptionsOf(query, "application/json");
   using encoder =
     encoding === null || encodeFor === undefined ? null : await thread.encoder({ topic: encodeFor, encoding }, { ...client, signal });
-  const format = { ...formatOf(query, "application/json"), encodes: encoder !== null };
   const inputs = inputRecords([{ name: "the request", bytes: Readable.from([Buffer.from(line)]) }], format, signal, () => {}, urlWording);
   let edited: SendBackOptions["edited"];
   for await (const { record } of encoder?.encodeAll(inputs) ?? inputs) {

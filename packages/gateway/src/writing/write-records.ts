@@ -4,10 +4,10 @@ import type { ProduceError, RecordMetadata } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import {
   GrowingBuffer,
+  importRecords,
   InFlight,
   InputError,
   type InputFormat,
-  inputRecords,
   JsonSyntaxError,
   type SourceBytes,
   UnsentLines,
@@ -18,7 +18,7 @@ import type { ConnectedClient } from "../callers.ts";
 import type { ReadingThread } from "../thread/reading-thread.ts";
 import { type Failure, failureOf, urlWording } from "../http/reply.ts";
 import { ExpansionGuard } from "./expansion-guard.ts";
-import { formatOf, writeOptionsOf } from "./write-format.ts";
+import { writeOptionsOf } from "./write-format.ts";
 
 /** The largest CSV table that is buffered whole to detect its numeric columns. */
 const MAX_WHOLE_BYTES = 16 << 20;
@@ -77,12 +77,11 @@ export async function writeRecords(
     return { written: { written: 0, offsets: [] }, failure };
   }
   const type = (request.headers["content-type"] ?? "").toLowerCase();
-  const chosen = formatOf(query, type);
-  const { encoding, isDryRun } = writeOptionsOf(query);
+  const { format: chosen, encoding, isDryRun } = writeOptionsOf(query, type);
   using encoder = encoding && (await thread.encoder({ topic, encoding }, { ...client, signal }));
   const body = bodyOf(request, signal);
   const guard = new ExpansionGuard(request, client);
-  const format = { ...chosen, encodes: encoder !== null, guard };
+  const format = { ...chosen, guard };
   const source = { name: "the request", ...(await sourceBytesOf(body, format, bodyMemory)) };
   const hints: string[] = [];
   const addHint = (text: string): void => {
@@ -97,7 +96,17 @@ export async function writeRecords(
   const failed = new AbortController();
   let valid = 0;
   try {
-    const inputs = inputRecords([source], format, AbortSignal.any([signal, failed.signal]), addHint, urlWording);
+    const inputs = importRecords([source], format, {
+      admin: client.ottla.admin(),
+      topic,
+      isDryRun,
+      connectionFlags: [],
+      clock,
+      signal: AbortSignal.any([signal, failed.signal]),
+      onWarning: addHint,
+      wording: urlWording,
+      imports: bodyMemory.requests,
+    });
     const countRecord = guard.recordCounter();
     for await (const input of encoder?.encodeAll(guard.counted(inputs)) ?? inputs) {
       const { line, record } = input;

@@ -4,7 +4,7 @@ import { parseSchema } from "../formats/parse.ts";
 import type { MessageIndexes, ParsedSchema, SchemaField, SchemaType, UnionBranches } from "../formats/schema.ts";
 import { SchemaCache } from "../registry/schema-cache.ts";
 import type { RegistryCallOptions, SchemaId, SchemaRegistry } from "../registry/schema-registry.ts";
-import { cellConverter } from "./table-cells.ts";
+import { type CellConverter, cellConverter } from "./table-cells.ts";
 import { idLength, labelOf, readMessageIndexes, readSchemaId, schemaIdHeaders, writeLabel } from "./wire-format.ts";
 
 /** The schema of a record. */
@@ -28,7 +28,7 @@ export interface ChosenEncoder extends SchemaEncoder {
   /** The header that the record needs; null if the id is in the bytes. */
   readonly header: Header | null;
   /** The JSON for a row of a table, in which each cell has the type of its field. */
-  fromCells(cells: Iterable<readonly [column: string, text: string]>): string;
+  readonly fromCells: CellConverter;
 }
 
 /** A key or value as JSON. `encode` writes other JSON in the same way, with the id where this record has it. */
@@ -108,7 +108,8 @@ export class SchemaRecords {
     const indexes = parsed.type === "PROTOBUF" ? findMessage(parsed, options.message) : [];
     const schema = { id: found.id, type: parsed.type, name: parsed.recordName(indexes) };
     let convert: ChosenEncoder["fromCells"] | undefined;
-    const fromCells: ChosenEncoder["fromCells"] = (cells) => (convert ??= cellConverter(fieldsOf(parsed, schema.name)))(cells);
+    const fromCells: ChosenEncoder["fromCells"] = (cells, numberOf) =>
+      (convert ??= cellConverter(fieldsOf(parsed, schema.name)))(cells, numberOf);
     if (options.headerOf !== undefined) {
       const header = { key: schemaIdHeaders[options.headerOf], value: writeLabel(found.guid ?? found.id, indexes) };
       return { schema, header, fromCells, encode: (json, branches) => parsed.fromJson(json, indexes, branches) };

@@ -1,14 +1,22 @@
 import { readFile } from "node:fs/promises";
 import { Readable } from "node:stream";
 import type { Admin, OutgoingRecord } from "@ottla/client";
-import { partitionOfKey } from "@ottla/protocol";
-import { type CapturedSchema, type InputFormat, inputRecords, LineRanges, bomEncoding } from "@ottla/records";
+import {
+  ageMsOf,
+  type CapturedSchema,
+  guessPartitions,
+  type InputFormat,
+  inputRecords,
+  LineRanges,
+  bomEncoding,
+  retentionMsOf,
+} from "@ottla/records";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 import { registerCaptured, type TopicSchema } from "./schemas.ts";
 
 /** How a capture file is parsed: one JSON record per line. */
 const format: InputFormat = {
-  format: "json",
+  format: "json-records",
   keySeparator: undefined,
   csv: { columns: undefined, keyColumn: undefined, delimiter: undefined, hasQuotes: true, numbers: false },
   headers: [],
@@ -16,9 +24,6 @@ const format: InputFormat = {
   encoding: undefined,
   lines: new LineRanges(), // all lines
 };
-
-/** The largest number of partitions that is guessed from keys. */
-const GUESSED_PARTITIONS_MAX = 100;
 
 /**
  * Writes the records of files that `ottla capture` has created. They keep their old timestamps, so retention is turned off to keep them
@@ -35,23 +40,33 @@ export class CaptureLoader {
 
   /** Writes each record with its topic, partition and timestamp, keeping the order within each partition.
    * @returns the number of records
-   * @throws Error naming the line and what is wrong with it */
+   * @throws Error naming the line and what is wrong with it, or a topic whose own retention would delete records at once */
   async load(path: string): Promise<number> {
     const { ottla } = this.#cluster;
     const lines = (await readText(path)).split("\n");
     const topics = [...new Set(lines.flatMap((line, at) => (line.trim() === "" ? [] : topicOf(line, path, at + 1))))];
     const withLocalIds = await registerCaptured(this.#cluster, lines.flatMap(capturedSchemaOf));
-    await using producer = ottla.producer();
-    let count = 0;
+    const { signal } = new AbortController();
+    const recordsByTopic = new Map<string, OutgoingRecord[]>();
     for (const topic of topics) {
       // The lines of other topics are blanked, not removed, so that errors have the right line number.
       const topicLines = lines.map((line, at) => (line.trim() !== "" && topicOf(line, path, at + 1) === topic ? line : "")).join("\n");
       const source = { name: path, bytes: Readable.from([Buffer.from(topicLines)]) };
       const records: OutgoingRecord[] = [];
       const ignoreWarning = (): void => {};
-      for await (const { record } of inputRecords([source], format, new AbortController().signal, ignoreWarning)) records.push(record);
+      for await (const { record } of inputRecords([source], format, signal, ignoreWarning)) records.push(record);
       await ensureTopic(ottla.admin(), topic, records);
       await this.#disableRetention(topic);
+      const retentionMs = await retentionMsOf(ottla.admin(), topic, signal);
+      if (records.some((record) => ageMsOf(record) > retentionMs))
+        throw new Error(
+          `${path} has records that topic ${topic} would delete at once, because it sets retention.ms=${retentionMs}; nothing was loaded. Create the topic without that setting, or remove "timestamp" from the lines`,
+        );
+      recordsByTopic.set(topic, records);
+    }
+    await using producer = ottla.producer();
+    let count = 0;
+    for (const [topic, records] of recordsByTopic) {
       await producer.sendAll(
         topic,
         records.map((record) => withLocalIds(topic, record)),
@@ -111,23 +126,7 @@ function topicOf(line: string, path: string, number: number): string {
 /** Creates the topic, or adds partitions to it, so that every partition that the records name exists. */
 async function ensureTopic(admin: Admin, name: string, records: readonly OutgoingRecord[]): Promise<void> {
   const needed = 1 + records.reduce((last, { partition = 0 }) => Math.max(last, partition), 0);
-  const partitions = guessPartitions(records, needed);
+  const partitions = guessPartitions(records);
   const { partitions: present } = await admin.createTopic({ name, partitions }, { ifNotExists: true });
   if (present < needed) await admin.createPartitions(name, partitions);
-}
-
-/**
- * Guesses the partition count of the captured topic. The file does not state it, and a small file may have no record of the last
- * partitions.
- * @param needed the highest partition of the records, plus 1
- * @returns the smallest count with which each key hashes to the partition of its record; `needed` if none fits, as when the capture
- *   anonymized the keys
- */
-function guessPartitions(records: readonly OutgoingRecord[], needed: number): number {
-  const keyed = records.flatMap(({ key = null, partition }) =>
-    key === null || partition === undefined ? [] : { key: Buffer.from(key), partition },
-  );
-  for (let count = needed; count <= GUESSED_PARTITIONS_MAX; count++)
-    if (keyed.every(({ key, partition }) => partitionOfKey(key, count) === partition)) return count;
-  return needed;
 }
