@@ -1,5 +1,5 @@
 # Build: the bundle (types are checked before a release, not here). Run: the command in one file, its native addons, and nothing else of the workspace.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 COPY packages packages
@@ -15,7 +15,7 @@ RUN node -e 'const { version, dependencies, optionalDependencies } = require("/b
  && mkdir -p dist && cp -r /build/packages/cli/dist/bundle dist/bundle && rm -f dist/bundle/*.map dist/bundle/*.cache-* \
  && cp -r /build/packages/cli/bin bin && cp /build/deploy/container-health.cjs health.cjs && cp -r /build/deploy/kafka-names . && cp /build/LICENSE .
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /opt/ottla /opt/ottla
 # The volume takes its owner from here: a user that is only a number may write to it.
 RUN ln -s /opt/ottla/bin/ottla.cjs /usr/local/bin/ottla && mkdir /data && chown 1000:1000 /data && sh /opt/ottla/kafka-names/install.sh

@@ -79,7 +79,7 @@ function project(
     resolve: { conditions: ["ottla-source"] },
     ssr: { resolve: { conditions: ["ottla-source"] } },
     plugins: [boundImports(), bundledThreads()],
-    oxc: { target: "node20" },
+    oxc: { target: "node26" },
     test: {
       name,
       include,
@@ -92,8 +92,6 @@ function project(
       },
       // The files share a process: each would load the packages again, which is a quarter of the whole time.
       isolate: false,
-      // The next run, also of another project, transforms only the files that have changed.
-      experimental: { fsModuleCache: true },
       // Many tests provoke a warning on purpose. Listeners still get it.
       execArgv: [...TEST_V8_OPTIONS, "--disable-warning=OttlaWarning"],
       testTimeout: timeoutMs,

@@ -151,16 +151,6 @@ suite() {
   npm run --silent -- suite "$@"
 }
 
-# on_node VERSION COMMAND…
-on_node() {
-  local folder="$PWD/node_modules/.cache/node-$1"
-  # npm can hang while it unpacks, and then ignores SIGTERM.
-  [ -x "$folder/node_modules/node/bin/node" ] ||
-    timeout --signal=KILL 10m npm install --silent --ignore-scripts=false --prefix "$folder" "node@$1" ||
-    { echo "npm could not install node@$1: exit code $? (137: it took over 10 minutes)" >&2 && return 1; }
-  PATH="$folder/node_modules/node/bin:$PATH" "${@:2}"
-}
-
 lint_shell() {
   find .ci deploy scripts test -name node_modules -prune -o -name '*.sh' -exec shellcheck --external-sources .ci/run .ci/setup {} +
 }
@@ -173,4 +163,4 @@ loses_records() {
   [ "$code" -ne 0 ] && grep -q ': lost [1-9]' <<<"$output"
 }
 
-export -f suite on_node lint_shell loses_records
+export -f suite lint_shell loses_records

@@ -75,7 +75,7 @@ export async function withoutGuard(name: string): Promise<(options: SimulationOp
     write: false,
     platform: "node",
     format: "esm",
-    target: "node20",
+    target: "node26",
   });
   const code = Buffer.from(outputFiles[0]?.contents ?? []).toString("base64");
   const module: { runSeed(options: SimulationOptions): SeedResult } = await import(`data:text/javascript;base64,${code}`);

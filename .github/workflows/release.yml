@@ -22,7 +22,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: "24"
+          node-version: "26"
           package-manager-cache: false
       - run: npm ci
       # This needs no --tag, because scripts/release/tags.ts chooses the dist-tag.
@@ -78,7 +78,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: "24"
+          node-version: "26"
           package-manager-cache: false
       - uses: docker/setup-buildx-action@v3
       - uses: docker/login-action@v3

@@ -29,7 +29,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
-          node-version: "24"
+          node-version: "26"
       - uses: mamba-org/setup-micromamba@v2
       # Network namespaces and loop devices need root.
       - run: sudo env "PATH=$PATH" .ci/run setup ${{ matrix.step }}
@@ -45,14 +45,13 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest, windows-11-arm]
-        node: ["20", "22", "24", "26"]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version: "26"
       - run: npm ci
       - run: npm test
         if: runner.os != 'Windows'

@@ -90,7 +90,7 @@ export const permitted: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /** The native addons, which the bundle of the command cannot contain, so that they must be installed beside it. */
-const besideTheBundle: readonly string[] = ["classic-level", "@node-rs/crc32", "snappy", "lz4-napi", "@mongodb-js/zstd"];
+const besideTheBundle: readonly string[] = ["classic-level", "@node-rs/crc32", "snappy", "lz4-napi"];
 
 /**
  * The only source file of the package `ottla` that loads other packages at run time. The build bundles all other source files together with

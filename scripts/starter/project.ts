@@ -6,7 +6,7 @@ import { firstProgram } from "../support/manual.ts";
 const root = join(import.meta.dirname, "../..");
 const PNPM_SETTINGS = "pnpm-workspace.yaml";
 /** These work without their install scripts. pnpm fails until a project has allowed or refused each. */
-const WITH_INSTALL_SCRIPTS = ["@mongodb-js/zstd", "classic-level", "esbuild"];
+const WITH_INSTALL_SCRIPTS = ["classic-level", "esbuild"];
 
 export interface ProjectManifest {
   dependencies?: Record<string, string>;
@@ -21,7 +21,7 @@ export function createProject(directory: string): void {
   const name = basename(directory)
     .toLowerCase()
     .replaceAll(/[^a-z\d]+/g, "-");
-  const compilerOptions = { target: "es2022", module: "nodenext", lib: ["es2023", "esnext.disposable"], types: ["node"] };
+  const compilerOptions = { target: "es2025", module: "nodenext", lib: ["es2025", "esnext.disposable"], types: ["node"] };
   const files = {
     "package.json": toJson({ name, private: true, type: "module", devDependencies: { "@types/node": nodeTypes, tsx } }),
     "tsconfig.json": toJson({ compilerOptions: { ...compilerOptions, strict: true, skipLibCheck: true, noEmit: true } }),

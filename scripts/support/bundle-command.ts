@@ -13,11 +13,11 @@ const ownFile = 'typeof __filename === "string" ? __filename : process.argv[1] ?
 export const withoutPlugins = {
   bundle: true,
   platform: "node",
-  target: "node20",
+  target: "node26",
   format: "cjs",
   conditions: ["ottla-source"],
   /** Native addons, which cannot be bundled; the command's package depends on each. */
-  external: ["classic-level", "@node-rs/crc32", "snappy", "lz4-napi", "@mongodb-js/zstd"],
+  external: ["classic-level", "@node-rs/crc32", "snappy", "lz4-napi"],
   // `import()` fails in a script that was loaded from V8's cache, so that esbuild has to write `require` instead.
   supported: { "dynamic-import": false },
   // The entry of jsonc-parser for Node.js requires its files in a way that a bundler does not find.

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { brotliCompress, constants } from "node:zlib";
 import { build, type BuildOptions, type Plugin } from "esbuild";
-import { licenceComment, licencesOf, licencesOfBuild } from "./licences.ts";
+import { licencesOf, licencesOfBuild } from "./licences.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -62,13 +62,7 @@ async function lockWorker(directory: string, options: BuildOptions): Promise<Emb
 
 async function wasmBinaries(): Promise<Embedded[]> {
   const snappyLz4 = "node_modules/@platformatic/wasm-utils/dist/native.wasm";
-  const zstd = "node_modules/@bokuweb/zstd-wasm/dist/common/zstd.wasm";
-  // That package has no licence file.
-  const zstdLicence = licenceComment("Zstandard", await readFile(new URL("zstd-licence.txt", import.meta.url), "utf8"));
-  return Promise.all([
-    embed("snappyLz4Wasm", "snappy-lz4", await readFile(join(root, snappyLz4)), await licencesOf([snappyLz4])),
-    embed("zstdWasm", "zstd", await readFile(join(root, zstd)), zstdLicence),
-  ]);
+  return [await embed("snappyLz4Wasm", "snappy-lz4", await readFile(join(root, snappyLz4)), await licencesOf([snappyLz4]))];
 }
 
 async function embed(exportName: string, name: string, bytes: Uint8Array, licences: string): Promise<Embedded> {

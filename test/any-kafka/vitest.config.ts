@@ -20,7 +20,7 @@ function project(test: TestProjectInlineConfiguration["test"]): TestProjectInlin
   return {
     resolve: { conditions: ["ottla-source"] },
     ssr: { resolve: { conditions: ["ottla-source"] } },
-    oxc: { target: "node20" },
+    oxc: { target: "node26" },
     test: { ...test, isolate: false, testTimeout: 480_000, hookTimeout: 240_000, expect: { poll: { timeout: 90_000, interval: 100 } } },
   };
 }

@@ -1,6 +1,8 @@
 import * as opentelemetry from "@opentelemetry/api";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { CompositePropagator, W3CBaggagePropagator, W3CTraceContextPropagator } from "@opentelemetry/core";
 import { type DataPoint, type Histogram, MeterProvider, MetricReader } from "@opentelemetry/sdk-metrics";
-import { InMemorySpanExporter, NodeTracerProvider, type ReadableSpan, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
+import { InMemorySpanExporter, type ReadableSpan, SimpleSpanProcessor, TracerProvider } from "@opentelemetry/sdk-trace";
 import type { ReceivedRecord } from "@ottla/client";
 
 class OnDemandReader extends MetricReader {
@@ -11,12 +13,16 @@ class OnDemandReader extends MetricReader {
 /** OpenTelemetry's SDK, registered globally as an application would register it, with its output in memory. */
 export class Sdk implements AsyncDisposable {
   readonly #exporter = new InMemorySpanExporter();
-  readonly #tracing = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(this.#exporter)] });
+  readonly #tracing = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: this.#exporter })] });
   readonly #reader = new OnDemandReader();
   readonly #metering = new MeterProvider({ readers: [this.#reader] });
 
   constructor(propagator?: opentelemetry.TextMapPropagator) {
-    this.#tracing.register(propagator === undefined ? {} : { propagator });
+    opentelemetry.trace.setGlobalTracerProvider(this.#tracing);
+    opentelemetry.context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+    opentelemetry.propagation.setGlobalPropagator(
+      propagator ?? new CompositePropagator({ propagators: [new W3CTraceContextPropagator(), new W3CBaggagePropagator()] }),
+    );
     opentelemetry.metrics.setGlobalMeterProvider(this.#metering);
   }
 

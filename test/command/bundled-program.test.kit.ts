@@ -34,12 +34,16 @@ main();
 /** Prints the spans of a record's way from a producer to a consumer. */
 export const tracedProgram = `
 import * as opentelemetry from "@opentelemetry/api";
-import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from "@opentelemetry/sdk-trace-node";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import { W3CTraceContextPropagator } from "@opentelemetry/core";
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from "@opentelemetry/sdk-trace";
 import { Ottla } from "@ottla/client";
 
 async function main() {
   const exporter = new InMemorySpanExporter();
-  new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
+  opentelemetry.trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
+  opentelemetry.context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+  opentelemetry.propagation.setGlobalPropagator(new W3CTraceContextPropagator());
   const ottla = new Ottla({ bootstrap: process.argv[2], opentelemetry });
   const { partition, offset } = await ottla.producer().send("orders", { value: "tea" });
   await ottla.consumer({ assign: [{ topic: "orders", partition, offset }], count: 1 }).run({ eachRecord() {} });

@@ -72,7 +72,7 @@ for await (const { key, value } of ottla.consumer({ assign: [counts], offsetRese
 
 test("a bundled stream application runs with the package level beside it, and otherwise says so", async () => {
   await using node = await startNode();
-  const options: BuildOptions = { format: "esm", banner, target: "node20" };
+  const options: BuildOptions = { format: "esm", banner, target: "node26" };
   const whole = await bundle(streamsProgram, "counts.mjs", options);
   await expect(runBundle(whole, node)).rejects.toMatchObject({ stderr: expect.stringContaining('mark the package "level" as external') });
 

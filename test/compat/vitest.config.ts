@@ -8,7 +8,7 @@ const part = process.env["COMPAT_PART"];
 export default defineConfig({
   resolve: { conditions: ["ottla-source"] },
   ssr: { resolve: { conditions: ["ottla-source"] } },
-  oxc: { target: "node20" },
+  oxc: { target: "node26" },
   test: {
     // What takes minutes has a folder of its own: main.ts says when.
     include: [`test/compat/${part === undefined ? "" : `${part}/`}*.compat.ts`],

@@ -8,7 +8,7 @@ const run = promisify(execFile);
 const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
 export const project = "ottla-test";
 /** As in the Dockerfile. */
-export const base = "node:24-bookworm-slim";
+export const base = "node:26-bookworm-slim";
 const buildTimeoutMs = 600_000;
 const pauseAttempts = 10;
 

@@ -1,4 +1,4 @@
-// npm run suite small-memory -- [--memory-mb 256] [--seconds 40] [--image node:24-bookworm-slim]
+// npm run suite small-memory -- [--memory-mb 256] [--seconds 40] [--image node:26-bookworm-slim]
 // One node with default settings in a container with a real memory limit, under all kinds of load at once. It must survive, and do all of
 // the work. The container runs this checkout's build. Needs Docker on Linux, and kcat.
 import assert from "node:assert";
@@ -28,7 +28,7 @@ const { values } = parseArgs({
   options: {
     "memory-mb": { type: "string", default: "256" },
     seconds: { type: "string", default: "40" },
-    image: { type: "string", default: "node:24-bookworm-slim" },
+    image: { type: "string", default: "node:26-bookworm-slim" },
   },
 });
 const memoryMb = wholeNumber("--memory-mb", values["memory-mb"]);

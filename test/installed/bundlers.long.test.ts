@@ -32,6 +32,7 @@ test.each(["development", "production"])("a worker that webpack has bundled for 
 // The last test, so that the others run without these packages.
 test("a program that webpack has bundled with OpenTelemetry records spans", async () => {
   expect(existsSync(join(installation.folder, "node_modules/@opentelemetry"))).toBe(false);
-  await npmInstall(installation.folder, "@opentelemetry/api@1.9.1", "@opentelemetry/sdk-trace-node@2.12.2");
+  const sdk = ["sdk-trace", "context-async-hooks", "core"].map((name) => `@opentelemetry/${name}@3.2.0`);
+  await npmInstall(installation.folder, "@opentelemetry/api@1.10.0", ...sdk);
   await expectTraces(await bundle(tracedProgram, "development"));
 });

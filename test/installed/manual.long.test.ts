@@ -30,7 +30,8 @@ beforeAll(async () => {
   installation = await installPackedFile();
   const manifest = async (path: string) => JSON.parse(await readFile(join(root, path), "utf8"));
   const versions = { ...(await manifest("package.json")).devDependencies, ...(await manifest("test/package.json")).dependencies };
-  const tools = ["croner", "kafkajs", "vitest", "zod", "@electric-sql/pglite", "@opentelemetry/api", "@opentelemetry/sdk-trace-node"];
+  const tracing = ["api", "sdk-trace", "context-async-hooks", "core"].map((name) => `@opentelemetry/${name}`);
+  const tools = ["croner", "kafkajs", "vitest", "zod", "@electric-sql/pglite", ...tracing];
   await npmInstall(installation.folder, ...FRAMEWORKS, ...tools.map((name) => `${name}@${versions[name]}`));
   await copyFile(join(root, "examples/bill-orders/billing.ts"), join(installation.folder, "billing.ts"));
   for (const { file, source } of all) await writeFile(join(installation.folder, file), source);

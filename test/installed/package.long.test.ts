@@ -54,7 +54,7 @@ test("each package holds its code as one module, the types, a licence, a README,
     for (const file of ["index.js", "index.cjs"]) wanted.add(`dist/${file}`);
     for (const file of ["package.json", "LICENSE", "README.md"]) wanted.add(file);
     if (name === "client") for (const file of ["proto/ottla/v1/client.proto", "dist/embedded-lock-worker.cjs"]) wanted.add(file);
-    if (name === "runtime") for (const file of ["embedded-snappy-lz4", "embedded-zstd", "grpc-js"]) wanted.add(`dist/${file}.cjs`);
+    if (name === "runtime") for (const file of ["embedded-snappy-lz4", "grpc-js"]) wanted.add(`dist/${file}.cjs`);
     if (name === "gateway") wanted.add("dist/reading-worker.cjs");
     if (name === "registry") wanted.add("dist/registry-worker.cjs");
     if (name === "kafkajs") {

@@ -1,5 +1,5 @@
 import { kafka } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Message, PartitionerArgs } from "kafkajs";
 import { expect, test } from "vitest";
 import { libraries, outcomeOf, type Scene, useBoth } from "./both.ts";
@@ -206,13 +206,13 @@ const partitionsWith = (leaders: number[]) =>
 
 test.each(["DefaultPartitioner", "JavaCompatiblePartitioner", "LegacyPartitioner"] as const)(
   "%s chooses the same partitions as in kafkajs",
-  (name) => {
+  async (name) => {
     const [ours, theirs] = [libraries.ottla.Partitioners[name](), libraries.kafkajs.Partitioners[name]()];
     const agrees = fc.property(keys, fc.integer({ min: 1, max: 100 }), (key, count) => {
       const call = { topic: "t", partitionMetadata: partitionsWith(Array<number>(count).fill(1)), message: { key, value: null } };
       return ours(call) === theirs(call);
     });
-    fc.assert(agrees, { numRuns: 2_000 });
+    await fc.assert(agrees, { numRuns: 2_000 });
     const keyless = { topic: "t", partitionMetadata: partitionsWith([1, -1, 0]), message: { value: null } };
     for (const choose of [ours, theirs])
       expect(
@@ -224,7 +224,7 @@ test.each(["DefaultPartitioner", "JavaCompatiblePartitioner", "LegacyPartitioner
 );
 
 test.concurrent("by default, keys reach the same partitions", async () => {
-  const messages = fc.sample(keys, 200).map((key, at) => ({ key, value: `${at}` }));
+  const messages = (await fc.sample(keys, { numRuns: 200 })).map((key, at) => ({ key, value: `${at}` }));
   const result = await onBoth(async (scene) => {
     const [topic, producer] = await Promise.all([scene.topic("t", { partitions: 5 }), scene.producer({ idempotent: true })]);
     await producer.send({ topic, messages });

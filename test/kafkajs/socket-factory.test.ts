@@ -61,7 +61,8 @@ test("a factory may return another stream, and call back early and twice", async
   await using ottla = clientWith((address, onConnect) => {
     const socket = net.connect(address, onConnect);
     onConnect();
-    return Duplex.from({ readable: socket, writable: socket });
+    // Node.js takes a pair of its own streams, but its types name only a pair of web streams.
+    return Duplex.from({ readable: socket, writable: socket } as never);
   });
   expect(await ottla.producer().send("orders", { value: "x" })).toMatchObject({ partition: 0 });
 });

@@ -13,7 +13,7 @@ export interface TrialReport extends TrialResult {
 
 // This is the main module of a worker process. It runs the trials of one message and sends the result of each.
 process.once("message", (share: Share) => {
-  void work(share).then(() => process.disconnect());
+  void work(share).then(() => process.disconnect?.());
 });
 
 async function work({ sabotage, plan }: Share): Promise<void> {

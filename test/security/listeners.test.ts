@@ -58,7 +58,7 @@ async function askKafka(port: number, options: tls.ConnectionOptions): Promise<n
   return new Promise((resolve) => {
     socket.on("error", () => {});
     socket.once("close", () => resolve(null));
-    socket.once("data", (answer) => {
+    socket.once("data", (answer: Buffer) => {
       resolve(answer.readInt32BE(4));
       socket.destroy();
     });
@@ -138,7 +138,7 @@ test("a client shows a certificate whose key is encrypted, and so does a command
   await using files = await CertificateFiles.create();
   await using node = await start(files, { "grpc.security.protocol": "SSL", "ssl.client.auth": "required" });
   const { cert, key: open } = await files.authority.issue({ subject: "CN=alice" });
-  const key = createPrivateKey(open).export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "hunter2" }).toString();
+  const key = createPrivateKey(open).export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "hunter2" });
   const tls = { ca: files.authority.cert, cert, key };
   await using ottla = new Ottla({ bootstrap: node.bootstrap, tls: { ...tls, passphrase: "hunter2" } });
   await ottla.admin().createTopic({ name: "orders", partitions: 1 });

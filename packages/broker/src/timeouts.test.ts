@@ -1,12 +1,12 @@
 import { ManualClock } from "@ottla/host";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Budget } from "./budget.ts";
 import { Timeouts } from "./timeouts.ts";
 
 test("every timeout that is not cancelled runs once, never early, and at most 10 ms late (100 ms for long delays)", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.record({ delayMs: fc.nat(5000), cancelled: fc.boolean() }), { maxLength: 50 }), async (wanted) => {
+    fc.property(fc.array(fc.record({ delayMs: fc.nat(5000), cancelled: fc.boolean() }), { maxLength: 50 }), async (wanted) => {
       const clock = new ManualClock();
       const timeouts = new Timeouts(clock);
       const ran = new Map<number, number>();

@@ -1,5 +1,5 @@
 import { readBatchHeader, setBaseOffset, setLeaderEpoch } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 import type { LogDirectory } from "./directory/log-directory.ts";
 import type { Log } from "./log/log.ts";

@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import type { LogSettings } from "./settings.ts";
 import { Pair, step } from "./twin.test.kit.ts";
 
 test("a log behaves like a plain list after any sequence of operations, crashes and restarts", { tags: "slow" }, async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { minLength: 1, maxLength: 40 }),
       fc.constantFrom(0, 400, 100_000),
       fc.constantFrom<LogSettings["flush"]>({ kind: "commit" }, { kind: "os" }, { kind: "interval", ms: 10 }),

@@ -1,5 +1,5 @@
 import { pb, uuidFromBytes } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ClusterImage } from "./index.ts";
 
@@ -164,12 +164,12 @@ test("the image keeps no part of the message it came in", () => {
 
 type Change = { readonly topic: number; readonly what: "create" | "grow" | "elect" | "set" | "unset" | "delete" | "forget" };
 
-test("the records of an image give the same image again, whatever deltas led to it", { tags: "slow" }, () => {
+test("the records of an image give the same image again, whatever deltas led to it", { tags: "slow" }, async () => {
   const change: fc.Arbitrary<Change> = fc.record({
     topic: fc.integer({ min: 1, max: 4 }),
     what: fc.constantFrom("create", "grow", "elect", "set", "unset", "delete", "forget"),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 40 }), (changes) => {
       const image = new ClusterImage();
       image.apply(

@@ -3,12 +3,10 @@
  * and the query of a URL, and whatever follows a name such as `password=`.
  */
 export function withoutCredentials(text: string): string {
-  return (
-    text
-      .replace(/-----BEGIN [A-Z ]*PRIVATE KEY.*/s, "[hidden]")
-      // Only a colon before the first @ marks a password. So a list of voters, `1@a:9095,2@b:9095`, stays as it is.
-      .replace(/^(\s*\w+:\/\/|(?=[^@]*:[^@]*@)).*@/s, "$1[hidden]@")
-      .replace(/\?[\w-]+=.*/s, "?[hidden]")
-      .replace(/(password|passphrase|secret|token|key|jaas\.config|users)(\s*=\s*).*/is, "$1$2[hidden]")
-  );
+  return text
+    .replace(/-----BEGIN [A-Z ]*PRIVATE KEY.*/s, "[hidden]")
+    // Only a colon before the first @ marks a password. So a list of voters, `1@a:9095,2@b:9095`, stays as it is.
+    .replace(/^(\s*\w+:\/\/|(?=[^@]*:[^@]*@)).*@/s, "$1[hidden]@")
+    .replace(/\?[\w-]+=.*/s, "?[hidden]")
+    .replace(/(password|passphrase|secret|token|key|jaas\.config|users)(\s*=\s*).*/is, "$1$2[hidden]");
 }

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { uuidFromBytes, uuidFromText, uuidToBytes, uuidToText } from "./ids.ts";
 
-test("an id can be converted to bytes and text and back", () => {
-  fc.assert(
+test("an id can be converted to bytes and text and back", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
       const uuid = uuidFromBytes(bytes);
       expect(uuid).toBe(Buffer.from(bytes).toString("hex"));

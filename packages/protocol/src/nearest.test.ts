@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { editDistance, nearestName } from "./nearest.ts";
 
@@ -6,9 +6,9 @@ test("an inserted, missing, wrong or swapped letter is a distance of one", () =>
   expect(["retentoin", "retenton", "retentiion", "retentiom"].map((slip) => editDistance(slip, "retention"))).toEqual([1, 1, 1, 1]);
 });
 
-test("the distance is symmetric, and zero only between equal texts", () => {
+test("the distance is symmetric, and zero only between equal texts", async () => {
   const word = fc.string({ maxLength: 12, unit: fc.constantFrom("a", "b", ".") });
-  fc.assert(
+  await fc.assert(
     fc.property(word, word, (a, b) => {
       const distance = editDistance(a, b);
       expect(distance).toBe(editDistance(b, a));

@@ -1,11 +1,11 @@
 import { spawnSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 
 const plain = [...Array.from("a'\"\\$`;|&*~=#!(){} ü\u2019"), "; echo ran; ", "$(echo ran)"];
 const controls = [...Array.from("\n\r\t\u001b\u007f\u009b\u202e"), "7"];
-const wordsOf = (units: readonly string[]): string[] =>
+const wordsOf = (units: readonly string[]): Promise<string[]> =>
   fc.sample(fc.string({ unit: fc.constantFrom(...units), maxLength: 6 }), { numRuns: 500 });
 
 /** The arguments that a shell reads from the quoted words; null if it is not installed. */
@@ -14,22 +14,20 @@ function readBack(shell: string, words: readonly string[]): string[] | null {
   return error === undefined ? stdout.split("\0").slice(0, -1) : null;
 }
 
-test.for(["sh", "bash", "zsh", "fish"])("%s reads back what was quoted, and runs none of it", (shell, { skip }) => {
+test.for(["sh", "bash", "zsh", "fish"])("%s reads back what was quoted, and runs none of it", async (shell, { skip }) => {
   skip(process.platform === "win32" || readBack(shell, []) === null, `${shell} is not installed`);
-  expect(readBack(shell, wordsOf(plain))).toEqual(wordsOf(plain));
-  const words = wordsOf([...plain, ...controls]);
+  const plainWords = await wordsOf(plain);
+  expect(readBack(shell, plainWords)).toEqual(plainWords);
+  const words = await wordsOf([...plain, ...controls]);
   const read = readBack(shell, words);
   // The others reject the command, or take each word literally.
   const isExact = shell === "bash" || shell === "zsh";
   expect(read).toEqual(isExact ? words : read?.length === 0 ? [] : words.map(() => expect.any(String)));
 });
 
-test("a quoted word has no control character, which a terminal would act on before the shell sees it", () => {
-  expect(
-    wordsOf([...plain, ...controls])
-      .map(shellQuote)
-      .join(""),
-  ).not.toMatch(/[\p{Cc}\u202e]/u);
+test("a quoted word has no control character, which a terminal would act on before the shell sees it", async () => {
+  const words = await wordsOf([...plain, ...controls]);
+  expect(words.map(shellQuote).join("")).not.toMatch(/[\p{Cc}\u202e]/u);
 });
 
 test("a name that looks like an option stays a name", () => {

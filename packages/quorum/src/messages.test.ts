@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import type { Message } from "./raft/index.ts";
@@ -25,16 +25,16 @@ const message: fc.Arbitrary<Message> = fc.oneof(
     }),
 );
 
-test("decoding an encoded message gives the same message", () => {
-  fc.assert(
+test("decoding an encoded message gives the same message", async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       expect(decodeMessage(pb.RaftMessage.decode(encodeMessage(sent)))).toEqual(sent);
     }),
   );
 });
 
-test("any bytes are decoded as a message or refused with INVALID_REQUEST", () => {
-  fc.assert(
+test("any bytes are decoded as a message or refused with INVALID_REQUEST", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         expect(decodeMessage(pb.RaftMessage.decode(bytes)).term).toBeGreaterThanOrEqual(0);

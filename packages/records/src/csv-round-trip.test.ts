@@ -1,5 +1,5 @@
 import type { ConsumerRecord } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { csvReader } from "./csv-input.ts";
 import { csvRows } from "./csv-output.ts";
@@ -27,7 +27,7 @@ test.each([",", ";", "\t", "|"])(
       .integer({ min: 1, max: 3 })
       .chain((width) => fc.array(fc.array(cell, { minLength: width, maxLength: width }), { minLength: 1, maxLength: 5 }));
     await fc.assert(
-      fc.asyncProperty(tables, fc.integer({ min: 1, max: 40 }), fc.constantFrom(undefined, delimiter), async (rows, size, given) => {
+      fc.property(tables, fc.integer({ min: 1, max: 40 }), fc.constantFrom(undefined, delimiter), async (rows, size, given) => {
         const values = rows.map((cells) => JSON.stringify(Object.fromEntries(cells.map((text, at) => [`c${at}`, text]))));
         const format = csvRows({ columns: undefined, delimiter, formulas: { onKept: () => {} } });
         const written = Buffer.concat(values.flatMap((value, at) => format(recordOf(value, at))));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { InputFormat } from "./input.ts";
 import { json, readInput } from "./input.test.kit.ts";
@@ -105,7 +105,7 @@ test("an item that shares its line is named by its position", async () => {
 test("however a list is laid out, the lines after any item are exactly the remaining items", { tags: "slow" }, async () => {
   const gaps = fc.array(fc.constantFrom("", " ", "\n", "\r\n", "\n\n"), { minLength: 1, maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(gaps, fc.constantFrom("list", "envelope", "two envelopes"), fc.nat(), async (before, kind, drawn) => {
+    fc.property(gaps, fc.constantFrom("list", "envelope", "two envelopes"), fc.nat(), async (before, kind, drawn) => {
       const list = `[${before.map((gap, at) => `${gap}{"value":${before.at(-at)}${at}}`).join()}]`;
       const envelope = `{"records":${list}}\n`;
       const text = kind === "list" ? list : envelope.repeat(kind === "envelope" ? 1 : 2);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { inOneLine, jsonMember, splitJson } from "./json-parts.ts";
 
@@ -12,8 +12,8 @@ test("members and items are found as they were written", () => {
   expect([...splitJson("[ ]")]).toEqual([]);
 });
 
-test("whatever JSON there is, its parts are those that JSON.parse finds", () => {
-  fc.assert(
+test("whatever JSON there is, its parts are those that JSON.parse finds", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.constantFrom(0, 1, "\t"), (list, indent) => {
       const texts = [...splitJson(JSON.stringify(list, null, indent))].map(({ text }) => text);
       expect(texts.map((text) => JSON.parse(text))).toEqual(JSON.parse(JSON.stringify(list)));
@@ -21,8 +21,8 @@ test("whatever JSON there is, its parts are those that JSON.parse finds", () => 
   );
 });
 
-test("JSON in one line loses only the space between its tokens", () => {
-  fc.assert(fc.property(fc.array(fc.jsonValue()), (list) => inOneLine(JSON.stringify(list, null, 2)) === JSON.stringify(list)));
+test("JSON in one line loses only the space between its tokens", async () => {
+  await fc.assert(fc.property(fc.array(fc.jsonValue()), (list) => inOneLine(JSON.stringify(list, null, 2)) === JSON.stringify(list)));
 });
 
 test("a member is found by its name as JSON.parse finds it", () => {

@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import type { ConsumerRecord } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type InputFormat, inputRecords } from "./input.ts";
 import { LineRanges } from "./line-ranges.ts";
@@ -53,7 +53,7 @@ test("whatever is read can be written again", { tags: "slow" }, async () => {
     fc.constant(null),
   );
   await fc.assert(
-    fc.asyncProperty(bytes, bytes, async (key, value) => {
+    fc.property(bytes, bytes, async (key, value) => {
       const source = { name: "a line", bytes: Readable.from([Buffer.from(`${recordJson(recordOf(value, key))}\n`)]) };
       for await (const { record } of inputRecords([source], asJson, new AbortController().signal, () => {})) {
         const written = (content: string | Uint8Array | null | undefined): Buffer | null =>

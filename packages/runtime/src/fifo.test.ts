@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Fifo } from "./fifo.ts";
 
-test("a Fifo behaves like an array", { tags: "slow" }, () => {
-  fc.assert(
+test("a Fifo behaves like an array", { tags: "slow" }, async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.integer({ min: 1, max: 3_000 }), fc.constant("shift" as const), fc.constant("remove" as const)), {
         maxLength: 30,

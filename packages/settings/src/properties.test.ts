@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseProperties } from "./properties.ts";
 
@@ -59,10 +59,10 @@ test("a broken unicode escape is named", () => {
   });
 });
 
-test("escaped names and values are read back unchanged", { tags: "slow" }, () => {
+test("escaped names and values are read back unchanged", { tags: "slow" }, async () => {
   const escape = (text: string) =>
     text.replace(/[\\=: \t\f\n\r#!]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.string({ minLength: 1, unit: "binary" }), fc.string({ unit: "binary" }))), (entries) => {
       const usable = entries.filter(([name]) => !name.startsWith("\uFEFF"));
       expect(pairs(usable.map(([name, value]) => `${escape(name)}=${escape(value)}`).join("\n"))).toEqual(usable);

@@ -1,8 +1,8 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { losesParts, parseExactly, stringifyExactly } from "./exact-json.ts";
 
-test("every value comes back as it was, from text that is JSON", { tags: "slow" }, () => {
+test("every value comes back as it was, from text that is JSON", { tags: "slow" }, async () => {
   const settings = { withBigInt: true, withDate: true, withMap: true, withSet: true, withNullPrototype: true, withTypedArray: true };
   const key = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom("__proto__", "0", "7"));
   const values = fc.array(
@@ -11,7 +11,7 @@ test("every value comes back as it was, from text that is JSON", { tags: "slow" 
       fc.uint8Array().map((bytes) => Buffer.from(bytes)),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(values, (value) => {
       const text = stringifyExactly(value);
       // The printed form also shows the order of properties, prototypes and -0.

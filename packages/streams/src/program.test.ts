@@ -1,5 +1,5 @@
 import { json, string } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   describeProgram,
@@ -328,7 +328,7 @@ describe("windows", () => {
   test("have the same counts as a reference computation, for any records in any order", async () => {
     const record = fc.record({ key: fc.constantFrom("a", "b", "c"), timestamp: fc.nat(100_000) });
     await fc.assert(
-      fc.asyncProperty(fc.array(record, { maxLength: 60 }), async (records) => {
+      fc.property(fc.array(record, { maxLength: 60 }), async (records) => {
         const input = stream("clicks", json<number>());
         const program = testProgram(
           input

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { encodeBatchSync, kafka, type Uuid } from "@ottla/protocol";
 import { arbitraryOf } from "../../../packages/protocol/src/kafka/messages.test.kit.ts";
 
@@ -22,18 +22,18 @@ const header = { correlationId: 1, clientId: "fuzz", unknownTags: [] };
 export type Answered = ReadonlyMap<number, readonly [min: number, max: number]>;
 
 /** Well-formed requests of every version that is answered: some drawn from the schemas, those that reach the log made for it. */
-export function seedsFor(answered: Answered, topic: string, topicId: Uuid): Seeds {
+export async function seedsFor(answered: Answered, topic: string, topicId: Uuid): Promise<Seeds> {
   const produce = writes(topic, topicId);
-  return { all: [...drawn(answered), ...produce, ...reads(topic, topicId)], writes: produce };
+  return { all: [...(await drawn(answered)), ...produce, ...reads(topic, topicId)], writes: produce };
 }
 
-function drawn(answered: Answered): Seed[] {
+async function drawn(answered: Answered): Promise<Seed[]> {
   const seeds: Seed[] = [];
   for (const api of Object.values(kafka.apis) as unknown as AnyApi[]) {
     const [min, max] = answered.get(api.key) ?? [0, -1];
     for (let version = Math.max(min, api.versions[0]); version <= max; version += 1) {
       const arbitrary = arbitraryOf(api.request.type, version, version >= api.flexibleFrom);
-      for (const request of fc.sample(arbitrary, { numRuns: 2, seed: api.key * 100 + version }))
+      for (const request of await fc.sample(arbitrary, { numRuns: 2, seed: api.key * 100 + version }))
         seeds.push({ frame: encoded(api, version, request), batchAt: null });
     }
   }

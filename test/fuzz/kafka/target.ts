@@ -42,7 +42,7 @@ export async function startTarget(directory: string): Promise<Target> {
     for (let left = 32; left > 0; left -= 1) await write(wire, TOPIC, 500_000);
     const { apiKeys } = await wire.ask(kafka.apis.apiVersions, 0, {});
     const answered = new Map(apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion] as const]));
-    const seeds = seedsFor(answered, TOPIC, topicId);
+    const seeds = await seedsFor(answered, TOPIC, topicId);
     // One measurement at a time, because they share a file.
     let last = Promise.resolve(0);
     const liveBytes = (): Promise<number> =>

@@ -1,6 +1,6 @@
 import { memoryHost } from "@ottla/host";
 import { encodeBatch, encodeBatchSync, type ProtocolError } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { listOffset } from "./reading/list-offsets.ts";
 import { batchOf, openRig, type Rig, valuesOf } from "./partition.test.kit.ts";
@@ -43,23 +43,20 @@ describe("listing offsets", () => {
 
   test("a search by timestamp finds the same record as a linear search", { tags: "slow" }, async () => {
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(fc.array(fc.nat(100), { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 12 }),
-        async (batches) => {
-          const rig = await openRig();
-          const times: number[] = [];
-          for (const batch of batches) {
-            await append(rig, encodeBatchSync(batch.map((timestamp) => ({ key: null, value: null, timestamp }))));
-            times.push(...batch);
-          }
-          for (let time = 0; time <= 101; time += 3) {
-            const offset = times.findIndex((each) => each >= time);
-            expect(await find(rig, time)).toMatchObject(offset === -1 ? { offset: -1 } : { offset, timestamp: times[offset] });
-          }
-          const largest = Math.max(...times);
-          expect(await find(rig, -3)).toMatchObject({ offset: times.indexOf(largest), timestamp: largest });
-        },
-      ),
+      fc.property(fc.array(fc.array(fc.nat(100), { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 12 }), async (batches) => {
+        const rig = await openRig();
+        const times: number[] = [];
+        for (const batch of batches) {
+          await append(rig, encodeBatchSync(batch.map((timestamp) => ({ key: null, value: null, timestamp }))));
+          times.push(...batch);
+        }
+        for (let time = 0; time <= 101; time += 3) {
+          const offset = times.findIndex((each) => each >= time);
+          expect(await find(rig, time)).toMatchObject(offset === -1 ? { offset: -1 } : { offset, timestamp: times[offset] });
+        }
+        const largest = Math.max(...times);
+        expect(await find(rig, -3)).toMatchObject({ offset: times.indexOf(largest), timestamp: largest });
+      }),
       { numRuns: 25 },
     );
   });

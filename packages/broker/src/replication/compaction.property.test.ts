@@ -1,6 +1,6 @@
 import { Pace } from "@ottla/log";
 import { batches, decodeBatchSync, encodeBatchSync } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ReplicationCluster } from "./replication.test.kit.ts";
 
@@ -163,7 +163,7 @@ test(
   { tags: "slow" },
   async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), async (steps) => {
         const cluster = await CompactedCluster.start();
         for (const one of steps) await cluster.take(one);
         await cluster.boot();

@@ -1,5 +1,5 @@
 import { pb, ProtocolError } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeFrame, encodeFrame } from "./frames.ts";
 
@@ -27,14 +27,14 @@ test("a data frame decodes to what was encoded, its parts one after the other", 
   expect([...came.body]).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("bytes that are no frame are refused, whatever they are", { tags: "slow" }, () => {
+test("bytes that are no frame are refused, whatever they are", { tags: "slow" }, async () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 64 }),
     fc
       .tuple(fc.constantFrom(1, 2, 3, 11, 12, 13, 14, 15, 16), fc.nat(80), fc.uint8Array({ maxLength: 60 }))
       .map(([kind, length, rest]) => Uint8Array.from([kind, 0, 0, 0, length, ...rest])),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (frame) => {
       try {
         const { body } = decodeFrame(frame);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { FakeCluster } from "../testing/fake-cluster.test.kit.ts";
 import { fill, numbers, read } from "./consumer.test.kit.ts";
@@ -78,7 +78,7 @@ describe("a consumer", () => {
 
   test("reads each record once while streams break and leaders move", { tags: "slow" }, async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer(),
         fc.array(fc.record({ afterMs: fc.integer({ min: 1, max: 300 }), move: fc.boolean() }), { maxLength: 5 }),
         async (seed, troubles) => {

@@ -1,15 +1,15 @@
 import { pb } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { produceFrame } from "./produce-frame.ts";
 
-test("a frame of separate parts equals the message that the generated codec writes", () => {
+test("a frame of separate parts equals the message that the generated codec writes", async () => {
   const partition = fc.record({
     topicId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
     partition: fc.nat(),
     records: fc.uint8Array({ minLength: 1, maxLength: 40_000, size: "large" }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(),
       fc.constantFrom(-1, 0, 1),

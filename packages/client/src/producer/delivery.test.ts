@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ProduceError } from "../errors.ts";
 
@@ -90,7 +90,7 @@ describe("whatever happens to streams, answers and leaders", () => {
       silent,
     );
     await fc.assert(
-      fc.asyncProperty(script(faults), async (planned) => {
+      fc.property(script(faults), async (planned) => {
         await using cluster = await FakeCluster.start({ brokers: 2, seed: planned.seed });
         const outcomes = await play(cluster, planned, 120_000);
         for (let partition = 0; partition < planned.partitions; partition++) {
@@ -115,7 +115,7 @@ describe("whatever happens to streams, answers and leaders", () => {
       silent,
     );
     await fc.assert(
-      fc.asyncProperty(script(faults), async (planned) => {
+      fc.property(script(faults), async (planned) => {
         await using cluster = await FakeCluster.start({ brokers: 2, seed: planned.seed });
         const outcomes = await play(cluster, planned, planned.deliveryTimeoutMs);
         for (let partition = 0; partition < planned.partitions; partition++) {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Arrow } from "./program-layers.ts";
 import { layOut } from "./program-layout.ts";
@@ -59,7 +59,7 @@ test("an arrow that closes a loop points up", () => {
   ]);
 });
 
-test("no boxes overlap, and arrows pass none, whatever the program is", { tags: "slow" }, () => {
+test("no boxes overlap, and arrows pass none, whatever the program is", { tags: "slow" }, async () => {
   const size = fc.record({ width: fc.integer({ min: 1, max: 9 }), height: fc.integer({ min: 1, max: 9 }) });
   const program = fc.array(size, { minLength: 1, maxLength: 12 }).chain((sizes) => {
     const box = fc.integer({ min: 0, max: sizes.length - 1 });
@@ -69,7 +69,7 @@ test("no boxes overlap, and arrows pass none, whatever the program is", { tags: 
       arrows: sizes.length < 2 ? fc.constant<Arrow[]>([]) : fc.array(arrow, { maxLength: 20 }),
     });
   });
-  fc.assert(
+  await fc.assert(
     fc.property(program, ({ sizes, arrows }) => {
       const layout = layOut(sizes, arrows, gaps);
       const placed = layout.boxes.map((box, at) => ({ ...box, ...(sizes[at] ?? square) }));

@@ -1,20 +1,20 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { unwrapValue, wrapValue } from "./value.ts";
 
 const key = fc.uint8Array({ minLength: 1, maxLength: 20 });
 const content = fc.uint8Array({ maxLength: 60 });
 
-test("a sealed value opens under its key", () => {
-  fc.assert(
+test("a sealed value opens under its key", async () => {
+  await fc.assert(
     fc.property(key, content, (k, c) => {
       expect([...unwrapValue(k, wrapValue(k, c))]).toEqual([...c]);
     }),
   );
 });
 
-test("a value with any flipped bit, cut anywhere, or of another key does not open", () => {
-  fc.assert(
+test("a value with any flipped bit, cut anywhere, or of another key does not open", async () => {
+  await fc.assert(
     fc.property(key, content, fc.nat(), (k, c, at) => {
       const sealed = wrapValue(k, c);
       const flipped = sealed.slice();

@@ -1,5 +1,5 @@
 import { NO_OFFSET, uuidFromBytes } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Decisions } from "../commands/decisions.test.kit.ts";
 
@@ -14,13 +14,13 @@ const commits = fc.array(fc.tuple(places, fc.constantFrom("", "text", "x".repeat
 test(
   "each group has the offsets that it committed last, whether they were committed together or one by one, before or after an upgrade",
   { tags: "slow" },
-  () => {
+  async () => {
     const step = fc.oneof(
       { weight: 5, arbitrary: commits.map((offsets) => ({ kind: "commit" as const, offsets })) },
       { weight: 1, arbitrary: places.map((place) => ({ kind: "delete" as const, ...place })) },
       { weight: 1, arbitrary: fc.constant({ kind: "upgrade" as const }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
         const decisions = new Decisions({}, 4);
         decisions.broker(1, 1);

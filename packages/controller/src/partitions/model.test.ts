@@ -1,6 +1,6 @@
 import { minInSync, isActive } from "@ottla/metadata";
 import { uuidFromBytes, type pb } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Decisions, idOf, newTopic, registration } from "../commands/decisions.test.kit.ts";
 import { fence, unfence } from "../brokers/fencing.ts";
@@ -323,8 +323,8 @@ function sameSet(a: readonly number[], b: readonly number[]): boolean {
 test(
   "after any sequence of events, every in-sync or eligible replica has all acknowledged records, and no epoch has two leaders (P1, P3, P6, P8-P11, P18, P21)",
   { tags: "slow" },
-  () => {
-    fc.assert(
+  async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
         const model = new Model();
         for (const each of steps) model.run(each);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Digest, digestText } from "./digest.ts";
 
@@ -10,8 +10,8 @@ function digestOf(values: readonly Uint8Array[]): string {
   return digestText(digest.bytes());
 }
 
-test("the digest depends only on the content, not on earlier changes", () => {
-  fc.assert(
+test("the digest depends only on the content, not on earlier changes", async () => {
+  await fc.assert(
     fc.property(fc.array(bytes), fc.array(bytes), (kept, gone) => {
       const digest = new Digest();
       for (const value of gone) digest.add(value);
@@ -22,8 +22,8 @@ test("the digest depends only on the content, not on earlier changes", () => {
   );
 });
 
-test("a flipped bit changes each 32-bit word of the digest", () => {
-  fc.assert(
+test("a flipped bit changes each 32-bit word of the digest", async () => {
+  await fc.assert(
     fc.property(bytes, fc.nat(), (value, at) => {
       const flipped = value.slice();
       const bit = at % (8 * value.length);

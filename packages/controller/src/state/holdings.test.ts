@@ -1,5 +1,5 @@
 import { type pb, type Uuid, uuidToBytes } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Holdings } from "./holdings.ts";
 
@@ -14,8 +14,8 @@ const step = fc.record({
   isAsked: fc.boolean(),
 });
 
-test("after any member changes, a group's index has the right owner counts and the members whose target partitions are free", () => {
-  fc.assert(
+test("after any member changes, a group's index has the right owner counts and the members whose target partitions are free", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), (steps) => {
       const members = new Map<string, pb.GroupMemberRecord>();
       const holdings = new Holdings(members);

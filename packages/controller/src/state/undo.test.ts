@@ -1,5 +1,5 @@
 import { pb, uuidFromBytes } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { fence, unfence } from "../brokers/fencing.ts";
 import { digestText } from "./digest.ts";
@@ -139,8 +139,8 @@ function replayed(entries: readonly PendingEntry[]): State {
   return state;
 }
 
-test("losing leadership with entries in flight returns to the state of what was committed", { tags: "slow" }, () => {
-  fc.assert(
+test("losing leadership with entries in flight returns to the state of what was committed", { tags: "slow" }, async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), fc.nat(30), (steps, committed) => {
       const decisions = liveCluster();
       const entries = [...decisions.entries];
@@ -167,8 +167,8 @@ test("losing leadership with entries in flight returns to the state of what was 
   );
 });
 
-test("a replica that replays the log has the leader's state", { tags: "slow" }, () => {
-  fc.assert(
+test("a replica that replays the log has the leader's state", { tags: "slow" }, async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const decisions = liveCluster();
       for (const each of steps) run(decisions, each);
@@ -178,8 +178,8 @@ test("a replica that replays the log has the leader's state", { tags: "slow" }, 
   );
 });
 
-test("a command that is rolled back leaves no trace", () => {
-  fc.assert(
+test("a command that is rolled back leaves no trace", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), step, (steps, last) => {
       const decisions = liveCluster();
       for (const each of steps) run(decisions, each);

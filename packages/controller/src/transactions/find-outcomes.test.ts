@@ -1,6 +1,6 @@
 import { UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { writeEvent } from "../cluster/events.ts";
 import { changePartition } from "../partitions/partition-change.ts";
@@ -255,7 +255,7 @@ test.each([true, false])("the outcome of a transaction is unknown once two more 
   }
 });
 
-test("whatever a producer does, a transaction is never reported with the opposite outcome", { tags: "slow" }, () => {
+test("whatever a producer does, a transaction is never reported with the opposite outcome", { tags: "slow" }, async () => {
   const step = fc.constantFrom("commit", "commit", "abort", "fence", "abort nothing", "restart with v1", "restart with v2");
   const history = fc.array(step, { maxLength: 10, size: "max" });
   const property = fc.property(fc.constantFrom(0, 32_764), fc.constantFrom(14, 15), fc.boolean(), history, (epoch, level, isV2, steps) => {
@@ -291,7 +291,7 @@ test("whatever a producer does, a transaction is never reported with the opposit
       check();
     }
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test.each([

@@ -1,7 +1,7 @@
 import type { ConsumerRecord } from "@ottla/client";
 import { limits } from "@ottla/protocol";
 import { UsageError } from "@ottla/records";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compileFilter } from "./filter.ts";
 import type { RecordPredicate } from "./where.ts";
@@ -168,7 +168,7 @@ test.each([
   expect(parseCondition(text)(record)).toBe(isSo);
 });
 
-test("and, or and parentheses mean what they mean in JavaScript", () => {
+test("and, or and parentheses mean what they mean in JavaScript", async () => {
   type Drawn = readonly [text: string, isSo: boolean];
   const leaf = fc.constantFrom<Drawn>(["offset=7", true], ["value.item.name = tea", true], ["value.none", false], ['key="a or b"', false]);
   const joined = (part: fc.Arbitrary<Drawn>, words: string[], method: "some" | "every"): fc.Arbitrary<Drawn> =>
@@ -178,7 +178,7 @@ test("and, or and parentheses mean what they mean in JavaScript", () => {
   const expression = (term: fc.Arbitrary<Drawn>): fc.Arbitrary<Drawn> =>
     joined(joined(term, [" and ", "&&"], "every"), [" or ", " || "], "some");
   const group = expression(leaf).map(([text, isSo]): Drawn => [`(${text})`, isSo]);
-  fc.assert(fc.property(expression(fc.oneof(leaf, group)), ([text, isSo]) => parseCondition(text)(record) === isSo));
+  await fc.assert(fc.property(expression(fc.oneof(leaf, group)), ([text, isSo]) => parseCondition(text)(record) === isSo));
 });
 
 test.each([

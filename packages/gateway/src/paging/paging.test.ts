@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assert, expect, test } from "vitest";
 import { parseCursor, writeCursor } from "./cursor.ts";
 import { type Direction, type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
@@ -84,7 +84,7 @@ test(
     const sizes = fc.tuple(fc.integer({ min: 5, max: 60 }), fc.constantFrom(400, Infinity));
     const direction = fc.constantFrom<Direction>("newer", "older");
     await fc.assert(
-      fc.asyncProperty(anyLogs(-3), sizes, direction, fc.nat(), async (logs, [records, bytes], first, turn) => {
+      fc.property(anyLogs(-3), sizes, direction, fc.nat(), async (logs, [records, bytes], first, turn) => {
         const { cursors } = await walk(logs, first, first === "newer" ? BEGINNING : END, records, bytes);
         for (const cursor of [cursors[0] ?? "", cursors[turn % cursors.length] ?? ""]) {
           const [older, newer] = [await walk(logs, "older", cursor, records, bytes), await walk(logs, "newer", cursor, records, bytes)];
@@ -98,7 +98,7 @@ test(
 
 test("if timestamps never fall within a partition, both directions sort by timestamp, partition and offset", { tags: "slow" }, async () => {
   await fc.assert(
-    fc.asyncProperty(anyLogs(0), fc.integer({ min: 5, max: 60 }), async (logs, records) => {
+    fc.property(anyLogs(0), fc.integer({ min: 5, max: 60 }), async (logs, records) => {
       const sorted = matchesOf(logs).toSorted((one, other) => one.timestamp - other.timestamp);
       expect((await walk(logs, "newer", BEGINNING, records)).found).toEqual(sorted);
       expect((await walk(logs, "older", END, records)).found).toEqual(sorted.toReversed());

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MAX_TIMEOUT_MS, RetryPolicy } from "./retry-policy.ts";
 
@@ -8,14 +8,14 @@ test("the retry backoff doubles from 300 ms up to 30 s, and the deadline is the 
   expect(policy.totalMs).toBe(300 + 600 + 1_200 + 2_400 + 4_800);
 });
 
-test("requests are retried for as long as the sum of all backoffs", () => {
+test("requests are retried for as long as the sum of all backoffs", async () => {
   const anyOptions = fc.record({
     retries: fc.integer({ min: 0, max: 300 }),
     initialRetryTime: fc.integer({ min: 1, max: 1_000 }),
     maxRetryTime: fc.integer({ min: 1, max: 60_000 }),
     multiplier: fc.integer({ min: 1, max: 4 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyOptions, (options) => {
       const policy = new RetryPolicy({ ...options, factor: 0 });
       const waits = Array.from({ length: options.retries }, (_, retry) => policy.waitMs(retry));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { test } from "vitest";
 import { KeyedLog } from "./keyed-log.test.kit.ts";
 
@@ -64,7 +64,7 @@ test(
   { tags: "slow" },
   async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 80 }), fc.integer({ min: 1, max: 1_000_000 }), async (steps, seed) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 80 }), fc.integer({ min: 1, max: 1_000_000 }), async (steps, seed) => {
         const keyed = new KeyedLog(seed, { segmentBytes: 400 });
         await keyed.open();
         for (const [n, one] of steps.entries()) await take(keyed, one, n);

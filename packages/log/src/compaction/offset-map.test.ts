@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyHasher } from "./key-hasher.ts";
 import { KEYS_AT_ONCE, OffsetMap } from "./offset-map.ts";
@@ -21,8 +21,8 @@ function viewOf(key: Uint8Array): DataView {
   return new DataView(key.buffer, key.byteOffset, key.length);
 }
 
-test("the map holds the last offset of each key, like a plain map, however many keys are noted together", () => {
-  fc.assert(
+test("the map holds the last offset of each key, like a plain map, however many keys are noted together", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 9 }), { maxLength: 200 }),
       fc.integer({ min: 1, max: KEYS_AT_ONCE }),

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SupersededOffsets } from "./superseded-offsets.ts";
 
-test("the bits say the same of each offset and of each range as a plain set", { tags: "slow" }, () => {
-  fc.assert(
+test("the bits say the same of each offset and of each range as a plain set", { tags: "slow" }, async () => {
+  await fc.assert(
     fc.property(
       fc.nat(2 ** 40),
       fc.integer({ min: 1, max: 200 }),

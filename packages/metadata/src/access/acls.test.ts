@@ -1,5 +1,5 @@
 import { accessOperations, ALL_OPERATIONS, resourceTypes, type pb } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Acls, type AuthorizationRequest } from "./acls.ts";
 import { decideAccess, decideAny, type AccessPolicy } from "./decide.ts";
@@ -110,7 +110,7 @@ function decideByLoop(rules: readonly pb.Acl[], { superUsers, allowWithoutAcl }:
   return matching.length > 0 && !matching.some(({ deny }) => deny);
 }
 
-test("rules are found as by a loop over all of them, also after changes", { tags: "slow" }, () => {
+test("rules are found as by a loop over all of them, also after changes", { tags: "slow" }, async () => {
   const names = fc.constantFrom("*", "a", "ab", "abc", "b", "ba");
   const principals = fc.constantFrom("User:alice", "User:bob", "User:root");
   const operations = fc.constantFrom(read, write, create, remove, alter, describe, describeConfigs, alterConfigs);
@@ -132,7 +132,7 @@ test("rules are found as by a loop over all of them, also after changes", { tags
     resource: fc.constantFrom("a", "ab", "abc", "abcd", "b", "c"),
   });
   const changes = fc.array(fc.record({ acl: anyRule, removed: fc.boolean() }), { maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, fc.array(question, { minLength: 5, maxLength: 20 }), fc.boolean(), (steps, questions, allowWithoutAcl) => {
       const indexed = new Acls();
       for (const { acl } of steps) indexed.set(acl);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Run, translate } from "./offset-map.ts";
 
@@ -10,9 +10,9 @@ test("an offset translates to the target offset of its record, or of the next re
   expect([0, 10, 11, 12, 15, 16].map((offset) => translate(runs, offset))).toEqual([100, 100, 101, 102, 102, null]);
 });
 
-test("translating an offset with runs gives the same result as searching a list of all records", () => {
+test("translating an offset with runs gives the same result as searching a list of all records", async () => {
   const layout = fc.array(fc.record({ sourceGap: fc.nat(3), targetGap: fc.nat(3), count: fc.integer({ min: 1, max: 4 }) }));
-  fc.assert(
+  await fc.assert(
     fc.property(layout, (shapes) => {
       const runs: Run[] = [];
       const records: { source: number; target: number }[] = [];

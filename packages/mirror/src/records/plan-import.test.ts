@@ -1,5 +1,5 @@
 import { batches, emptyBatch, encodeBatchSync, limits, readBatchHeader, validateImport } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DivergedError, type Import, planImport } from "./plan-import.ts";
 import type { ReadBatch } from "./read.ts";
@@ -21,9 +21,9 @@ function textOf({ bytes }: Pick<ReadBatch, "bytes">): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-test("committed batches keep their offsets and bytes, even with unused offsets and aborted batches between them", () => {
+test("committed batches keep their offsets and bytes, even with unused offsets and aborted batches between them", async () => {
   const shape = fc.record({ gap: fc.nat(2), count: fc.integer({ min: 1, max: 3 }), hasRecords: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(100), fc.array(shape, { minLength: 1, maxLength: 6 }), (from, shapes) => {
       const read: ReadBatch[] = [];
       let endOffset = from;

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { type Codecs, CodecUnavailableError } from "@ottla/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ProtocolError } from "../errors.ts";
 import { BatchWriter } from "./batch-writer.ts";
@@ -55,12 +55,12 @@ test("invalid UTF-8 in the key of a header is read as U+FFFD", () => {
   expect(decodeBatchSync(batch)).toMatchObject([{ headers: [{ key: "caf\ufffd" }] }]);
 });
 
-test("text is written as its bytes would be, wherever it is not ASCII", { tags: "slow" }, () => {
+test("text is written as its bytes would be, wherever it is not ASCII", { tags: "slow" }, async () => {
   const texts = fc.array(fc.oneof(fc.string({ maxLength: 90 }), fc.string({ unit: "binary", maxLength: 90 })), {
     minLength: 2,
     maxLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (values) => {
       const sent = values.map((value, at) => ({ key: values[at - 1] ?? null, value, timestamp: at }));
       const inBytes = sent.map(({ key, value, timestamp }) => ({ key: key === null ? null : text(key), value: text(value), timestamp }));
@@ -78,8 +78,8 @@ test("a batch that is finished again, for another producer, leaves the first one
   expect(first).toEqual(copy);
 });
 
-test("encoded records are decoded unchanged at any offset and position", () => {
-  fc.assert(
+test("encoded records are decoded unchanged at any offset and position", async () => {
+  await fc.assert(
     fc.property(records, fc.maxSafeNat(), fc.nat(50), (sent, offset, before) => {
       const baseOffset = Math.min(offset, Number.MAX_SAFE_INTEGER - 100);
       const batch = encodeBatchSync(sent);
@@ -101,7 +101,7 @@ test("encoded records are decoded unchanged at any offset and position", () => {
 
 test("records are decoded unchanged after compression with every available codec", async () => {
   await fc.assert(
-    fc.asyncProperty(records, fc.constantFrom("none" as const, "gzip" as const, "snappy" as const, "lz4" as const), async (sent, codec) => {
+    fc.property(records, fc.constantFrom("none" as const, "gzip" as const, "snappy" as const, "lz4" as const), async (sent, codec) => {
       const batch = await encodeBatch(sent, { codec, codecs, producerId: 5, producerEpoch: 0, baseSequence: 2 ** 31 - 1 });
       expect(readBatchHeader(batch)).toMatchObject({
         codec,
@@ -197,7 +197,7 @@ test("invalid records are refused at encoding", () => {
 test("damaged batches and random bytes cause only ProtocolErrors", { tags: "slow" }, async () => {
   const codec = fc.constantFrom("none" as const, "gzip" as const, "snappy" as const);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       records,
       codec,
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }),
@@ -216,7 +216,7 @@ test("damaged batches and random bytes cause only ProtocolErrors", { tags: "slow
     ),
     { numRuns: 1000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       expect(batchCrcMatches(bytes)).toBe(false);
       try {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { crc32c, loadNativeCrc32c, tableCrc32c } from "./crc32c.ts";
 import { murmur2 } from "./murmur2.ts";
@@ -17,10 +17,10 @@ test.each([
   expect(tableCrc32c(bytes)).toBe(crc);
 });
 
-test("the addon and the table agree on any bytes at any place in a buffer", () => {
+test("the addon and the table agree on any bytes at any place in a buffer", async () => {
   const native = loadNativeCrc32c();
   expect(native).toBeDefined();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 2000 }), fc.nat(2000), (bytes, from) => {
       const part = bytes.subarray(Math.min(from, bytes.length));
       return native?.(part) === tableCrc32c(part) && crc32c(part) === tableCrc32c(part);

@@ -1,5 +1,5 @@
 import { memoryHost } from "@ottla/host";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ProtocolError } from "../errors.ts";
 import { writeBatchCrc } from "./checksum.ts";
@@ -44,10 +44,10 @@ test("for compressed records the result is the time of the first record and the 
   expect(timesOf(batch)).toEqual({ earliest: 60, latest: 60 });
 });
 
-test("a damaged batch passes the check only if its records can be decoded", { tags: "slow" }, () => {
+test("a damaged batch passes the check only if its records can be decoded", { tags: "slow" }, async () => {
   const good = encodeBatchSync(at(1000, 90_000, 20_000_000));
   const change = fc.tuple(fc.integer({ min: 61, max: good.length - 1 }), fc.integer({ min: 0, max: 255 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), (changes) => {
       const batch = good.slice();
       for (const [index, byte] of changes) batch[index] = byte;

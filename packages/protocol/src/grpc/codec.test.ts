@@ -1,5 +1,5 @@
 import { deepStrictEqual } from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -115,8 +115,8 @@ test("every message of the proto files has a codec", () => {
 });
 
 describe.each(messages)("$name", ({ codec, type }) => {
-  test("is encoded to the same bytes as by protobufjs, and decoded again", () => {
-    fc.assert(
+  test("is encoded to the same bytes as by protobufjs, and decoded again", async () => {
+    await fc.assert(
       fc.property(arbitraryMessage(type), (message) => {
         const bytes = codec.encode(message);
         deepStrictEqual(Buffer.from(bytes).toString("hex"), Buffer.from(type.encode(toReflected(type, message)).finish()).toString("hex"));
@@ -126,8 +126,8 @@ describe.each(messages)("$name", ({ codec, type }) => {
     );
   });
 
-  test("causes only INVALID_REQUEST when it is cut at any byte", () => {
-    fc.assert(
+  test("causes only INVALID_REQUEST when it is cut at any byte", async () => {
+    await fc.assert(
       fc.property(arbitraryMessage(type), (message) => {
         const bytes = codec.encode(message).subarray(0, 200);
         for (let length = 0; length < bytes.length; length++) decodeOrRefuse(codec, bytes.subarray(0, length));
@@ -136,15 +136,15 @@ describe.each(messages)("$name", ({ codec, type }) => {
     );
   });
 
-  test("causes only INVALID_REQUEST when it is decoded from random bytes", () => {
-    fc.assert(
+  test("causes only INVALID_REQUEST when it is decoded from random bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => void decodeOrRefuse(codec, bytes)),
       { numRuns: 50 },
     );
   });
 
-  test("causes only INVALID_REQUEST when a byte of it is changed", () => {
-    fc.assert(
+  test("causes only INVALID_REQUEST when a byte of it is changed", async () => {
+    await fc.assert(
       fc.property(arbitraryMessage(type), fc.nat(), fc.nat(255), (message, at, byte) => {
         const bytes = codec.encode(message);
         if (bytes.length > 0) bytes[at % bytes.length] = byte;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { defaultOf, fieldOf } from "./compile/defaults.ts";
 import type { Fields, Type, UnknownTag } from "./schema.ts";
 

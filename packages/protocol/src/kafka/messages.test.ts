@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Api } from "./api.ts";
 import { apis } from "./apis.ts";
@@ -35,16 +35,16 @@ function readRequest(api: AnyApi, frame: Uint8Array): unknown {
 }
 
 describe.each(all.map((api) => [api.name, api] as const))("%s", (_, api) => {
-  test("is decoded unchanged in every version", () => {
+  test("is decoded unchanged in every version", async () => {
     for (const version of versionsOf(api)) {
       const runs = { numRuns: Math.ceil(8 / stride) };
-      fc.assert(
+      await fc.assert(
         fc.property(requestOf(api, version), (request) => {
           expect(readRequest(api, joined(encodeRequest(api, version, header, request)))).toEqual(request);
         }),
         runs,
       );
-      fc.assert(
+      await fc.assert(
         fc.property(responseOf(api, version), (response) => {
           const { correlationId, body } = decodeResponse(api, version, joined(encodeResponse(api, version, 7, response)));
           expect({ correlationId, body }).toEqual({ correlationId: 7, body: response });
@@ -54,10 +54,10 @@ describe.each(all.map((api) => [api.name, api] as const))("%s", (_, api) => {
     }
   });
 
-  test("refuses a message that is cut at any byte, and a response with extra bytes", () => {
+  test("refuses a message that is cut at any byte, and a response with extra bytes", async () => {
     for (const version of versionsOf(api)) {
-      const [request] = fc.sample(requestOf(api, version), { numRuns: 1, seed: baseSeed + version });
-      const [response] = fc.sample(responseOf(api, version), { numRuns: 1, seed: baseSeed + version });
+      const [request] = await fc.sample(requestOf(api, version), { numRuns: 1, seed: baseSeed + version });
+      const [response] = await fc.sample(responseOf(api, version), { numRuns: 1, seed: baseSeed + version });
       const asked = joined(encodeRequest(api, version, header, request));
       const answered = joined(encodeResponse(api, version, 7, response));
       for (const [frame, read] of [
@@ -72,9 +72,9 @@ describe.each(all.map((api) => [api.name, api] as const))("%s", (_, api) => {
     }
   });
 
-  test("causes only MalformedFrame when a byte of a request is changed", () => {
+  test("causes only MalformedFrame when a byte of a request is changed", async () => {
     for (const version of versionsOf(api)) {
-      fc.assert(
+      await fc.assert(
         fc.property(requestOf(api, version), fc.nat(), fc.nat(255), (request, at, byte) => {
           const frame = joined(encodeRequest(api, version, header, request));
           const { bodyAt } = decodeRequestHeader(frame);

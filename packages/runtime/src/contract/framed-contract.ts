@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { FramedConnection, MemoryBudget, Listener, ListenTls, Network } from "../network.ts";
 import { LARGE_FRAME_BYTES, NetworkError } from "../network.ts";
@@ -108,7 +108,7 @@ export function framedContract(name: string, open: () => Setup): void {
     test("delivers complete messages, however their bytes are split", async () => {
       await using fixture = await listen();
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(fc.integer({ min: 0, max: 3 * LARGE_FRAME_BYTES }), { minLength: 1, maxLength: 6 }),
           fc.array(fc.integer({ min: 1009, max: 100_000 }), { minLength: 1, maxLength: 8 }),
           async (sizes, pieceSizes) => {

@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EventQueue } from "./event-queue.ts";
 
-test("events come in order of time, then in the order in which they were added, and cancelled ones never", () => {
+test("events come in order of time, then in the order in which they were added, and cancelled ones never", async () => {
   const due = fc.record({ atMs: fc.integer({ min: 0, max: 9 }), cancelled: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(due), (all) => {
       const queue = new EventQueue();
       for (const { atMs, cancelled } of all) queue.add(atMs, () => {}).cancelled = cancelled;

@@ -5,7 +5,7 @@ import { loadAddon } from "../node/codecs/addons.ts";
 import { checkSnappy, expandSync } from "../node/codecs/limits.ts";
 import { checkLz4 } from "../node/codecs/lz4-size.ts";
 import { wasmCodec } from "../node/codecs/wasm-codecs.ts";
-import { builtInZstd, gzipCodec, gzipOptions, zlibZstd, zstdOptions } from "../node/codecs/zlib-codecs.ts";
+import { gzipCodec, gzipOptions, zstdCodec, zstdOptions } from "../node/codecs/zlib-codecs.ts";
 
 /**
  * The codecs of a simulated host: the real ones, called synchronously, because the timing of the thread pool is not deterministic.
@@ -46,12 +46,8 @@ const sync: Record<CodecName, () => SyncCodec> = {
       },
     };
   },
-  zstd() {
-    if (zlibZstd === null) return wasmCodec("zstd");
-    const zstd = zlibZstd;
-    return {
-      compress: (data, level) => zstd.zstdCompressSync(data, zstdOptions(level)),
-      decompress: (data, maxOutputBytes) => builtInZstd(zstd).decompressSync(data, maxOutputBytes),
-    };
-  },
+  zstd: () => ({
+    compress: (data, level) => zlib.zstdCompressSync(data, zstdOptions(level)),
+    decompress: zstdCodec.decompressSync,
+  }),
 };

@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sessions, stream, table, tumbling } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
@@ -43,7 +43,7 @@ test("grouped aggregates match a reference computation, for random changes and t
     value: fc.option(fc.record({ country: fc.constantFrom("DE", "FR", "IT", null), orders: fc.nat(9) })),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(change, { maxLength: 60 }), fc.infiniteStream(fc.nat()), async (changes, draws) => {
+    fc.property(fc.array(change, { maxLength: 60 }), fc.iterator(fc.nat(), { minLength: Infinity }), async (changes, draws) => {
       const customers = table("customers", json<Customer>());
       const groups = customers.filter(({ orders }) => orders > 0).groupBy(({ country }) => country);
       const results = {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Calendar } from "./calendar.ts";
 
@@ -34,8 +34,8 @@ describe("a calendar", () => {
     expect(around(unit, timeZone, at)).toEqual(expected);
   });
 
-  test("has the days that clocks show, in any time zone", { tags: "slow" }, () => {
-    fc.assert(
+  test("has the days that clocks show, in any time zone", { tags: "slow" }, async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...Intl.supportedValuesOf("timeZone")), fc.nat(2_200_000_000_000), (timeZone, ms) => {
         const calendar = new Calendar("day", timeZone);
         const dates = new Intl.DateTimeFormat("en", { timeZone, dateStyle: "short" });

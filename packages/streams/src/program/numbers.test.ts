@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { stream } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
@@ -7,12 +7,12 @@ import { withNonFiniteNumbers } from "./numbers.ts";
 
 const kept = withNonFiniteNumbers(json<unknown>());
 
-test("NaN and infinite numbers survive in any JSON value", () => {
+test("NaN and infinite numbers survive in any JSON value", async () => {
   const number = fc.constantFrom(NaN, Infinity, -Infinity, 0, 1.5, null);
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(number, fc.string(), fc.array(tie("value")), fc.dictionary(fc.string(), tie("value"), { noNullPrototype: true })),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (value) => {
       expect(kept.decode(kept.encode(value))).toEqual(value);
     }),

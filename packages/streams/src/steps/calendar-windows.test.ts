@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { calendar, stream, testProgram, type Windowed } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
@@ -27,7 +27,7 @@ describe("windows of a calendar", () => {
     const from = Date.parse("2026-03-20");
     const record = fc.record({ key: fc.constantFrom("a", "b"), timestamp: fc.integer({ min: from, max: from + 14 * 86_400_000 }) });
     await fc.assert(
-      fc.asyncProperty(fc.array(record, { maxLength: 50 }), fc.infiniteStream(fc.nat()), async (records, draws) => {
+      fc.property(fc.array(record, { maxLength: 50 }), fc.iterator(fc.nat(), { minLength: Infinity }), async (records, draws) => {
         const perDay = sales
           .group()
           .window(calendar("day", { timeZone, grace: "30d" }))

@@ -1,5 +1,5 @@
 import { json, string } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { describeProgram, drawProgram, stream, table, testProgram, tumbling } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
@@ -181,7 +181,7 @@ stage 2
   test("answers all subscribers after crashes that have lost a part of the state", { tags: "slow" }, async () => {
     const change = fc.record({ order: fc.constantFrom("1", "2", "3"), customer: fc.constantFrom("a", "b", null) });
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { maxLength: 30 }), fc.infiniteStream(fc.nat()), async (changes, draws) => {
+      fc.property(fc.array(change, { maxLength: 30 }), fc.iterator(fc.nat(), { minLength: Infinity }), async (changes, draws) => {
         const joined = orders.join(customers, customerOf, pair);
         const random = (bound: number): number => (draws.next().value as number) % bound;
         const tasks = new MovingTasks(joined, { random, isAtomic: false });
@@ -207,7 +207,7 @@ stage 2
       fc.record({ customer: ids, value: fc.option(fc.constantFrom("Ann", "Bob", "Eve")) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { maxLength: 60 }), fc.infiniteStream(fc.nat()), async (changes, draws) => {
+      fc.property(fc.array(change, { maxLength: 60 }), fc.iterator(fc.nat(), { minLength: Infinity }), async (changes, draws) => {
         const inner = orders.join(customers, customerOf, pair, { name: "inner" });
         const left = orders.leftJoin(customers, customerOf, pair, { name: "left" });
         const random = (bound: number): number => (draws.next().value as number) % bound;

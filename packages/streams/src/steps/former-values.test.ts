@@ -1,6 +1,6 @@
 import { json } from "@ottla/client";
 import { memoryHost } from "@ottla/host";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { describeProgram, stream, table, testProgram } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
@@ -57,10 +57,10 @@ describe("a table that is read by time", () => {
   test("matches a reference lookup in the table's history, for random changes and task migrations", { tags: "slow" }, async () => {
     const change = fc.record({ key: fc.constantFrom("a", "b"), tier: fc.option(fc.string()), timestamp: fc.nat(100) });
     const order = fc.record({ customer: fc.constantFrom("a", "b", "c"), timestamp: fc.nat(110) });
-    const random = fc.infiniteStream(fc.nat(1_000_000));
+    const random = fc.iterator(fc.nat(1_000_000), { minLength: Infinity });
     const changes = fc.oneof(fc.array(change, { maxLength: 20 }), fc.array(change, { minLength: 100, maxLength: 300 }));
     await fc.assert(
-      fc.asyncProperty(changes, fc.array(order, { maxLength: 30 }), random, async (changes, found, numbers) => {
+      fc.property(changes, fc.array(order, { maxLength: 30 }), random, async (changes, found, numbers) => {
         const tasks = new MovingTasks(byChoice, { partitions: 2, random: (bound) => Number(numbers.next().value) % bound });
         const versions: Record<string, { tier: string | null; timestamp: number }[]> = {};
         for (const { key, tier, timestamp } of changes) {

@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sessions, stream, testProgram, type Windowed } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
@@ -41,7 +41,7 @@ describe("sessions with `on-close`", () => {
   test("match a reference computation, for random records and task migrations", { tags: "slow" }, async () => {
     const record = fc.record({ key: fc.constantFrom("a", "b", "c"), passed: fc.nat(8) });
     await fc.assert(
-      fc.asyncProperty(fc.array(record, { maxLength: 60 }), fc.infiniteStream(fc.nat()), async (records, draws) => {
+      fc.property(fc.array(record, { maxLength: 60 }), fc.iterator(fc.nat(), { minLength: Infinity }), async (records, draws) => {
         const visits = clicks
           .group()
           .window(sessions(5, { grace: 0, emit: "on-close" }))

@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { sliding, stream, testProgram, type Windowed } from "../index.ts";
 import { MovingTasks } from "../testing/moving-tasks.test.kit.ts";
@@ -85,7 +85,7 @@ describe("sliding windows", () => {
     { tags: "slow" },
     async (emit) => {
       await fc.assert(
-        fc.asyncProperty(records, fc.nat(60), fc.infiniteStream(fc.nat()), async (records, grace, draws) => {
+        fc.property(records, fc.nat(60), fc.iterator(fc.nat(), { minLength: Infinity }), async (records, grace, draws) => {
           const sizeMs = 50;
           const random = (bound: number): number => (draws.next().value as number) % bound;
           const ids = clicks

@@ -1,5 +1,5 @@
 import { json } from "@ottla/client";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { stream, type StreamRecord, testProgram, tumbling, type Windowed } from "../index.ts";
 
@@ -28,7 +28,7 @@ describe("tables with `on-close` results", () => {
   test("match a reference join, however far apart the records are", { tags: "slow" }, async () => {
     const record = fc.record({ isError: fc.boolean(), passedMs: fc.oneof(fc.nat(50_000), fc.nat(3 * HOUR_MS)) });
     await fc.assert(
-      fc.asyncProperty(fc.array(record, { maxLength: 40 }), async (records) => {
+      fc.property(fc.array(record, { maxLength: 40 }), async (records) => {
         const program = testProgram(requestCounts.outerJoin(errorCounts, (all, failed) => [all ?? 0, failed ?? 0]).to("both"));
         const expected = new Map<number, [number, number]>();
         let timestamp = 0;

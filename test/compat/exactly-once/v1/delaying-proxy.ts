@@ -28,9 +28,9 @@ export class DelayingProxy implements AsyncDisposable {
     let isHeld = false;
     let bytes = Buffer.alloc(0);
     for (const socket of [client, broker]) this.#sockets.add(socket.setNoDelay().on("error", () => {}));
-    broker.on("data", (chunk) => client.write(chunk)).on("close", () => client.destroy());
+    broker.on("data", (chunk: Buffer) => client.write(chunk)).on("close", () => client.destroy());
     client.on("close", () => isHeld || broker.destroy());
-    client.on("data", (chunk) => {
+    client.on("data", (chunk: Buffer) => {
       bytes = Buffer.concat([bytes, chunk]);
       while (!isHeld && bytes.length >= 4 && bytes.length >= 4 + bytes.readInt32BE()) {
         const request = bytes.subarray(0, 4 + bytes.readInt32BE());

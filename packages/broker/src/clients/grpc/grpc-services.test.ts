@@ -1,5 +1,5 @@
 import { errors, pb, uuidToBytes } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { startBroker } from "../../broker.test.kit.ts";
 import { batchOf } from "../../partition/partition.test.kit.ts";
@@ -36,7 +36,7 @@ describe("frames that are no requests", () => {
     await rig.host.clock.advance(50);
     const healthy = rig.client();
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), async (bytes) => {
         const client = rig.client();
         await client.send(service, bytes);
         await rig.host.clock.advance(20);
@@ -74,7 +74,7 @@ describe("frames that are no requests", () => {
     await rig.host.clock.advance(50);
     const client = rig.client();
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 200 }), async (records) => {
+      fc.property(fc.uint8Array({ maxLength: 200 }), async (records) => {
         const [bad, good] = await client.produce([
           { topicId, partition: 0, records },
           { topicId, partition: 1, records: batchOf(rig.host) },

@@ -1,6 +1,6 @@
 import { memoryHost, withFile } from "@ottla/host";
 import { batches, readEndMarker } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FetchBuffers } from "../../operations/records/fetch-buffers.ts";
 import { readPartitions } from "../../operations/records/read-partitions.ts";
@@ -175,7 +175,7 @@ test(
   "whatever is damaged, a consumer gets exactly the committed records that are left, or an error until an operator has acted",
   { tags: "slow" },
   async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(step, { minLength: 5, maxLength: 40, size: "max" }),
       fc.array(incident, { minLength: 1, maxLength: 2 }),
       async (steps, incidents) => {

@@ -1,7 +1,7 @@
 // A copy of a log, on a follower or in the object store, may have batches that its leader has given up, and lack others for the same reason.
 import { Pace } from "@ottla/log";
 import { abortedWithin } from "@ottla/remote";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { LogRepair } from "../../replication/leader/log-repair.ts";
 import { openRig } from "../partition.test.kit.ts";
@@ -106,8 +106,10 @@ describe.each(Object.entries(copies))("no transaction gets a wrong outcome in a 
     ["whose leader writes a lost marker late", { history: "s1 c1 s1 - c1 -", damaged: [1, 2], endOffset: 4 }],
   ])("%s", (_name, given) => check(given));
 
-  test("for any history, damage and end offset of the copy", { tags: "slow" }, () =>
-    fc.assert(fc.asyncProperty(drawnCase, check), { numRuns: 40 }),
+  test(
+    "for any history, damage and end offset of the copy",
+    { tags: "slow" },
+    async () => await fc.assert(fc.property(drawnCase, check), { numRuns: 40 }),
   );
 });
 

@@ -1,7 +1,7 @@
 import type { BatchHeader } from "@ottla/protocol";
 import { memoryHost } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { batchOf, type BatchOptions, endTransaction, openRig, recordOf, type Rig, transactional, valuesOf } from "../partition.test.kit.ts";
 import { decodeProducerSnapshot, encodeProducerSnapshot } from "./producer-snapshot.ts";
@@ -259,7 +259,7 @@ test(
       { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("restart" as const, "crash" as const) }) },
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         let rig = await openRig(memoryHost());
         const log: { producer: number; epoch: number; sequence: number; count: number; offset: number }[] = [];
         const twins = [0, 1, 2].map(() => ({ epoch: 0, next: 0, known: false, since: 0 }));
@@ -316,8 +316,8 @@ test("the second batch of a transaction is not appended while the first one is r
   expect(producers.checkSequence(batch(1, false), 5, refusedBefore)).toBeNull();
 });
 
-test("a snapshot decodes to what was encoded, and any flipped bit is detected", () => {
-  fc.assert(
+test("a snapshot decodes to what was encoded, and any flipped bit is detected", async () => {
+  await fc.assert(
     fc.property(
       fc.array(
         fc.record({

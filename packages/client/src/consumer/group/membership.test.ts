@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { GroupError } from "../../errors.ts";
 import { type Membership, type MembershipEvent, OUTSIDE, standingOf, stepMembership } from "./membership.ts";
@@ -64,12 +64,12 @@ class Observer {
   }
 }
 
-test("joins and leaves never overlap, each ends once, and a fenced member rejoins only after the application is notified", () => {
+test("joins and leaves never overlap, each ends once, and a fenced member rejoins only after the application is notified", async () => {
   const property = fc.property(events, (drawn) => {
     const observer = new Observer();
     for (const event of drawn) if (observer.canHappen(event)) observer.step(event);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("a commit after close does not make the member join again", () => {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FakeCluster } from "../../testing/fake-cluster.test.kit.ts";
 import { fill, numbers } from "../consumer.test.kit.ts";
@@ -14,7 +14,7 @@ test("each record is processed once and in order while members come and go, lead
     workMs: fc.constantFrom(0, 5, 40),
   });
   await fc.assert(
-    fc.asyncProperty(fc.integer(), fc.array(change, { maxLength: 8 }), async (seed, changes) => {
+    fc.property(fc.integer(), fc.array(change, { maxLength: 8 }), async (seed, changes) => {
       await using cluster = await FakeCluster.start({ brokers: 2, seed });
       cluster.addTopic("t", PARTITIONS);
       for (let partition = 0; partition < PARTITIONS; partition++)

@@ -1,5 +1,5 @@
 import { silentLogger } from "@ottla/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Ottla } from "../../ottla.ts";
 import type { ReceivedRecord } from "../../records.ts";
@@ -177,7 +177,7 @@ test.each(["lost", "silent"] as const)(
 test("each result is written once while members join, leave and are expelled, and brokers fail", { tags: "slow" }, async () => {
   const fault = fc.constantFrom("none", "none", "lost", "silent", "NOT_CONTROLLER", "expel", "join", "leave", "break");
   await fc.assert(
-    fc.asyncProperty(fc.integer(), fc.array(fault, { minLength: 10, maxLength: 30 }), async (seed, faults) => {
+    fc.property(fc.integer(), fc.array(fault, { minLength: 10, maxLength: 30 }), async (seed, faults) => {
       await using cluster = await FakeCluster.start({ brokers: 2, seed });
       cluster.addTopic("orders", 3);
       cluster.addTopic("payments", 2);

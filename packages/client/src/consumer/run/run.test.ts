@@ -1,5 +1,5 @@
 import { delay, silentLogger } from "@ottla/runtime";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { OptionError, RecordDecodeError } from "../../errors.ts";
 import { failure } from "../../testing/failure.test.kit.ts";
@@ -241,7 +241,7 @@ test(
       fc.array(fc.record({ afterMs, kind: fc.constantFrom(...kinds) }), { maxLength: 4 });
     const anyTroubles = fc.oneof(troublesOf("pause", "member"), troublesOf("pause", "throw"));
     await fc.assert(
-      fc.asyncProperty(fc.integer(), fc.integer({ min: 1, max: 8 }), anyTroubles, async (seed, concurrency, troubles) => {
+      fc.property(fc.integer(), fc.integer({ min: 1, max: 8 }), anyTroubles, async (seed, concurrency, troubles) => {
         await using cluster = await FakeCluster.start({ seed });
         cluster.addTopic("t", 2);
         const sent = Array.from({ length: 80 }, (_, n) => ({

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { read } from "../../consumer/consumer.test.kit.ts";
 import { TransactionError } from "../../errors.ts";
@@ -32,7 +32,7 @@ test("readers of committed records get all of a transaction or nothing, once and
     deliveryTimeoutMs: fc.constantFrom(2_000, 60_000),
   });
   await fc.assert(
-    fc.asyncProperty(script, async ({ seed, produceFaults, callFaults, moves, deliveryTimeoutMs }) => {
+    fc.property(script, async ({ seed, produceFaults, callFaults, moves, deliveryTimeoutMs }) => {
       await using cluster = await FakeCluster.start({ brokers: 2, seed });
       cluster.addTopic("t", 2);
       let requests = 0;

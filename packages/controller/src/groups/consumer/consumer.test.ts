@@ -1,5 +1,5 @@
 import { errorName, kafka, pb, uuidFromBytes } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { RetryLaterError } from "../../commands/context.ts";
 import { decodeFact, encodeFact } from "../../state/facts.ts";
@@ -431,9 +431,9 @@ test("offsets of topics that a live group reads neither expire nor can be delete
 test(
   "after any joins, leaves and crashes, no partition has two owners, and the assignment becomes balanced and stable",
   { tags: "slow" },
-  () => {
+  async () => {
     const step = fc.tuple(fc.nat(5), fc.constantFrom("beat", "beat", "beat", "leave", "crash", "both", "grow"));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const rig = new Rig(5);
         rig.decisions.create({ name: "u", partitions: 3 });

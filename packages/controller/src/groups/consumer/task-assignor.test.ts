@@ -1,5 +1,5 @@
 import type { MemberTasks, Uuid } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { PartitionSet } from "../../partitions/partition-set.ts";
 import { assignByTasks, type Assignee } from "./assignors.ts";
@@ -72,14 +72,14 @@ test("while a topology is being upgraded, a stage goes to the members that subsc
 test(
   "after any change of the members each partition has one member, equal numbers are together, shares are even, and no more moves than needed",
   { tags: "slow" },
-  () => {
+  async () => {
     const counts = fc.record({
       [T]: fc.integer({ min: 1, max: 9 }),
       [U]: fc.integer({ min: 1, max: 9 }),
       [V]: fc.integer({ min: 1, max: 9 }),
     });
     const groups = fc.array(fc.uniqueArray(fc.constantFrom("a", "b", "c", "d", "e"), { minLength: 1 }), { minLength: 2, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(counts, groups, (partitions, steps) => {
         let shares: Shares = new Map();
         for (const ids of steps) {

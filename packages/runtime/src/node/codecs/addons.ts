@@ -3,7 +3,6 @@ import { createRequire } from "node:module";
 interface Addons {
   readonly snappy: typeof import("snappy");
   readonly "lz4-napi": typeof import("lz4-napi");
-  readonly "@mongodb-js/zstd": typeof import("@mongodb-js/zstd");
 }
 
 const loaded = new Map<keyof Addons, unknown>();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type CodecName, DecompressionLimitError } from "../../codecs.ts";
 import { codecsContract } from "../../contract/codecs-contract.ts";
@@ -25,7 +25,7 @@ const content = fc
 test.each(names)("damaged %s data never expands beyond the limit", { tags: "slow" }, async (codec) => {
   const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(content, damage, fc.nat(100_000), async (data, changes, limit) => {
+    fc.property(content, damage, fc.nat(100_000), async (data, changes, limit) => {
       const compressed = Uint8Array.from(await codecs.compress(codec, data));
       for (const { at, byte } of changes) if (compressed.byteLength > 0) compressed[at % compressed.byteLength] = byte;
       try {
@@ -40,7 +40,7 @@ test.each(names)("damaged %s data never expands beyond the limit", { tags: "slow
 
 test("the expanded size is known exactly for lz4 data and as an upper bound for zstd data", async () => {
   await fc.assert(
-    fc.asyncProperty(content, async (data) => {
+    fc.property(content, async (data) => {
       const size = data.byteLength;
       const lz4 = await codecs.compress("lz4", data);
       checkLz4(lz4, size);
@@ -52,8 +52,8 @@ test("the expanded size is known exactly for lz4 data and as an upper bound for 
   );
 });
 
-test("any bytes are either measured or refused with a clear error", { tags: "slow" }, () => {
-  fc.assert(
+test("any bytes are either measured or refused with a clear error", { tags: "slow" }, async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 200 }),
       fc.constantFrom([0x04, 0x22, 0x4d, 0x18], [0x28, 0xb5, 0x2f, 0xfd], [0x50, 0x2a, 0x4d, 0x18], []),

@@ -6,8 +6,7 @@ import { loadAddon } from "./addons.ts";
 import { checkSnappy, expandAsync, expandSync, outputTooLargeError } from "./limits.ts";
 import { checkLz4 } from "./lz4-size.ts";
 import { wasmCodec, type WasmCodecName } from "./wasm-codecs.ts";
-import { builtInZstd, gzipCodec, zlibZstd } from "./zlib-codecs.ts";
-import { checkZstd } from "./zstd-size.ts";
+import { gzipCodec, zstdCodec } from "./zlib-codecs.ts";
 
 interface Codec {
   compress(data: Uint8Array, level?: number): Promise<Uint8Array>;
@@ -63,8 +62,7 @@ function withinLimit(name: CodecName, expanded: Uint8Array, maxOutputBytes: numb
 }
 
 /**
- * Loads each codec. `checkSnappy`, `checkLz4` and `checkZstd` throw if the data would expand beyond the limit, before a library allocates
- * the memory.
+ * Loads each codec. `checkSnappy` and `checkLz4` throw if the data would expand beyond the limit, before a library allocates the memory.
  */
 const load: Record<CodecName, (memoryBytes: number) => Codec> = {
   gzip: () => gzipCodec,
@@ -105,21 +103,8 @@ const load: Record<CodecName, (memoryBytes: number) => Codec> = {
       decompressSync,
     };
   },
-  // Newer versions of Node.js have zstd in zlib; older ones need a package.
-  zstd: () => (zlibZstd === null ? packagedZstd() : builtInZstd(zlibZstd)),
+  zstd: () => zstdCodec,
 };
-
-function packagedZstd(): Codec {
-  const zstd = loadAddon("@mongodb-js/zstd");
-  if (zstd === null) return withoutAddon("zstd");
-  return {
-    compress: (data, level) => zstd.compress(asBuffer(data), level),
-    decompress(data, maxOutputBytes) {
-      checkZstd(data, maxOutputBytes);
-      return expandAsync("zstd", maxOutputBytes, zstd.decompress(asBuffer(data)));
-    },
-  };
-}
 
 function withoutAddon(name: WasmCodecName): Codec {
   return onEventLoop(wasmCodec(name));

@@ -1,18 +1,9 @@
-// The build replaces this module by one that contains the files, so that programs can be bundled: scripts/support/embedded-files.ts.
+// The build replaces this module by one that contains the file, so that programs can be bundled: scripts/support/embedded-files.ts.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 
 /** The Rust libraries snap and lz4_flex, which the native add-ons use too. */
 export function snappyLz4Wasm(): Uint8Array {
-  return besideMainFile("@platformatic/wasm-utils", "native.wasm");
-}
-
-/** The reference implementation of zstd. */
-export function zstdWasm(): Uint8Array {
-  return besideMainFile("@bokuweb/zstd-wasm", "zstd.wasm");
-}
-
-function besideMainFile(packageName: string, file: string): Uint8Array {
-  return readFileSync(join(dirname(createRequire(import.meta.url).resolve(packageName)), file));
+  return readFileSync(join(dirname(createRequire(import.meta.url).resolve("@platformatic/wasm-utils")), "native.wasm"));
 }

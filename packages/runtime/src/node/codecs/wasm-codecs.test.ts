@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { DecompressionLimitError } from "../../codecs.ts";
 import { loadAddon } from "./addons.ts";
@@ -17,15 +17,15 @@ const content = fc
   .map((pieces) => Buffer.concat(pieces));
 
 test("the native add-ons that these tests compare with are installed", () => {
-  for (const name of ["snappy", "lz4-napi", "@mongodb-js/zstd"] as const) expect(loadAddon(name)).not.toBeNull();
+  for (const name of ["snappy", "lz4-napi"] as const) expect(loadAddon(name)).not.toBeNull();
 });
 
-describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) => {
+describe.each(["snappy", "lz4"] as const)("%s in WebAssembly", (name) => {
   const wasm = wasmCodec(name);
 
   test("reads what the native codec writes, and writes what it reads", { tags: "slow" }, async () => {
     await fc.assert(
-      fc.asyncProperty(content, async (data) => {
+      fc.property(content, async (data) => {
         expect(data.equals(wasm.decompress(await native.compress(name, data), data.length))).toBe(true);
         expect(data.equals(await native.decompress(name, wasm.compress(data), data.length))).toBe(true);
       }),
@@ -43,9 +43,9 @@ describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) =>
     expect(wasm.decompress(bomb, size)).toHaveLength(size);
   });
 
-  test("damaged data stays within the limit or fails clearly, and does not affect the next call", { tags: "slow" }, () => {
+  test("damaged data stays within the limit or fails clearly, and does not affect the next call", { tags: "slow" }, async () => {
     const damage = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(content, damage, (data, changes) => {
         const intact = wasm.compress(data);
         const damaged = Uint8Array.from(intact);
@@ -68,12 +68,4 @@ describe.each(["snappy", "lz4", "zstd"] as const)("%s in WebAssembly", (name) =>
     expect(() => wasm.decompress(truncated, 600)).toThrow(`Cannot decompress ${name} data`);
     expect(() => wasm.decompress(truncated, 600)).not.toThrow(DecompressionLimitError);
   });
-});
-
-test("zstd in WebAssembly reads several frames, and takes a level", { tags: "slow" }, () => {
-  const zstd = wasmCodec("zstd");
-  const frames = ["one ", "two"].map((text) => zstd.compress(Buffer.from(text)));
-  expect(String(zstd.decompress(Buffer.concat(frames), 7))).toBe("one two");
-  const text = Buffer.from(Array.from({ length: 5_000 }, (_, index) => `order ${index * index}`).join());
-  expect(zstd.compress(text, 19).length).toBeLessThan(zstd.compress(text, -5).length);
 });

@@ -1,8 +1,7 @@
 import { CodecUnavailableError, type SyncCodec } from "../../codecs.ts";
 import { wasmSnappyOrLz4 } from "./wasm-snappy-lz4.ts";
-import { wasmZstd } from "./wasm-zstd.ts";
 
-const addonOf = { snappy: "snappy", lz4: "lz4-napi", zstd: "@mongodb-js/zstd" };
+const addonOf = { snappy: "snappy", lz4: "lz4-napi" };
 export type WasmCodecName = keyof typeof addonOf;
 
 const loaded = new Map<WasmCodecName, SyncCodec>();
@@ -11,7 +10,7 @@ const loaded = new Map<WasmCodecName, SyncCodec>();
  * @throws CodecUnavailableError where WebAssembly is turned off, as by `node --jitless` */
 export function wasmCodec(name: WasmCodecName): SyncCodec {
   try {
-    const codec = loaded.get(name) ?? (name === "zstd" ? wasmZstd() : wasmSnappyOrLz4(name));
+    const codec = loaded.get(name) ?? wasmSnappyOrLz4(name);
     loaded.set(name, codec);
     return codec;
   } catch (error) {

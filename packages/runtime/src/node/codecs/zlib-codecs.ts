@@ -3,24 +3,6 @@ import zlib from "node:zlib";
 import { expandAsync, expandSync } from "./limits.ts";
 import { zstdFrames } from "./zstd-size.ts";
 
-type Options = { maxOutputLength: number };
-type ZstdOptions = { params?: Record<number, number> };
-type Callback = (error: Error | null, result: Buffer) => void;
-
-/** The zstd functions of node:zlib, which exist from Node 22.15 and 23.8 on. */
-export interface ZlibZstd {
-  zstdCompress(data: Uint8Array, options: ZstdOptions, callback: Callback): void;
-  zstdDecompress(data: Uint8Array, options: Options, callback: Callback): void;
-  zstdCompressSync(data: Uint8Array, options: ZstdOptions): Buffer;
-  zstdDecompressSync(data: Uint8Array, options: Options): Buffer;
-}
-
-export const zlibZstd: ZlibZstd | null = hasZstd(zlib) ? zlib : null;
-
-function hasZstd(module: object): module is ZlibZstd {
-  return "zstdDecompress" in module && typeof module.zstdDecompress === "function";
-}
-
 const gzip = promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zlib.gzip);
 const gunzip = promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zlib.gunzip);
 
@@ -44,28 +26,27 @@ function gunzipOptions(data: Uint8Array, maxOutputBytes: number): zlib.ZlibOptio
   return { maxOutputLength: atLeastOne(maxOutputBytes), chunkSize };
 }
 
-/** zstd from node:zlib, which stops after the first frame of its input and so is given one frame at a time. */
-export function builtInZstd(zstd: ZlibZstd) {
-  const compress = promisify<Uint8Array, ZstdOptions, Buffer>(zstd.zstdCompress);
-  const decompress = promisify<Uint8Array, Options, Buffer>(zstd.zstdDecompress);
-  return {
-    compress: (data: Uint8Array, level?: number): Promise<Uint8Array> => compress(data, zstdOptions(level)),
-    async decompress(data: Uint8Array, maxOutputBytes: number): Promise<Uint8Array> {
-      const parts: Uint8Array[] = [];
-      for (const frame of zstdFrames(data))
-        parts.push(await expandAsync("zstd", maxOutputBytes, decompress(frame, roomAfter(parts, maxOutputBytes))));
-      return joined(parts);
-    },
-    decompressSync(data: Uint8Array, maxOutputBytes: number): Uint8Array {
-      const parts: Uint8Array[] = [];
-      for (const frame of zstdFrames(data))
-        parts.push(expandSync("zstd", maxOutputBytes, () => zstd.zstdDecompressSync(frame, roomAfter(parts, maxOutputBytes))));
-      return joined(parts);
-    },
-  };
-}
+const zstdCompress = promisify<Uint8Array, zlib.ZstdOptions, Buffer>(zlib.zstdCompress);
+const zstdDecompress = promisify<Uint8Array, zlib.ZstdOptions, Buffer>(zlib.zstdDecompress);
 
-function roomAfter(parts: readonly Uint8Array[], maxOutputBytes: number): Options {
+/** zlib gets one frame at a time, because `zstdFrames` limits their number and rejects data that ends within one. */
+export const zstdCodec = {
+  compress: (data: Uint8Array, level?: number): Promise<Uint8Array> => zstdCompress(data, zstdOptions(level)),
+  async decompress(data: Uint8Array, maxOutputBytes: number): Promise<Uint8Array> {
+    const parts: Uint8Array[] = [];
+    for (const frame of zstdFrames(data))
+      parts.push(await expandAsync("zstd", maxOutputBytes, zstdDecompress(frame, roomAfter(parts, maxOutputBytes))));
+    return joined(parts);
+  },
+  decompressSync(data: Uint8Array, maxOutputBytes: number): Uint8Array {
+    const parts: Uint8Array[] = [];
+    for (const frame of zstdFrames(data))
+      parts.push(expandSync("zstd", maxOutputBytes, () => zlib.zstdDecompressSync(frame, roomAfter(parts, maxOutputBytes))));
+    return joined(parts);
+  },
+};
+
+function roomAfter(parts: readonly Uint8Array[], maxOutputBytes: number): zlib.ZstdOptions {
   return { maxOutputLength: atLeastOne(parts.reduce((left, { length }) => left - length, maxOutputBytes)) };
 }
 
@@ -78,11 +59,8 @@ export function gzipOptions(level: number | undefined): zlib.ZlibOptions {
   return level === undefined ? {} : { level };
 }
 
-/** The id of zstd's parameter ZSTD_c_compressionLevel. The constant of node:zlib is missing in versions without zstd. */
-const ZSTD_LEVEL_PARAMETER = 100;
-
-export function zstdOptions(level: number | undefined): ZstdOptions {
-  return level === undefined ? {} : { params: { [ZSTD_LEVEL_PARAMETER]: level } };
+export function zstdOptions(level: number | undefined): zlib.ZstdOptions {
+  return level === undefined ? {} : { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } };
 }
 
 /** The value for zlib's `maxOutputLength`, which must not be 0. */

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import type { Session } from "../../network.ts";
 import { MessageJoiner } from "./grpc-framing.ts";
@@ -13,9 +13,9 @@ function framed(message: Uint8Array): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-test("messages are joined wherever the stream is cut", () => {
+test("messages are joined wherever the stream is cut", async () => {
   const cuts = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 20 })), cuts, (messages, sizes) => {
       const stream = Buffer.concat(messages.map(framed));
       const joiner = new MessageJoiner(20);

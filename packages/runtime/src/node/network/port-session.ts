@@ -81,7 +81,7 @@ export class PortSession extends WindowedSession {
   }
 
   /** @param moved buffers that are transferred to the other thread instead of being copied */
-  #post(message: PortMessage, moved: readonly ArrayBuffer[] = []): void {
+  #post(message: PortMessage, moved: ArrayBuffer[] = []): void {
     this.#port.postMessage(message, moved);
   }
 

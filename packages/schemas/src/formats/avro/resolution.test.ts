@@ -1,5 +1,5 @@
 import avsc from "avsc";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ValueError } from "../errors.ts";
 import { incompatibilities } from "./compatibility.ts";
@@ -95,7 +95,7 @@ const options = { json: false, logicalTypes: true, longs: "auto" } as const;
 const parse = (schema: unknown): ReturnType<typeof parseAvroSchema> =>
   parseAvroSchema({ type: "AVRO", text: JSON.stringify(schema), references: [] });
 const model = (schema: unknown): AvroType => parse(schema).root;
-const seeds = fc.sample(fc.integer(), { numRuns: 400 });
+const seeds = await fc.sample(fc.integer(), { numRuns: 400 });
 
 test("a reader is compatible exactly if avsc resolves it, and then reads the same value", { tags: "slow" }, () => {
   let [compatible, incompatible] = [0, 0];

@@ -1,5 +1,5 @@
 import { kafka } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { partitionKey, type GroupAssignment } from "./assignor.ts";
 import { rangeAssignor, roundRobinAssignor } from "./eager-assignors.ts";
@@ -37,8 +37,8 @@ function subscribedPartitions(members: readonly Subscriber[], sizes: ReadonlyMap
   return subscribed.flatMap(([name, size]) => Array.from({ length: size }, (_, partition) => `${name}-${partition}`)).sort();
 }
 
-test.each([sticky, rangeAssignor, roundRobinAssignor])("$name gives each partition to one subscriber of its topic", (assignor) => {
-  fc.assert(
+test.each([sticky, rangeAssignor, roundRobinAssignor])("$name gives each partition to one subscriber of its topic", async (assignor) => {
+  await fc.assert(
     fc.property(groups(fc.subarray(TOPICS)), counts, (claiming, sizes) => {
       const members = claiming.map((each) => ({ ...each, owned: [] }));
       const assignment = assignGroup(assignor, members, sizes);
@@ -48,8 +48,8 @@ test.each([sticky, rangeAssignor, roundRobinAssignor])("$name gives each partiti
   );
 });
 
-test("a cooperative assignment gives no member a partition that another one still owns", () => {
-  fc.assert(
+test("a cooperative assignment gives no member a partition that another one still owns", async () => {
+  await fc.assert(
     fc.property(groups(fc.subarray(TOPICS)), counts, (members, sizes) => {
       const claimsOn = (key: string) => members.filter(({ owned }) => owned.map(partitionKey).includes(key));
       const assigned = Object.entries(keysOf(assignGroup(sticky, members, sizes))).flatMap(([id, keys]) =>
@@ -63,8 +63,8 @@ test("a cooperative assignment gives no member a partition that another one stil
   );
 });
 
-test("with equal subscriptions, the second cooperative round is complete and even, and revokes nothing", () => {
-  fc.assert(
+test("with equal subscriptions, the second cooperative round is complete and even, and revokes nothing", async () => {
+  await fc.assert(
     fc.property(groups(fc.constant(TOPICS)), counts, (members, sizes) => {
       const first = assignGroup(sticky, members, sizes);
       const second = keysOf(assignGroup(sticky, withOwned(members, first), sizes));
@@ -76,8 +76,8 @@ test("with equal subscriptions, the second cooperative round is complete and eve
   );
 });
 
-test("with different subscriptions, cooperative rounds converge with every partition assigned", () => {
-  fc.assert(
+test("with different subscriptions, cooperative rounds converge with every partition assigned", async () => {
+  await fc.assert(
     fc.property(groups(fc.subarray(TOPICS)), counts, (members, sizes) => {
       let assignment = assignGroup(sticky, members, sizes);
       for (let round = 0; round < 4; round++) assignment = assignGroup(sticky, withOwned(members, assignment), sizes);
@@ -87,8 +87,8 @@ test("with different subscriptions, cooperative rounds converge with every parti
   );
 });
 
-test("a member that joins moves only the partitions that it gets", () => {
-  fc.assert(
+test("a member that joins moves only the partitions that it gets", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), counts, (size, sizes) => {
       const members = Array.from({ length: size }, (_, at) => member(`m${at}`));
       const kept = assignGroup(sticky, [...withOwned(members, assignGroup(sticky, members, sizes)), member("new")], sizes);

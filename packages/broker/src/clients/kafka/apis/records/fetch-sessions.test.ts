@@ -1,6 +1,6 @@
 import { memoryHost } from "@ottla/host";
 import { batches, errors, kafka, type Uuid } from "@ottla/protocol";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { batchOf } from "../../../../partition/partition.test.kit.ts";
 import { SessionPartition } from "./fetch-session.ts";
@@ -219,7 +219,7 @@ test("whatever a client does, a session tells it what full fetches would", { tag
     topics: rows.length === 0 ? [] : [{ topic: "orders", topicId: rig.topicId, partitions: rows }],
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 25 }), async (steps) => {
       /** What the client wants, from where, and what it was told last. */
       const wanted = new Map([[0, 0]]);
       const told = new Map<number, number>();
