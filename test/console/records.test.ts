@@ -204,9 +204,9 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await ottla.admin().alterQuotas([{ clientId: "http", limits: { consumer_byte_rate: 1000 } }]);
     await page.getByLabel("Find").fill("a needle");
     await page.getByLabel("From").selectOption("the beginning");
-    await page.getByText(/^0 records, searching \d+ of 300…/).waitFor();
+    await page.getByText(/^0 records, searching \d+ of 300 offsets…/).waitFor();
     await page.getByRole("button", { name: "Stop" }).click();
-    await page.getByText(/^0 records, stopped after searching \d+ of 300$/).waitFor();
+    await page.getByText(/^0 records, stopped after searching \d+ of 300 offsets$/).waitFor();
     await ottla.admin().alterQuotas([{ clientId: "http", limits: { consumer_byte_rate: null } }]);
   });
 

@@ -152,7 +152,7 @@ export function testEverydayWork(start: () => Promise<{ shop: Shop; url: string 
     await dialog.getByText(`The group would skip ${lag} records.`).waitFor();
     expect(await committed()).toBe(before);
     await dialog.getByRole("button", { name: "Reset offsets" }).click();
-    await page.getByText(/^0 records of lag/).waitFor();
+    await page.getByText(/^0 offsets of lag/).waitFor();
     expect(await committed()).toBe(end);
   });
 

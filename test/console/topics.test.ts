@@ -32,7 +32,7 @@ describe.skipIf(browserPath === null)("topics and schemas in the console (needs 
   test("the list sorts by records, and hides internal topics at first", async () => {
     await page.getByRole("row", { name: /^orders 1 1 3 / }).waitFor();
     expect(await rowHeaders()).toEqual(["carts", "orders"]);
-    await page.getByRole("button", { name: "Records (approx.)" }).click();
+    await page.getByRole("button", { name: "Records (at most)" }).click();
     await page.locator("[aria-sort=descending]").waitFor();
     expect(await rowHeaders()).toEqual(["orders", "carts"]);
     await page.getByLabel("Show 1 internal topic").check();

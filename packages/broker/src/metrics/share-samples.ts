@@ -48,7 +48,7 @@ export function shareSamples(all: Iterable<SharePartition>, lost: Iterable<LostC
     {
       type: "counter",
       name: "ottla_share_group_removed_records_total",
-      help: "Records that retention or an administrator deleted before the share group had finished them",
+      help: "Offsets whose records retention or an administrator deleted before the share group had finished them",
       values: lostCounts.map(({ group, topic, removed }) => ({ labels: { group, topic }, value: removed })),
     },
     {
@@ -79,7 +79,7 @@ export function shareLagSamples(positions: readonly SharePosition[], nowMs: numb
     {
       type: "gauge",
       name: "ottla_share_group_lag_records",
-      help: "Unfinished records, including those that members have acquired and those whose delivery is delayed",
+      help: "Unfinished offsets, including records that members have acquired and records whose delivery is delayed",
       values: rows.map(({ labels, records }) => ({ labels, value: records })),
     },
     {

@@ -57,7 +57,7 @@ export class LostRecords {
     const { topicName: topic, index: partition, startOffset } = share.partition;
     this.#logger.warn(
       { group, topic, partition, count, startOffset },
-      `Share group "${group}" has lost ${count} unfinished ${count === 1 ? "record" : "records"} below offset ${startOffset} of partition ${partition} of topic "${topic}", which retention or an administrator has deleted: retention.ms and retention.bytes must cover delays, retry pauses and times without workers`,
+      `Share group "${group}" has lost up to ${count} unfinished ${count === 1 ? "record" : "records"} below offset ${startOffset} of partition ${partition} of topic "${topic}", which retention or an administrator has deleted: retention.ms and retention.bytes must cover delays, retry pauses and times without workers`,
     );
   }
 

@@ -51,7 +51,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
     .option("--to-offset <number>", "this offset")
     .option("--to-datetime <time>", "the first record at or after a time, such as 2026-03-01T02:13:00Z")
     .option("--by-duration <duration>", "the first record of the last 90m, 2d or PT1H30M")
-    .option("--shift-by <count>", "move by this number of records; -100 reads the last hundred again")
+    .option("--shift-by <count>", "move by this number of offsets; -100 goes back by a hundred")
     .option("--to-current", "the currently committed offsets, for example to save them; the end for partitions without one")
     .option("--from-file <path>", "the offsets in a CSV file with topic,partition,offset")
     .option("--execute", "apply the new offsets without asking", false)
@@ -137,7 +137,7 @@ function targetOf(options: Options, { terminal }: CommandContext): ResetTarget {
 
 function shiftOf(text: string): number {
   const shift = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
-  if (!Number.isSafeInteger(shift)) throw new UsageError(`--shift-by is "${text}"; it takes a number of records, such as 100 or -100`);
+  if (!Number.isSafeInteger(shift)) throw new UsageError(`--shift-by is "${text}"; it takes a number of offsets, such as 100 or -100`);
   return shift;
 }
 

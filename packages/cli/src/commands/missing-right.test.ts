@@ -89,7 +89,7 @@ test("cluster-wide lists warn that topics which the user may not describe are le
 
 test("a user who may only read a topic gets its partitions and offsets, and is told what the rest needs", async () => {
   const { code, output, errors } = await as("dora", "topic", "describe", "orders");
-  expect([code, output]).toEqual([0, expect.stringMatching(/^orders [^]*\nAt most 0 records\n$/)]);
+  expect([code, output]).toEqual([0, expect.stringMatching(/^orders [^]*\nNo records\n$/)]);
   expect(errors).toContain("DescribeConfigs on the topic");
   expect(errors).toContain("Describe on the cluster");
   const [described] = JSON.parse((await as("dora", "topic", "describe", "orders", "--json")).output);

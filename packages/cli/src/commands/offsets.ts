@@ -60,7 +60,7 @@ function topicCommand(context: CommandContext): Command {
             { title: "PARTITION", align: "right" },
             { title: "START", align: "right" },
             { title: "END", align: "right" },
-            { title: "RECORDS", align: "right" },
+            { title: "OFFSETS", align: "right" },
           ],
           row: ({ partition, start, end }) => [partition, start, end, end - start],
         });

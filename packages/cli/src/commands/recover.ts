@@ -120,6 +120,7 @@ async function damageIn(
     terminal,
     `Reading ${dataDir}`,
     logs.reduce((sum, { endOffset, startOffset }) => sum + endOffset - startOffset, 0),
+    "offsets",
   );
   for (const log of logs) {
     let isTransactional = false;

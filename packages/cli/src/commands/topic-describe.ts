@@ -6,7 +6,7 @@ import type { CommandContext } from "../invocation.ts";
 import { outdatedReplicaCells, replicaCells, replicaColumns } from "../output/partition-columns.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { showJson } from "../output/show.ts";
-import { formatBytes, formatCount } from "../output/size.ts";
+import { counted, formatBytes } from "../output/size.ts";
 import { table } from "../output/table.ts";
 import { describedTopics, listedOffsets } from "../described-topics.ts";
 
@@ -67,14 +67,12 @@ export async function describeTopics(
       null,
   }));
   if (json) return showJson(terminal, described);
-  for (const [at, topic] of described.entries()) {
-    // Without its settings, a topic may be compacted.
-    const isCompacted = configs[at]?.some(({ name, value }) => name === "cleanup.policy" && value?.includes("compact")) ?? true;
+  for (const topic of described) {
     await terminal.write(`${topic.name}  (id ${topic.id})\n`);
     for (const { name, value, withoutEffect } of topic.configs ?? [])
       await terminal.write(`  ${name}=${value}${withoutEffect ? "  (stored, without effect here)" : ""}\n`);
     await terminal.write(partitionTable(topic.partitions, { isOutdated: isOutdated() }));
-    await terminal.write(`${recordTotal(topic.partitions, { isCompacted })}\n`);
+    await terminal.write(`${recordTotal(topic.partitions)}\n`);
     if (topic.partitions.some(({ damagedReplicas }) => damagedReplicas.length > 0))
       await terminal.write("For the next step with the damaged records, run ottla cluster status\n");
   }
@@ -128,19 +126,17 @@ function partitionTable(
 }
 
 /**
- * Formats the record count of a topic, computed from its offsets. The text says "at most" for a compacted topic, whose offsets have gaps,
- * and reports partitions that are not counted because their leader did not respond.
+ * Formats an upper bound of a topic's records. It counts offsets, which transaction markers and compacted records have too. The text reports
+ * partitions that are not counted because their leader did not respond.
  */
-export function recordTotal(
-  partitions: readonly { start: number | null; end: number | null }[],
-  { isCompacted }: { isCompacted: boolean },
-): string {
+export function recordTotal(partitions: readonly { start: number | null; end: number | null }[]): string {
   const counts = partitions.flatMap(({ start, end }) => (start === null || end === null ? [] : end - start));
-  const total = `${formatCount(counts.reduce((sum, count) => sum + count, 0))} records`;
+  const offsets = counts.reduce((sum, count) => sum + count, 0);
+  const total = offsets === 0 ? "No records" : `At most ${counted(offsets, "record")}`;
   const unknown = partitions.length - counts.length;
-  const silent = `the leaders of ${unknown} of ${partitions.length} partitions do not answer`;
-  if (isCompacted) return unknown === 0 ? `At most ${total}` : `At most ${total} in the partitions that are known: ${silent}`;
-  return unknown === 0 ? total : `At least ${total}: ${silent}`;
+  return unknown === 0
+    ? total
+    : `${total} in the partitions that are known: the leaders of ${unknown} of ${partitions.length} partitions do not answer`;
 }
 
 /**

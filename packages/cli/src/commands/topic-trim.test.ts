@@ -52,7 +52,7 @@ describe("topic trim", { tags: "slow" }, () => {
     await createFilled("active", 5);
     const { code, output } = await ottla(node, "topic trim active --before 4 --dry-run");
     expect(code).toBe(0);
-    expect(output).toContain("This trim deletes 4 of the 5 records of topic active and frees no disk space.\n");
+    expect(output).toContain("This trim deletes the records at 4 of the 5 offsets of topic active and frees no disk space.\n");
     const size = formatBytes(await sizeOf(node, "active"));
     expect(output).toContain(
       `ottla topic trim active --before end --bootstrap ${node.bootstrap.join()}  # deletes all records of the topic, frees ${size} more\n`,
@@ -64,11 +64,11 @@ describe("topic trim", { tags: "slow" }, () => {
     await createFilled("rolled", 9, SMALL_SEGMENTS);
     const segmentBytes = (await sizeOf(node, "rolled")) / 3;
     const { errors } = await ottla(node, "topic trim rolled --before 4");
-    expect(errors).toContain(`deletes 4 of the 9 records of topic rolled and frees ${formatBytes(segmentBytes)}.\n`);
+    expect(errors).toContain(`deletes the records at 4 of the 9 offsets of topic rolled and frees ${formatBytes(segmentBytes)}.\n`);
     expect(errors).toContain(`Freed ${formatBytes(segmentBytes)}.\n`);
     expect(await sizeOf(node, "rolled")).toBe(2 * segmentBytes);
     const suggested = `ottla topic trim rolled --partition 0 --before 6 --bootstrap ${node.bootstrap.join()}`;
-    expect(errors).toContain(`${suggested}  # deletes 2 more records, leaves 3 in the partition, frees ${formatBytes(segmentBytes)} more`);
+    expect(errors).toContain(`${suggested}  # trims 2 more offsets, leaves 3 in the partition, frees ${formatBytes(segmentBytes)} more`);
     await ottla(node, suggested);
     expect(await sizeOf(node, "rolled")).toBe(segmentBytes);
   });
@@ -117,7 +117,9 @@ describe("topic trim", { tags: "slow" }, () => {
   test("over the Kafka protocol the trim says that the freed space is unknown, and still deletes the records", async () => {
     await createFilled("kafka", 2);
     const { code, errors } = await ottla({ bootstrap: node.kafkaBootstrap }, "topic trim kafka --before 1");
-    expect(errors).toContain("deletes 1 of the 2 records of topic kafka. How much disk space that frees is unknown: the Kafka protocol");
+    expect(errors).toContain(
+      "deletes the records at 1 of the 2 offsets of topic kafka. How much disk space that frees is unknown: the Kafka protocol",
+    );
     expect([code, await startOf(node, "kafka")]).toEqual([0, 1]);
   });
 });
@@ -142,7 +144,7 @@ describe("topic alter", { tags: "slow" }, () => {
     const segmentBytes = (await sizeOf(node, topic)) / 3;
     const { errors } = await ottla(node, `topic alter ${topic} --set ${setting}`);
     expect(errors).toContain(
-      `deletes ${3 * segments} of the 9 records of topic ${topic} and frees ${formatBytes(segments * segmentBytes)}.`,
+      `deletes the records at ${3 * segments} of the 9 offsets of topic ${topic} and frees ${formatBytes(segments * segmentBytes)}.`,
     );
     await vi.waitFor(async () => expect(await sizeOf(node, topic)).toBe((3 - segments) * segmentBytes), 10_000);
   });
@@ -154,7 +156,7 @@ describe("topic alter", { tags: "slow" }, () => {
   });
 
   test.each([
-    { policy: "compact", flag: "--append", notice: /this retention deletes at most 2 records .* and frees \d/ },
+    { policy: "compact", flag: "--append", notice: /this retention deletes all records \(2 offsets\) .* and frees \d/ },
     { policy: "compact,delete", flag: "--subtract", notice: /frees no disk space: .*policy=compact/ },
   ])("the notice about a lower retention takes account of $flag cleanup.policy=delete", async ({ policy, flag, notice }) => {
     const topic = `policy${flag}`;

@@ -30,7 +30,7 @@ const whileProducersWrite =
   "While producers write to the topic, its newest segments stay on the disks. To free those too, stop the producers and run this again.";
 
 const help = `
-A broker frees disk space only when it can delete a whole segment file. Before it deletes, the command says how many records go, how much
+A broker frees disk space only when it can delete a whole segment file. Before it deletes, the command says at how many offsets it deletes records, how much
 space that frees on each broker, and which commands would free more. If a broker's disk is full and would stay full, the command
 asks for confirmation on a terminal. --before end also deletes the records that arrive while the command runs. But if the command has
 asked for confirmation, it deletes only the records that it counted before asking.`;
@@ -41,7 +41,7 @@ export function trimCommand(context: CommandContext): Command {
     .argument("<name>")
     .option("--partition <number>", "only this partition")
     .requiredOption("--before <offset>", "the first offset to keep, or end")
-    .option("--dry-run", "only show how many records would be deleted and how much disk space that would free", false)
+    .option("--dry-run", "only show what would be deleted and how much disk space that would free", false)
     .option("--execute", "delete without asking, even if a full disk would stay full", false)
     .addHelpText("after", help)
     .action(async (name: string, options: Options) => {
@@ -113,7 +113,8 @@ async function trim(
     row: (one) => [one.topic, one.partition, one.logStartOffset],
   });
   const laterCount = before === "end" ? unannouncedCount(deletion.storage, deleted) : 0;
-  if (laterCount > 0) terminal.error(`The trim has also deleted ${counted(laterCount, "record")} that producers wrote while it ran.\n`);
+  if (laterCount > 0)
+    terminal.error(`The trim has also deleted the records at ${counted(laterCount, "offset")} that producers wrote while it ran.\n`);
   if (after !== null) terminal.error(outcome(deletion, before, after));
 }
 
@@ -198,7 +199,7 @@ async function trimAgain(
   }
 }
 
-/** How many records `--before end` has deleted in addition to the number that the command printed beforehand. */
+/** How many offsets `--before end` has trimmed in addition to the number that the command printed beforehand. */
 function unannouncedCount({ partitions }: TopicStorage, deleted: readonly DeletedRecords[]): number {
   const ends = new Map(partitions.map(({ partition, offsets }) => [partition, offsets?.end]));
   return sum(deleted.map(({ partition, logStartOffset }) => logStartOffset - (ends.get(partition) ?? logStartOffset)));

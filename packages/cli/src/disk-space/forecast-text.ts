@@ -2,7 +2,7 @@
 import { ottlaCommand } from "@ottla/protocol";
 import { counted, formatBytes, formatCount } from "../output/size.ts";
 import { type Before, type DiskForecast, type Forecast, staysFull, sum } from "./forecast.ts";
-import { hasCleanupPolicy, type TopicSettings, type TopicStorage } from "./topic-storage.ts";
+import { type TopicSettings, type TopicStorage } from "./topic-storage.ts";
 
 const FURTHER_TRIMS_MAX = 3;
 const WHOLE_SEGMENTS = "A broker frees disk space only when it can delete a whole segment file";
@@ -26,10 +26,10 @@ export function trimCommandLine(topic: string, partition: number | null, before:
   return ottlaCommand("topic trim", [topic], [...only, "--before", String(before), ...flags]);
 }
 
-/** The lines that say how many records a deletion removes, and what that frees on each broker. */
+/** The lines that say what a deletion removes, and what that frees on each broker. */
 export function forecastLines(deletion: Deletion): string[] {
   const { subject, storage, forecast, partition } = deletion;
-  const deletes = `${subject} deletes ${recordCount(deletion)} of ${partition === null ? "" : `partition ${partition} of `}topic ${storage.topic}`;
+  const deletes = `${subject} deletes ${deletedRecords(deletion)} of ${partition === null ? "" : `partition ${partition} of `}topic ${storage.topic}`;
   const reasons = storage.unknown.join("; ");
   if (forecast.disks.length === 0) return [`${deletes}. How much disk space that frees is unknown: ${reasons}.`];
   const freedBytes = sum(forecast.disks.map((disk) => disk.freedBytes));
@@ -57,7 +57,7 @@ export function furtherTrimLines({ storage, forecast, partition, connectionFlags
     `${WHOLE_SEGMENTS}. Each of these commands frees more${forecast.disks.length > 1 ? " (in total on all brokers; add --dry-run to see each broker)" : ""}:`,
     ...partial.map(
       (trim) =>
-        `  ${trimCommandLine(topic, trim.partition, trim.before, connectionFlags)}  # deletes ${counted(trim.moreRecords, "more record")}, leaves ${formatCount(trim.leftRecords)} in the partition, frees ${formatBytes(trim.moreBytes)} more`,
+        `  ${trimCommandLine(topic, trim.partition, trim.before, connectionFlags)}  # trims ${counted(trim.moreOffsets, "more offset")}, leaves ${formatCount(trim.leftOffsets)} in the partition, frees ${formatBytes(trim.moreBytes)} more`,
     ),
     `  ${trimAll}  # deletes all records of the ${partition === null ? "topic" : "partition"}, frees ${formatBytes(keptBytes)} more`,
   ];
@@ -68,15 +68,14 @@ export function tieredAdvice(topic: string, connectionFlags: readonly string[]):
   return `Topic ${topic} is tiered, so this also deletes the records from the object store. To remove the uploaded records only from the disks, and lose none: ${alter}`;
 }
 
-function recordCount({ storage, settings, forecast }: Deletion): string {
-  if (forecast.partitions.some(({ records }) => records === null)) return "an unknown number of records (a leader does not answer)";
-  const records = sum(forecast.partitions.map((one) => one.records ?? 0));
-  if (records === 0) return "no records";
+/** Counts offsets, because transaction markers and compaction leave an unknown number of them without a record. */
+function deletedRecords({ storage, forecast }: Deletion): string {
+  if (forecast.partitions.some(({ offsets }) => offsets === null)) return "an unknown number of records (a leader does not answer)";
+  const deleted = sum(forecast.partitions.map(({ offsets }) => offsets ?? 0));
+  if (deleted === 0) return "no records";
   const total = sum(storage.partitions.map(({ offsets }) => (offsets === null ? 0 : offsets.end - offsets.start)));
-  // `records` counts offsets. Compaction leaves offsets without a record, so the count is only an upper limit if the topic may be
-  // compacted.
-  if (settings === null || hasCleanupPolicy(settings, "compact")) return `at most ${counted(records, "record")}`;
-  return records === total ? `all ${counted(total, "record")}` : `${formatCount(records)} of the ${counted(total, "record")}`;
+  if (deleted === total) return `all records (${counted(total, "offset")})`;
+  return `the records at ${formatCount(deleted)} of the ${counted(total, "offset")}`;
 }
 
 function diskLine(disk: DiskForecast): string {

@@ -8,7 +8,7 @@ export type Before = number | "end";
 export interface PartitionForecast {
   readonly partition: number;
   /** The number of offsets that are deleted; null if the leader does not answer. */
-  readonly records: number | null;
+  readonly offsets: number | null;
   /** The freed disk space, summed over the replicas whose brokers have listed their segments. */
   readonly freedBytes: number;
 }
@@ -23,10 +23,10 @@ export interface DiskForecast extends BrokerDisk {
 export interface FurtherTrim {
   readonly partition: number;
   readonly before: Before;
-  readonly moreRecords: number;
+  readonly moreOffsets: number;
   readonly moreBytes: number;
-  /** The records that the partition has afterwards. */
-  readonly leftRecords: number;
+  /** The offsets that the partition has afterwards. */
+  readonly leftOffsets: number;
 }
 
 export interface Forecast {
@@ -52,7 +52,7 @@ export function forecastDeletion(storage: TopicStorage, beforeOf: (partition: St
   return {
     partitions: deletions.map(({ stored, offset }) => ({
       partition: stored.partition,
-      records: stored.offsets === null ? null : recordsBefore(stored.offsets, offset),
+      offsets: stored.offsets === null ? null : offsetsBefore(stored.offsets, offset),
       freedBytes: bytesBefore(segmentsOf(stored), offset),
     })),
     disks: storage.disks.map((disk) => {
@@ -109,9 +109,9 @@ function furtherTrim(stored: StoredPartition, offset: number): FurtherTrim | nul
   return {
     partition,
     before: needsEnd ? "end" : next,
-    moreRecords: recordsBefore(offsets, until) - recordsBefore(offsets, offset),
+    moreOffsets: offsetsBefore(offsets, until) - offsetsBefore(offsets, offset),
     moreBytes: bytesBefore(segments, until) - bytesBefore(segments, offset),
-    leftRecords: recordsBefore(offsets, Infinity) - recordsBefore(offsets, until),
+    leftOffsets: offsetsBefore(offsets, Infinity) - offsetsBefore(offsets, until),
   };
 }
 
@@ -124,6 +124,6 @@ function bytesBefore(segments: readonly pb.LogSegment[], offset: number): number
   return sum(segments.filter(({ endOffset }) => endOffset <= offset).map(({ sizeBytes }) => sizeBytes));
 }
 
-function recordsBefore({ start, end }: { readonly start: number; readonly end: number }, offset: number): number {
+function offsetsBefore({ start, end }: { readonly start: number; readonly end: number }, offset: number): number {
   return Math.max(0, Math.min(offset, end) - start);
 }

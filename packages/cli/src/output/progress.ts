@@ -8,15 +8,17 @@ const showAfterMs = 1_000;
 export class ProgressLine implements Disposable {
   readonly #line: WaitingLine;
   readonly #label: string;
+  readonly #unit: string;
   readonly #startedMs = performance.now();
   #records = 0;
   #bytes = 0;
   /** The number of records in all. If it is known, the line has a bar. */
   readonly #total: number | undefined;
 
-  constructor(terminal: Terminal, label: string, totalRecords?: number) {
+  constructor(terminal: Terminal, label: string, totalRecords?: number, unit: "records" | "offsets" = "records") {
     this.#line = new WaitingLine(terminal);
     this.#label = label;
+    this.#unit = unit;
     this.#total = totalRecords;
     if (terminal.interactive) this.#line.follow(() => this.#text());
   }
@@ -43,7 +45,7 @@ export class ProgressLine implements Disposable {
     if (this.elapsedMs < showAfterMs) return null;
     const seconds = this.elapsedMs / 1000;
     const rate = `${formatCount(this.#records / seconds)}/s, ${formatBytes(this.#bytes / seconds)}/s`;
-    return `${this.#label} ${this.#bar()}${formatCount(this.#records)} records (${rate})`;
+    return `${this.#label} ${this.#bar()}${formatCount(this.#records)} ${this.#unit} (${rate})`;
   }
 
   #bar(): string {

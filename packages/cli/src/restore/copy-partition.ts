@@ -67,7 +67,7 @@ export async function copyPartition(copy: PartitionCopy, signal: AbortSignal): P
   } finally {
     await writing;
   }
-  if (records < endOffset) throw new ForeignRecordsError(`it has ${endOffset} records, and the backup only ${records}`);
+  if (records < endOffset) throw new ForeignRecordsError(`it ends at offset ${endOffset}, and the backup has only ${records} records`);
   if (unsaved !== null) await copy.save(unsaved);
   return records;
 }

@@ -189,7 +189,7 @@ async function copyTopic(
     return { partition, stored, checkpoint, from: Math.max(cutOf(stored).startOffset, checkpoint.sourceOffset) };
   });
   const offsets = partitions.reduce((sum, { stored, from }) => sum + cutOf(stored).endOffset - from, 0);
-  using progress = new ProgressLine(context.terminal, `Restoring ${topic.name}`, offsets);
+  using progress = new ProgressLine(context.terminal, `Restoring ${topic.name}`, offsets, "offsets");
   const producers = new Map<Chunk["codec"], Producer>();
   const producerFor = (compression: Chunk["codec"]): Producer => {
     return getOrCreate(producers, compression, () => ottla.producer({ compression, lingerMs: 0 }));

@@ -225,7 +225,7 @@ export class Admin {
     return await describeGroups(this.#cluster, groups, callLimits(options));
   }
 
-  /** Returns the lag of groups in each partition, in records and in time, and which member reads the partition.
+  /** Returns the lag of groups in each partition, in offsets and in time, and which member reads the partition.
    * @param options with `ages: false` the lag in time is left out, because it costs a read for each partition
    * @throws AdminError GROUP_ID_NOT_FOUND */
   async groupLag(groups: string | readonly string[], options: CallOptions & { ages?: boolean } = {}): Promise<PartitionLag[]> {

@@ -120,7 +120,7 @@ export interface ExactlyOnceOptions<R> {
   readonly transactionTimeoutMs?: number;
 }
 
-/** How many records a consumer has not processed yet. */
+/** How many offsets a consumer has not processed yet. Transaction markers and compacted records have offsets too. */
 export interface ConsumerLag {
   readonly total: number;
   readonly partitions: readonly (TopicPartition & { readonly lag: number })[];

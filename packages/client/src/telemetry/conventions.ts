@@ -40,7 +40,10 @@ export function createInstruments(meter: Meter): Instruments {
     sendDuration: meter.createHistogram("messaging.client.operation.duration", seconds("Duration of a send.", DURATION_BUCKETS_S)),
     processDuration: meter.createHistogram("messaging.process.duration", seconds("Duration of processing.", DURATION_BUCKETS_S)),
     delay: meter.createHistogram("ottla.consumer.delay", seconds("Time from a record's timestamp to its delivery.", DELAY_BUCKETS_S)),
-    lag: meter.createObservableGauge("ottla.consumer.lag", records("Records of a partition that are not processed yet.")),
+    lag: meter.createObservableGauge("ottla.consumer.lag", {
+      description: "Offsets of a partition that are not processed yet.",
+      unit: "{offset}",
+    }),
     stalled: meter.createObservableGauge("ottla.consumer.stalled", { description: "Time without progress in a partition.", unit: "s" }),
   };
 }

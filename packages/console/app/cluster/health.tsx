@@ -27,7 +27,7 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
       <b role="status">{headline}</b>
       <span>
         {plural(health.topics, "topic")}, {plural(health.partitions, "partition")}
-        {records === undefined ? "" : `, about ${approximately.format(records)} records`}
+        {records === undefined ? "" : `, about ${approximately.format(records)} offsets`}
       </span>
       {!hasWarnings && notes.length + holds.length === 0 ? null : (
         <ul>

@@ -12,7 +12,7 @@ export interface Progress {
   readonly atMs: number;
   /** By partition: its offsets, and since when it has had unread records without a new commit. */
   readonly partitions: ReadonlyMap<string, { committed: number | null; end: number | null; waitingSinceMs: number }>;
-  /** The records that were produced and consumed since the first poll, at each of the latest polls. */
+  /** The offsets that were produced and consumed since the first poll, at each of the latest polls. */
   readonly totals: readonly { readonly atMs: number; readonly produced: number; readonly consumed: number }[];
 }
 
@@ -38,7 +38,7 @@ function rise(from: number | null | undefined, to: number | null): number {
   return from === undefined || from === null || to === null ? 0 : Math.max(0, to - from);
 }
 
-/** Records per second; null until the group has been watched for long enough. */
+/** Offsets per second; null until the group has been watched for long enough. */
 export function ratesOf({ totals }: Progress): { produced: number; consumed: number } | null {
   const [first, last] = [totals[0], totals.at(-1)];
   if (first === undefined || last === undefined || last.atMs - first.atMs < RATES_MIN_MS) return null;

@@ -129,7 +129,7 @@ export function ResetOffsetsDialog({
       ) : null}
       {target === "shift" ? (
         <label>
-          Shift by; 1 skips the next record, -100 reads the last hundred again
+          Shift by offsets; 1 skips the next one, -100 goes back by a hundred
           <input type="number" required value={shift} onInput={(event) => changeForm(() => setShift(event.currentTarget.value))} />
         </label>
       ) : null}
@@ -149,8 +149,8 @@ function Preview({ plan }: { plan: AdminResult<"planGroupReset"> }): JSX.Element
   const again = moves.reduce((sum, move) => sum + Math.max(0, -move), 0);
   const skipped = moves.reduce((sum, move) => sum + Math.max(0, move), 0);
   const effects = [
-    ...(again > 0 ? [`read ${plural(again, "record")} again`] : []),
-    ...(skipped > 0 ? [`skip ${plural(skipped, "record")}`] : []),
+    ...(again > 0 ? [`read ${plural(again, "offset")} again`] : []),
+    ...(skipped > 0 ? [`skip ${plural(skipped, "offset")}`] : []),
   ];
   return (
     <>

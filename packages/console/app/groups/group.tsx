@@ -137,7 +137,9 @@ function Summary({ data }: { data: GroupData }): JSX.Element {
           <div>
             <p>
               <b class={growing ? "growing" : ""}>{count(lag)}</b>{" "}
-              {isShare ? `unfinished ${lag === 1 ? "job" : "jobs"}` : `${lag === 1 ? "record" : "records"} of lag`}
+              {isShare
+                ? `unfinished ${lag === 1 ? "job" : "jobs"}${lag > 0 ? " at most" : ""}`
+                : `${lag === 1 ? "offset" : "offsets"} of lag`}
               {growing ? <span class="badge growing">growing</span> : null}
             </p>
             {isShare ? <JobStates jobs={data.jobs} /> : null}

@@ -9,7 +9,7 @@ const skippedUntilMs = new Map<string, number>();
 
 type Listed = Pick<AdminResult<"listGroups">[number], "group" | "type">;
 
-/** The unread records of a consumer group in a partition, or the unfinished jobs of a share group. */
+/** The unread offsets of a consumer group in a partition, or the unfinished jobs of a share group. */
 export interface LagRow {
   readonly group: string;
   readonly topic: string;

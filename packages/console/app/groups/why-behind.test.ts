@@ -44,7 +44,7 @@ test("a group's page names the cause of its lag", () => {
   expect(verdict([0, 10, 10, 10], { isBlocked: true })).toMatch(/^Open transaction.* orders\/0/);
   expect(verdict([10, 2, 10, 10])).toMatch(/^One partition.* orders\/1/);
   expect(verdict([0, 4, 0, 4])).toMatch(/^Too slow/);
-  expect(verdict([2, 2, 2, 2])).toMatch(/^Too slow.* 40 records a second are produced, and 8 consumed/);
+  expect(verdict([2, 2, 2, 2])).toMatch(/^Too slow.* 40 offsets a second are produced, and 8 consumed/);
   expect(verdict([20, 20, 20, 20], { lag: 3600 })).toMatch(/^Catching up.* about 5 min to go/);
 });
 

@@ -59,7 +59,7 @@ export function whyBehind(facts: GroupFacts): Verdict {
   if (!isGrowing && behind.every(({ lagMs }) => lagMs !== null && lagMs < PATIENCE_MS))
     return good("Keeping up", `No record has waited for longer than ${durationText(PATIENCE_MS)}.`);
   const speeds =
-    rates === null ? "" : `${rateText(rates.produced)} records a second are produced, and ${rateText(rates.consumed)} consumed`;
+    rates === null ? "" : `${rateText(rates.produced)} offsets a second are produced, and ${rateText(rates.consumed)} consumed`;
   if (rates !== null && rates.consumed > rates.produced * 1.1 && !isGrowing)
     return good("Catching up", `${speeds}: about ${durationText((lag / (rates.consumed - rates.produced)) * 1000)} to go.`);
   if (isGrowing || (rates !== null && rates.produced > rates.consumed * 1.1))
@@ -80,7 +80,10 @@ function whyStuck({ progress, described }: GroupFacts, behind: Lags): Verdict | 
   const time = `at least ${durationText(stuck.reduce((least, each) => Math.min(least, waitedMs(each, progress)), Number.POSITIVE_INFINITY))}`;
   const member = memberName(first.owner);
   if (stuck.length === 1)
-    return bad("Stuck partition", `${member} has been at offset ${count(first.committed ?? 0)} of ${partitionName(first)} for ${time}.`);
+    return bad(
+      "Stuck partition",
+      `${member} has been at ${first.committed === null ? "the start" : `offset ${count(first.committed)}`} of ${partitionName(first)} for ${time}.`,
+    );
   if (described.members.length > 1 && stuck.every(({ owner }) => owner?.memberId === first.owner?.memberId))
     return bad("Stuck member", `${member} has made no progress in ${listed(stuck)} for ${time}.`);
   return bad("Stuck", `The members have made no progress in ${listed(stuck)} for ${time}.`);

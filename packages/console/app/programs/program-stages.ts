@@ -6,7 +6,7 @@ import type { Step } from "./program-graph.ts";
 export interface StageStats {
   /** The input topics of the stage. */
   readonly topics: readonly string[];
-  /** The lag in records; null if unknown. */
+  /** The lag in offsets; null if unknown. */
   readonly lag: number | null;
   /** The age of the oldest unread record; null if unknown. */
   readonly lagMs: number | null;

@@ -31,7 +31,7 @@ async function load(): Promise<Row[]> {
       : await callAdmin(
           "groupLag",
           programs.map(({ group }) => group),
-          { ages: false }, // only the lag in records, not the lag in time
+          { ages: false }, // only the lag in offsets, not the lag in time
         );
   return programs.map(({ group: id, members, lastCommitMs }) => {
     const knownLags = lags.flatMap(({ group, lag }) => (group === id ? (lag ?? []) : []));

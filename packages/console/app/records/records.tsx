@@ -168,7 +168,7 @@ function Progress({
   const { records, matchCount, progress, isRunning, isStopped } = result;
   const foundText = `${isOnlyNewest ? "the newest " : ""}${plural(matchCount, "record")}`;
   const summary = matchCount > records.length ? `${count(matchCount)} records, the newest ${count(records.length)} are shown` : foundText;
-  const searched = progress === null ? "" : ` ${count(progress.searched)} of ${count(progress.of)}`;
+  const searched = progress === null ? "" : ` ${count(progress.searched)} of ${count(progress.of)} offsets`;
   // A finished search and the live view get only a line of text. A running search also gets a progress bar and a Stop button.
   if (!isRunning || isLive)
     return (

@@ -64,7 +64,7 @@ export function Partitions({ topic, isTiered, changed }: { topic: string; isTier
       ? [{ ...numberColumn<Partition>("Local start", ({ partition }) => localStarts?.get(partition), count), hidesOnPhone: true }]
       : []),
     { ...numberColumn<Partition>("End offset", ({ partition }) => ranges?.get(partition)?.end, count), hidesOnPhone: true },
-    numberColumn("Records (approx.)", recordsOf, count),
+    numberColumn("Records (at most)", recordsOf, count),
     numberColumn(isTiered ? "Local size" : "Size", sizeOf, bytes),
   ];
   const added = (): void => {

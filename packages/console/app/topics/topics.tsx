@@ -15,8 +15,8 @@ import { internalTopics } from "./internal-topics.ts";
 import { partitionCount, pauseMsFor, type Topic, useReplicaSizes } from "./partition-facts.ts";
 import { useTopicFacts } from "./topic-facts.ts";
 
-const RECORDS = "Records (approx.)";
-const RATE = "Records per second";
+const RECORDS = "Records (at most)";
+const RATE = "Offsets per second";
 
 /** The page that lists all topics. */
 export function TopicsView(): JSX.Element {
@@ -88,11 +88,7 @@ function TopicTable({ topics, internal }: { topics: readonly Topic[]; internal: 
     },
     { ...numberColumn<Topic>("Partitions", ({ partitions }) => partitions.length), hidesOnPhone: true },
     { ...numberColumn<Topic>("Replicas", ({ partitions }) => partitions[0]?.replicas.length), hidesOnPhone: true },
-    numberColumn<Topic>(
-      RECORDS,
-      ({ name }) => counts.get(name)?.records,
-      (records, topic) => `${isCompacted(topic) && records > 0 ? "≤ " : ""}${count(records)}`,
-    ),
+    numberColumn<Topic>(RECORDS, ({ name }) => counts.get(name)?.records, count),
     { ...numberColumn<Topic>(RATE, ({ name }) => counts.get(name)?.perSecond, rateText), hidesOnPhone: true },
     numberColumn<Topic>("Size on all disks", ({ name }) => sizes?.get(name)?.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0), bytes),
   ];
@@ -112,7 +108,7 @@ function TopicTable({ topics, internal }: { topics: readonly Topic[]; internal: 
         }
       />
       <p class="explains footnote">
-        Records are counted from offsets. Transactions add markers and aborted records, and a compacted topic may hold far fewer (≤).
+        These numbers count offsets. Transaction markers, aborted records and records that compaction has removed have offsets too.
       </p>
     </>
   );

@@ -50,14 +50,14 @@ interface AppDependencies extends Pick<ProcessParts, "ottla" | "logger" | "setti
 
 export interface AppStatus {
   readonly state: "running" | "recovering" | "closed" | "failed";
-  /** The input partitions of this process, each with the offset of the next record to process and the number of unprocessed records. */
+  /** The input partitions of this process, each with the offset of the next record to process and the number of unprocessed offsets. */
   readonly partitions: readonly { readonly topic: string; readonly partition: number; readonly position: number; readonly lag: number }[];
   /**
    * The store partitions that are being restored from their changelogs, with the next offset to read and the end offset. Their tasks start
    * once the restore is complete.
    */
   readonly restoring: readonly { readonly store: string; readonly partition: number; readonly position: number; readonly end: number }[];
-  /** Standby copies of the state of other processes, with their lag in changelog records; Infinity while the lag is not known. */
+  /** Standby copies of the state of other processes, with their lag in changelog offsets; Infinity while the lag is not known. */
   readonly standbys: readonly { readonly stores: readonly string[]; readonly partition: number; readonly lag: number }[];
   /** How many records this process has dropped, by reason. */
   readonly dropped: Readonly<Partial<Record<DropReason, number>>>;

@@ -23,7 +23,7 @@ export interface StandbysOptions extends Pick<ProcessParts, "ottla" | "clock" | 
 interface Standby extends TaskId {
   /** One for each store of the task. */
   readonly copies: readonly StoreRestorer[];
-  /** The total lag of the copies, in changelog records; Infinity while it is not known. */
+  /** The total lag of the copies, in changelog offsets; Infinity while it is not known. */
   lag: number;
   /** Set once the lag has been below {@link READY_LAG}. It stays set if the lag grows again. */
   isReady: boolean;
