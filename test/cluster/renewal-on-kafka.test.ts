@@ -1,3 +1,4 @@
+import type { Ottla } from "@ottla/client";
 import { expect, test, vi } from "vitest";
 import { ImitatedKafka } from "./kafka-transport.test.kit.ts";
 
@@ -14,6 +15,15 @@ function hideOttla({ client }: ImitatedKafka): void {
   const { kafka: brokers } = client.context.cluster;
   const featureLevel = brokers.featureLevel.bind(brokers);
   vi.spyOn(brokers, "featureLevel").mockImplementation((name) => (name === "ottla.version" ? 0 : featureLevel(name)));
+}
+
+/** Makes the cluster look like Ottla below metadata.version 17, where a consumer with `assign` renews its offsets. */
+function beforeUpgrade({ context: { cluster } }: Ottla): void {
+  const call = cluster.call.bind(cluster);
+  cluster.call = async (name, request, limits) => {
+    const answer = await call(name, request, limits);
+    return name === "fetchOffsets" ? { ...answer, keepsOffsets: false } : answer;
+  };
 }
 
 test("a member under Kafka's consumer protocol renews the offset of a quiet partition in a short job", async () => {
@@ -115,6 +125,7 @@ test.each([
     await kafka.client.producer().send(topic, { value: "a" });
     await admin.commitGroupOffsets(group, [{ topic, partition: 0, offset: 1 }]);
     const client = protocol === "kafka" ? kafka.client : kafka.cluster.ottla;
+    beforeUpgrade(client);
     const { cluster } = client.context;
     const call = cluster.call.bind(cluster);
     const spy = vi.spyOn(cluster, "call").mockImplementation(async (name, request, limits) => {
@@ -131,7 +142,7 @@ test.each([
 );
 
 test.each(["grpc", "kafka"])(
-  "on Ottla over %s, a job that reads inside one transaction renews a quiet partition's offset",
+  "on Ottla below metadata.version 17 over %s, a job that reads inside one transaction renews a quiet partition's offset",
   async (protocol) => {
     await using kafka = await ImitatedKafka.start("kafka-4");
     const topic = await kafka.createTopic();
@@ -139,6 +150,7 @@ test.each(["grpc", "kafka"])(
     await ottla.admin().commitGroupOffsets(group, [{ topic, partition: 0, offset: 0 }]);
     const beforeMs = (await stored(kafka)).commitTimeMs;
     const client = protocol === "kafka" ? kafka.client : ottla;
+    beforeUpgrade(client);
     const job = client.consumer({ assign: [topic], group, autoCommit: false, until: "end" });
     await using producer = client.producer({ transactionalId: "nightly" });
     await producer.transaction((tx) => tx.commitOffsets(job, []));

@@ -44,7 +44,7 @@ describe("one broker", () => {
     expect(await values(2)).toEqual(["tea", "coffee"]);
   });
 
-  test("time that passes aborts an open transaction, and later removes the offsets of a group that nobody uses", async () => {
+  test("time that passes aborts an open transaction, and keeps the offsets of a group that nobody uses", async () => {
     await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
     const admin = ottla.admin();
     await admin.commitGroupOffsets("billing", [{ topic: "orders", partition: 0, offset: 0 }]);
@@ -54,9 +54,8 @@ describe("one broker", () => {
     });
     await expect(committed).rejects.toThrow();
     expect(await cluster.received("orders")).toEqual([]);
-    expect(await admin.listGroups()).toMatchObject([{ group: "billing" }]);
     await cluster.passTime("8d");
-    expect(await admin.listGroups()).toEqual([]);
+    expect(await admin.fetchGroupOffsets("billing")).toMatchObject([{ offset: 0 }]);
   });
 });
 

@@ -14,10 +14,10 @@ export const LEAKS = {
     intact: "new Consumer<unknown>(this.#client, options, (consumer) => open.delete(consumer), onRestart)",
     broken: "new Consumer<unknown>(this.#client, options, () => {}, onRestart)",
   },
-  /** The offsets of empty groups never expire. */
+  /** The offsets of unused groups are never removed, so they fill the limit of groups. */
   offsets: {
-    file: "packages/controller/src/groups/expire-offsets.ts",
-    intact: "retentionMinutes * MINUTE_MS",
+    file: "packages/controller/src/groups/offset-retention.ts",
+    intact: "config.offsetsRetentionMinutes * MINUTE_MS",
     broken: "Infinity",
   },
 } satisfies Record<string, Edit>;

@@ -27,6 +27,7 @@ const SETTINGS = {
   "log.cache.bytes": "1048576",
   "log.journal.bytes": "1048576",
   "offsets.retention.minutes": "1",
+  "group.max.count": "100",
   "offsets.retention.check.interval.ms": "5000",
   "transactional.id.expiration.ms": "60000",
   "producer.id.expiration.ms": "120000",

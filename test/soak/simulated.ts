@@ -37,6 +37,8 @@ const MAX_TRANSACTIONAL_IDS = 40;
 /** Timers do not notice the jumps, so periodic work is made more frequent. */
 const SETTINGS = {
   "node.memory.bytes": MEMORY_BYTES,
+  // Unused groups stay until this limit is near. It has room for the groups of a week, which are never removed.
+  "group.max.count": 700,
   "group.share.max.count": MAX_SHARE_GROUPS,
   "transactional.id.max.count": MAX_TRANSACTIONAL_IDS,
   "remote.storage.url": STORE_URL,

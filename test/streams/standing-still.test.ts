@@ -21,7 +21,6 @@ async function stopped() {
       listeners: "127.0.0.1:0",
       "grpc.listeners": "127.0.0.1:0",
       "http.listeners": "",
-      "offsets.retention.check.interval.ms": 50,
     },
     host: { ...host, clock: { ...host.clock, wallMs: () => host.clock.wallMs() + aheadMs } },
     logger: silentLogger,
@@ -48,7 +47,9 @@ async function stopped() {
     async passDays(days: number): Promise<void> {
       await admin.commitGroupOffsets("other", [{ topic: letters.name, partition: 0, offset: 0 }]);
       aheadMs += days * DAY_MS;
-      await expect.poll(async () => (await admin.listGroups()).some(({ group }) => group === "other")).toBe(false);
+      // A full cluster may remove the offsets of an unused group.
+      const unused = async () => (await admin.listGroups()).flatMap((each) => (each.unused ? each.group : []));
+      await expect.poll(unused).toEqual(["other"]);
     },
     async [Symbol.asyncDispose]() {
       await ottla.close();

@@ -75,6 +75,8 @@ test("once the metadata of offsets fills its limit, only new offsets with metada
   expect(warnings()).toContainEqual(expect.objectContaining({ name: "offset_metadata_bytes", used: 10_000_000 }));
   expect([commit("g0", 4_000), commit("plain", 0)]).toEqual(["", ""]);
   expect([commit("h0", 0), commit("new", 1_000)]).toEqual(["", ""]);
+  decisions.nowMs += 8 * 86_400_000;
+  expect(commit("after a week", 1_000)).toBe("");
 });
 
 test("a controller with 256 MB rejects more partitions than it could load again", () => {

@@ -294,8 +294,8 @@ test("a controller's directory of another cluster is refused and both are named"
   expect(fatal[0]?.message).toContain(`it belongs to cluster ${id}, but the data directory belongs to cluster another`);
 });
 
-test("committed offsets expire by the controller's own clock", async () => {
-  const { host, broker } = await oneBroker({ config: { offsetsRetentionMinutes: 1, offsetsRetentionCheckIntervalMs: 1000 } });
+test("a full cluster removes unused offsets by the controller's own clock", async () => {
+  const { host, broker } = await oneBroker({ config: { offsetsRetentionMinutes: 1, offsetsMaxCount: 1 } });
   await broker.run(create("orders"));
   const topicId = broker.image.topicByName("orders")?.idBytes ?? new Uint8Array(0);
   await broker.run({

@@ -104,3 +104,4 @@ export { describeUnreplicated } from "./unreplicated.ts";
 export { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, defaultDeadLetterTopic } from "./dead-letter-topic.ts";
 export { RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
 export { shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";
+export { readsWholeTopics } from "./group-lag.ts";

@@ -227,7 +227,8 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Expires the records, committed offsets and open transactions that would expire within this time. No clock is changed.
+  /** Expires the records and open transactions, and on an imitated Kafka the committed offsets, that would expire within this time. No
+   * clock is changed.
    * @param time such as "8d", "90min" or "30s" */
   passTime(time: string): Promise<void> {
     const ms = parseDurationMs(time);

@@ -257,6 +257,7 @@ export class StandInController {
               partitions: length,
               lastCommitMs: 0,
               emptySinceMs: this.groupsEmptySince.get(group),
+              unused: false,
               type: 0,
               state: 1,
               members: this.groupsWithMembers.has(group) ? 1 : 0,
@@ -265,7 +266,7 @@ export class StandInController {
           },
         };
       case "fetchOffsets":
-        return { case: "fetchOffsets", value: { offsets: this.#committed(command.value), knowsRenewals: true } };
+        return { case: "fetchOffsets", value: { offsets: this.#committed(command.value), knowsRenewals: true, keepsOffsets: true } };
       case "commitTopicOffsets":
         return { case: "commitTopicOffsets", value: { refused: [], lease: 0, isStale: false } };
       case "consumerHeartbeat": {

@@ -5,7 +5,7 @@ import { type NodeConfig, scaledToMemory } from "@ottla/settings";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTaskOptions } from "../partition/partitions.ts";
 import { reportsForCluster } from "./cluster-samples.ts";
-import { isActive, mostActiveFirst } from "./group-order.ts";
+import { isActive, mayHaveLag, mostActiveFirst } from "./group-order.ts";
 import { type GroupPosition, groupSeries } from "./group-series.ts";
 import { type SharePosition, shareLagSamples } from "./share-samples.ts";
 import { UnreadTimes } from "./unread-times.ts";
@@ -88,7 +88,7 @@ export class GroupLag {
               .map(({ group, members }) => ({ labels: { consumergroup: group }, value: members }))
           : [],
       },
-      gauge("ottla_consumergroups", "Groups that have members or committed offsets", this.#groups.length),
+      gauge("ottla_consumergroups", "Groups that have members, or have been used within offsets.retention.minutes", this.#groups.length),
       gauge("ottla_consumergroups_not_shown", "Groups whose lag is left out, because there are too many", this.#omittedGroups),
     ];
   }
@@ -103,12 +103,16 @@ export class GroupLag {
 
   async #refresh(): Promise<void> {
     try {
-      const { groups } = await this.#components.controllerLink.command("listGroups", { withEmptyId: false }, COMMAND_TIMEOUT_MS);
+      const { groups } = await this.#components.controllerLink.command(
+        "listGroups",
+        { withEmptyId: false, onlyInUse: {} },
+        COMMAND_TIMEOUT_MS,
+      );
       const nowMs = this.#components.clock.wallMs();
       const ordered = mostActiveFirst(groups, nowMs);
-      const withOffsets = ordered.filter(({ partitions }) => partitions > 0);
-      const active = withOffsets.filter((group) => isActive(group, nowMs));
-      const idle = withOffsets.filter((group) => !isActive(group, nowMs)).slice(0, IDLE_GROUPS_MAX);
+      const reading = ordered.filter(mayHaveLag);
+      const active = reading.filter((group) => isActive(group, nowMs));
+      const idle = reading.filter((group) => !isActive(group, nowMs)).slice(0, IDLE_GROUPS_MAX);
       const collected: Collected = { positions: [], sharePositions: [], groupCount: 0 };
       await this.#collect(active, this.#maxActiveOffsets, collected);
       const activeOffsets = sizeOf(collected);
@@ -118,7 +122,7 @@ export class GroupLag {
       this.#positions = positions;
       this.#sharePositions = sharePositions;
       this.#groups = ordered;
-      this.#omittedGroups = withOffsets.length - groupCount;
+      this.#omittedGroups = reading.length - groupCount;
       this.#activeOffsets = activeOffsets;
     } catch (error) {
       // The previous values are kept, because otherwise a change of the controllers' leader would look as if the groups had disappeared.
@@ -148,7 +152,11 @@ export class GroupLag {
   }
 
   async #positionsOf(group: string): Promise<GroupPosition[]> {
-    const { offsets } = await this.#components.controllerLink.command("fetchOffsets", { group, partitions: [] }, COMMAND_TIMEOUT_MS);
+    const { offsets } = await this.#components.controllerLink.command(
+      "fetchOffsets",
+      { group, partitions: [], forLag: {} },
+      COMMAND_TIMEOUT_MS,
+    );
     return offsets.flatMap((offset) => this.#position(group, offset));
   }
 
@@ -158,7 +166,8 @@ export class GroupLag {
       { group, partitions: [], withBlocks: false },
       COMMAND_TIMEOUT_MS,
     );
-    return partitions.flatMap(({ topicId, partition, startOffset, endOffset, unfinished }) =>
+    const started = partitions.filter(({ startOffset }) => startOffset >= 0);
+    return started.flatMap(({ topicId, partition, startOffset, endOffset, unfinished }) =>
       this.#position(group, { topicId, partition, offset: startOffset }).map((position) => ({
         ...position,
         // The group has received the records below `endOffset`. Left to process are the `unfinished` ones among them, and all from
@@ -168,13 +177,13 @@ export class GroupLag {
     );
   }
 
-  /** The position as a list of one; empty if the group has no offset in the partition, or this broker does not lead it. */
+  /** The position as a list of one; empty if this broker does not lead the partition. */
   #position(group: string, { topicId, partition, offset }: Pick<pb.FetchedOffset, "topicId" | "partition" | "offset">): GroupPosition[] {
     const { image, nodeId, partitions } = this.#components;
     const id = uuidFromBytes(topicId);
     const topic = image.topic(id);
     const replica = partitions.get(id, partition);
-    if (offset < 0 || topic === undefined || replica === undefined || topic.partitions[partition]?.leader !== nodeId) return [];
+    if (topic === undefined || replica === undefined || topic.partitions[partition]?.leader !== nodeId) return [];
     const next = Math.max(offset, replica.startOffset);
     return [{ group, topic: topic.name, partition: replica, offset, next, end: replica.highWatermark, unreadSinceMs: null }];
   }

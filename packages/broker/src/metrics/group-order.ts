@@ -31,3 +31,8 @@ export function mostActiveFirst(groups: readonly pb.ListedGroup[], nowMs: number
     (one, other) => rankOf(one) - rankOf(other) || (one.members > 0 ? 0 : lastActivityMs(other) - lastActivityMs(one)),
   );
 }
+
+/** Members of a consumer group can have a lag before their first commit. */
+export function mayHaveLag({ partitions, members, type }: pb.ListedGroup): boolean {
+  return partitions > 0 || (members > 0 && type !== pb.GroupType.SHARE);
+}

@@ -6,7 +6,7 @@ export interface GroupPosition {
   readonly group: string;
   readonly topic: string;
   readonly partition: Partition;
-  /** The offset that the group has committed. */
+  /** The offset that the group has committed; -1 if it has committed none. */
   readonly offset: number;
   /**
    * The offset of the next record that the group can read. It is higher than the committed offset if records were deleted since the commit.
@@ -53,12 +53,13 @@ export function groupSeries(
   });
   const detailed = rows.slice(0, maxDetailed);
   const withSeconds = (some: typeof rows) => some.filter((row): row is typeof row & { seconds: number } => row.seconds !== null);
+  const committed = (some: typeof rows) => some.filter(({ offset }) => offset >= 0);
   const sum = (one: number, other: number): number => one + other;
   return [
-    series("kafka_consumergroup_current_offset", "Offset that the group has committed", detailed, "exporter", "offset"),
+    series("kafka_consumergroup_current_offset", "Offset that the group has committed", committed(detailed), "exporter", "offset"),
     series(
       "kafka_consumergroup_lag",
-      "Records between the committed offset and the high watermark; 0 if none is left to read",
+      "Offsets between the group's position and the high watermark; 0 if no record is left to read",
       detailed,
       "exporter",
       "lag",
@@ -66,7 +67,7 @@ export function groupSeries(
     series(
       "kafka_consumergroup_current_offset_sum",
       "Sum of the group's committed offsets in the partitions that this broker leads",
-      rows,
+      committed(rows),
       "exporterTopic",
       "offset",
       sum,
@@ -79,8 +80,8 @@ export function groupSeries(
       "lag",
       sum,
     ),
-    series("kafka_consumergroup_group_offset", "Offset that the group has committed", detailed, "lagExporter", "offset"),
-    series("kafka_consumergroup_group_lag", "Records that the group has yet to read", detailed, "lagExporter", "lag"),
+    series("kafka_consumergroup_group_offset", "Offset that the group has committed", committed(detailed), "lagExporter", "offset"),
+    series("kafka_consumergroup_group_lag", "Offsets that the group has yet to read", detailed, "lagExporter", "lag"),
     series(
       "kafka_consumergroup_group_lag_seconds",
       "Age of the oldest record not yet read",

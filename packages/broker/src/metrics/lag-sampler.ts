@@ -5,7 +5,7 @@ import type { AskBroker } from "../ask-broker.ts";
 import { askLeaders } from "../membership/ask-leaders.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTaskOptions } from "../partition/partitions.ts";
-import { mostActiveFirst } from "./group-order.ts";
+import { mayHaveLag, mostActiveFirst } from "./group-order.ts";
 import { LagHistory, type TopicLags } from "./lag-history.ts";
 
 const TIMEOUT_MS = 5_000;
@@ -37,7 +37,7 @@ interface Log {
 
 interface Position {
   readonly log: Log;
-  /** The committed offset. For a share group, the offset up to which it has received records. */
+  /** The committed offset, or 0 without one. For a share group, the offset up to which it has received records. */
   readonly offset: number;
   /** How many records below `offset` a share group has not finished. */
   readonly unfinished: number;
@@ -48,13 +48,15 @@ interface Position {
 interface Fetched {
   readonly listed: pb.ListedGroup;
   readonly atMs: number;
+  /** How many partitions the topics of the positions had. An added partition has a lag before anybody commits. */
+  readonly partitionCount: number;
   readonly positions: readonly Position[];
 }
 
 /**
  * Samples the lag of all groups into a {@link LagHistory}. The live brokers with the lowest ids each do so for the whole cluster, so that
- * the history outlives the failure that one wants to look at. A sample only reads from the controllers, and only the offsets of groups that
- * have committed since the previous one.
+ * the history outlives the failure that one wants to look at. A sample only reads from the controllers, and mostly only the offsets of
+ * groups that have committed since the previous one.
  */
 export class LagSampler {
   #history = new LagHistory();
@@ -96,9 +98,11 @@ export class LagSampler {
       [this.#history, this.#fetched, this.#logs] = [new LagHistory(), new Map(), new Map()];
       return;
     }
-    const listed = await controllerLink.command("listGroups", { withEmptyId: false }, TIMEOUT_MS, { signal: this.#stopped.signal });
+    const listed = await controllerLink.command("listGroups", { withEmptyId: false, onlyInUse: {} }, TIMEOUT_MS, {
+      signal: this.#stopped.signal,
+    });
     const groups = mostActiveFirst(listed.groups, clock.wallMs());
-    const current = await this.#updatePositions(groups.filter(({ partitions }) => partitions > 0));
+    const current = await this.#updatePositions(groups.filter(mayHaveLag));
     const positions = [...current.values()].flat();
     await this.#updateLogs([...new Set(positions.map(({ log }) => log))]);
     await this.#searchForRecords(positions);
@@ -118,11 +122,13 @@ export class LagSampler {
     const outdated: pb.ListedGroup[] = [];
     let room = OFFSETS_MAX;
     for (const listed of groups) {
-      if (listed.partitions > room) continue;
-      room -= listed.partitions;
       const known = before.get(listed.group);
+      const size = Math.max(listed.partitions, known?.positions.length ?? 0);
+      if (size > room) continue;
+      room -= size;
       if (known !== undefined) fetched.set(listed.group, known);
-      if (known !== undefined && isUnchanged(known, listed)) current.set(listed.group, known.positions);
+      if (known !== undefined && isUnchanged(known, listed, nowMs) && known.partitionCount === this.#partitionCount(known.positions))
+        current.set(listed.group, known.positions);
       else outdated.push(listed);
     }
     const fetchedAtMs = ({ group }: pb.ListedGroup): number => before.get(group)?.atMs ?? 0;
@@ -132,11 +138,16 @@ export class LagSampler {
       await Promise.all(
         due.slice(from, from + FETCHES_AT_ONCE).map(async (listed) => {
           const positions = await this.#fetchPositions(listed);
-          fetched.set(listed.group, { listed, atMs: nowMs, positions });
+          fetched.set(listed.group, { listed, atMs: nowMs, partitionCount: this.#partitionCount(positions), positions });
           current.set(listed.group, positions);
         }),
       );
     return current;
+  }
+
+  #partitionCount(positions: readonly Position[]): number {
+    const topics = new Set(positions.map(({ log }) => log.topicId));
+    return [...topics].reduce((sum, id) => sum + (this.#components.image.topic(id)?.partitions.length ?? 0), 0);
   }
 
   async #fetchPositions({ group, type }: pb.ListedGroup): Promise<Position[]> {
@@ -147,8 +158,8 @@ export class LagSampler {
       const started = partitions.filter(({ startOffset }) => startOffset >= 0);
       return started.map((each) => ({ log: this.#logOf(each), offset: each.endOffset, unfinished: each.unfinished }));
     }
-    const { offsets } = await controllerLink.command("fetchOffsets", call, TIMEOUT_MS, options);
-    return offsets.map((each) => ({ log: this.#logOf(each), offset: each.offset, unfinished: 0 }));
+    const { offsets } = await controllerLink.command("fetchOffsets", { ...call, forLag: {} }, TIMEOUT_MS, options);
+    return offsets.map((each) => ({ log: this.#logOf(each), offset: Math.max(0, each.offset), unfinished: 0 }));
   }
 
   /** Groups share the object of a partition, so that its offsets are looked up once. */
@@ -193,10 +204,16 @@ export class LagSampler {
   }
 }
 
-/** The list of groups does not tell when a share group last made progress. */
-function isUnchanged({ listed: before, atMs }: Fetched, { type, partitions, lastCommitMs }: pb.ListedGroup): boolean {
+/** The list of groups does not tell when a share group last made progress, or when members have subscribed to another topic. */
+function isUnchanged(
+  { listed: before, atMs }: Fetched,
+  { type, members, partitions, lastCommitMs }: pb.ListedGroup,
+  nowMs: number,
+): boolean {
   return (
     type !== pb.GroupType.SHARE &&
+    members === before.members &&
+    (members === 0 || nowMs - atMs < ACTIVE_MS) &&
     partitions === before.partitions &&
     lastCommitMs === before.lastCommitMs &&
     atMs - lastCommitMs > ACTIVE_MS

@@ -195,7 +195,7 @@ export class ShareGroups {
         this.writeSoon(share);
       }
     };
-    const listed = await controllerLink.command("listGroups", { withEmptyId: false }, OPEN_TIMEOUT_MS).catch(logFailure);
+    const listed = await controllerLink.command("listGroups", { withEmptyId: false, onlyInUse: {} }, OPEN_TIMEOUT_MS).catch(logFailure);
     for (const { group, type } of listed?.groups ?? [])
       if (type === pb.GroupType.SHARE && !this.#closed) await check(group).catch(logFailure);
   }

@@ -57,6 +57,7 @@ interface Round {
  * Keeps the committed offsets of a running consumer from expiring on quiet partitions. It commits again what the group has stored, and never
  * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set. It also repairs
  * a commit that a renewal has undone.
+ * Ottla keeps offsets from metadata.version 17 on, and then gets no renewals.
  *
  * A "plain" renewal is an OffsetCommit outside any transaction. Kafka and older Ottla nodes apply it even if it comes late, or from a
  * process whose producer is fenced. That would move the offset back, and records would be processed twice. So on those clusters, a consumer

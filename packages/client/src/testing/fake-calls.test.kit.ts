@@ -61,6 +61,7 @@ export function answerCall(cluster: FakeState, nodeId: number, call: pb.CallRequ
             partitions: offsets.length,
             lastCommitMs: 0,
             emptySinceMs: undefined,
+            unused: false,
             type: 0,
             state: 1,
             members: 0,
@@ -191,6 +192,7 @@ function fetchOffsets(cluster: FakeState, { group, partitions }: pb.FetchOffsets
       : stored.flatMap(({ topic, partition }) => ({ topicId: idOf.get(topic) ?? new Uint8Array(16), partition }));
   return {
     knowsRenewals: false,
+    keepsOffsets: false,
     offsets: requested.map(({ topicId, partition }) => {
       const found = stored.find((each) => each.topic === uuidFromBytes(topicId) && each.partition === partition);
       return {

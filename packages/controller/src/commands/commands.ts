@@ -7,6 +7,7 @@ import type { Backup } from "../backup/backup.ts";
 import { beforeRegistration } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import type { ShareMembers } from "../groups/share/members.ts";
+import type { UnusedGroups } from "../groups/unused-groups.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Proposer } from "./proposer.ts";
 import type { Task } from "./task.ts";
@@ -47,6 +48,7 @@ export interface CommandsOptions {
   readonly shareMembers: ShareMembers;
   readonly endingTransactions: EndingTransactions;
   readonly offsetLeases: OffsetLeases;
+  readonly unusedGroups: UnusedGroups;
   readonly backup: Backup;
   onRegistered(nodeId: number): void;
   /** Resolves once it is known which voters other than `except` are alive. */
@@ -219,6 +221,7 @@ export class Commands {
       shareMembers,
       endingTransactions,
       offsetLeases: this.#options.offsetLeases,
+      unusedGroups: this.#options.unusedGroups,
       backup: this.#options.backup.active,
       allowEmptyGroup: command.allowEmptyGroup,
       member: command.member,

@@ -4,6 +4,7 @@ import type { NodeConfig } from "@ottla/settings";
 import type { ActiveBackup } from "../backup/active-backup.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import type { ShareMembers } from "../groups/share/members.ts";
+import type { UnusedGroups } from "../groups/unused-groups.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { EndingTransactions } from "../transactions/ending-transactions.ts";
 import type { OffsetLeases } from "../transactions/offset-leases.ts";
@@ -45,6 +46,7 @@ export interface Context extends Environment {
   /** The partitions that have confirmed writing their transaction markers. Kept only in the leader's memory. */
   readonly endingTransactions: EndingTransactions;
   readonly offsetLeases: OffsetLeases;
+  readonly unusedGroups: UnusedGroups;
   /** Null unless the cluster has, or has had, a backup. */
   readonly backup: ActiveBackup | null;
   /** The group member that commits or fetches offsets, if the client names one. */

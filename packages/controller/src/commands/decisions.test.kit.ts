@@ -1,4 +1,4 @@
-import type { Random } from "@ottla/host";
+import { type Random, silentLogger } from "@ottla/host";
 import { metadataVersions, type MetadataVersions } from "@ottla/metadata";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { type NodeConfig, testConfig } from "@ottla/settings";
@@ -10,6 +10,7 @@ import type { Environment, Context } from "./context.ts";
 import { registerBroker } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import { ShareMembers } from "../groups/share/members.ts";
+import { UnusedGroups } from "../groups/unused-groups.ts";
 import { EndingTransactions } from "../transactions/ending-transactions.ts";
 import { OffsetLeases } from "../transactions/offset-leases.ts";
 import { State } from "../state/state.ts";
@@ -40,12 +41,14 @@ export class Decisions {
   readonly state = new State();
   readonly random = countingRandom();
   readonly config: NodeConfig;
+  readonly unusedGroups: UnusedGroups;
   index = 0;
   nowMs = 1_000_000;
   #sequence = 0;
 
   constructor(config: Partial<NodeConfig> = {}, level = metadataVersions.max) {
     this.config = testConfig(config);
+    this.unusedGroups = new UnusedGroups(this.config, silentLogger);
     this.entry((entry) => writeFoundingRecords(entry, [], this.config, level));
   }
 
@@ -162,6 +165,7 @@ export class Decisions {
       shareMembers,
       endingTransactions,
       offsetLeases: this.offsetLeases,
+      unusedGroups: this.unusedGroups,
       backup: null,
       isConnected,
     };

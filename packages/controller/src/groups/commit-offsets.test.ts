@@ -2,7 +2,7 @@ import { errorName, NO_OFFSET, type pb } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { Decisions, idOf } from "../commands/decisions.test.kit.ts";
-import { expireOffsets } from "./expire-offsets.ts";
+import { removeAbandonedGroups } from "./unused-groups.ts";
 
 function cluster(config: Partial<NodeConfig> = {}): Decisions {
   const decisions = new Decisions({ offsetMetadataMaxBytes: 10, ...config });
@@ -147,7 +147,7 @@ test("single offsets of a group are deleted", () => {
   expect(fetch(decisions, "g")).toEqual([[1, 2, ""]]);
 });
 
-test("a group whose last offset was deleted stays listed until the next offset expiration pass", () => {
+test("a group whose last offset was deleted stays listed until the next check for abandoned groups", () => {
   const decisions = cluster();
   commit(decisions, "g", 0, 1);
   const remove = () => {
@@ -158,31 +158,48 @@ test("a group whose last offset was deleted stays listed until the next offset e
   expect([remove(), remove(), groups(decisions)]).toEqual(["NONE", "NONE", [["g", 0, -1]]]);
   expect(commit(decisions, "h", 0, NO_OFFSET)).toBe("NONE");
   expect(groups(decisions).map(([group]) => group)).toEqual(["g", "h"]);
-  decisions.entry((entry) => expireOffsets(entry, 5));
+  decisions.entry(removeAbandonedGroups);
   expect([groups(decisions), remove()]).toEqual([[], "GROUP_ID_NOT_FOUND"]);
 });
 
-test("an offset expires when its last commit is older than the retention time", () => {
-  const decisions = cluster();
-  commit(decisions, "g", 0, 1);
+test.each([
+  { offsetsMaxCount: 2, offsetsRetentionMinutes: 2 },
+  { groupMaxCount: 2, offsetsRetentionMinutes: 2 },
+])("with %j a commit at the limit removes an unused group, but none within its retention time", (config) => {
+  const decisions = cluster(config);
+  commit(decisions, "newer", 0, 1);
+  commit(decisions, "older", 0, 1);
   decisions.nowMs += 60_000;
-  commit(decisions, "g", 1, 2);
+  commit(decisions, "newer", 0, 2);
   decisions.nowMs += 60_000;
-  decisions.entry((entry) => expect(expireOffsets(entry, 2)).toBe(false));
-  expect(fetch(decisions, "g")).toHaveLength(2);
+  expect(commit(decisions, "third", 0, 1)).toBe("POLICY_VIOLATION");
   decisions.nowMs += 1;
-  decisions.entry((entry) => expireOffsets(entry, 2));
-  expect(fetch(decisions, "g")).toEqual([[1, 2, ""]]);
+  expect(commit(decisions, "third", 0, 1)).toBe("NONE");
+  expect(groups(decisions).map(([group]) => group)).toEqual(["newer", "third"]);
 });
 
-test("many offsets expire in several entries", { tags: "slow" }, () => {
-  const decisions = cluster();
-  for (let at = 0; at < 1500; at++) commit(decisions, `g${at}`, 0, 1);
-  decisions.nowMs += 10 * 60_000;
-  const first = decisions.entry((entry) => expect(expireOffsets(entry, 5)).toBe(true));
-  const second = decisions.entry((entry) => expect(expireOffsets(entry, 5)).toBe(false));
-  expect([first.records.length, second.records.length]).toEqual([1000, 500]);
-  expect(groups(decisions)).toEqual([]);
+test("a commit for one partition protects the quiet partitions of its topic, and a group that needs room keeps its own offsets", () => {
+  const decisions = cluster({ offsetsMaxCount: 2, offsetsRetentionMinutes: 1 });
+  decisions.create({ name: "other", partitions: 1 });
+  commit(decisions, "g", 0, 1);
+  decisions.nowMs += 120_000;
+  commit(decisions, "g", 1, 1);
+  expect(commit(decisions, "h", 0, 1)).toBe("POLICY_VIOLATION");
+  decisions.nowMs += 120_000;
+  expect(commit(decisions, "g", 0, 1, { topicId: decisions.topicId("other") })).toBe("POLICY_VIOLATION");
+  expect(fetch(decisions, "g")).toHaveLength(2);
+});
+
+test("many unused offsets are removed in several entries", { tags: "slow" }, () => {
+  const decisions = cluster({ offsetsMaxCount: 12_000, offsetsRetentionMinutes: 1 });
+  decisions.create({ name: "wide", partitions: 100 });
+  const topicId = decisions.topicId("wide");
+  const offsets = Array.from({ length: 100 }, (_, partition) => ({ topicId, partition, offset: 1, leaderEpoch: -1, metadata: "" }));
+  const call = { member: undefined, transaction: undefined, retentionMs: 0, offsets };
+  for (let at = 0; at < 120; at++) decisions.command(1, { case: "commitOffsets", value: { ...call, group: `g${at}` } });
+  decisions.nowMs += 120_000;
+  const countAfterEntry = (): number => decisions.entry((entry) => decisions.unusedGroups.makeRoom(entry)).state.offsets.count;
+  expect([countAfterEntry(), countAfterEntry(), countAfterEntry()]).toEqual([9000, 8400, 8400]);
 });
 
 test("producer ids come in blocks that never overlap", () => {

@@ -162,11 +162,13 @@ class Commit {
   /** An offset that exists can always be committed again, or a running consumer would lose its progress.
    * @throws ProtocolError POLICY_VIOLATION if the offset is new, and the metadata of all offsets has reached its limit */
   #requireRoomForMetadata(topicId: Uint8Array, partition: number): void {
-    const { entry, config } = this.#context;
+    const { entry, config, unusedGroups } = this.#context;
     const { group } = this.#call;
     const { offsets } = entry.state;
     const limit = metadataLimits(config).offsetMetadataBytes;
-    if (offsets.metadataBytes >= limit && !offsets.get(group, uuidFromBytes(topicId), partition))
+    if (offsets.metadataBytes < limit || offsets.get(group, uuidFromBytes(topicId), partition)) return;
+    unusedGroups.makeRoom(entry, { group, newOffsets: 0 });
+    if (offsets.metadataBytes >= limit)
       throw new ProtocolError(
         "POLICY_VIOLATION",
         `Cannot commit another offset with metadata for group "${group}": the cluster stores at most ${limit} bytes of such metadata; delete unused groups with "ottla group delete --idle-for 1d", or raise offsets.max.count`,
@@ -177,11 +179,13 @@ class Commit {
    * @throws ProtocolError POLICY_VIOLATION if the group has no offset for this partition yet, and one more would exceed offsets.max.count
    */
   #countIfNew(topicId: Uint8Array, partition: number): void {
-    const { entry, config } = this.#context;
+    const { entry, config, unusedGroups } = this.#context;
     const { group } = this.#call;
     const { offsets } = entry.state;
     if (offsets.get(group, uuidFromBytes(topicId), partition)) return;
-    if (offsets.count + this.#newCount >= config.offsetsMaxCount)
+    const isFull = (): boolean => offsets.count + this.#newCount >= config.offsetsMaxCount;
+    if (isFull()) unusedGroups.makeRoom(entry, { group, newOffsets: this.#newCount + 1 });
+    if (isFull())
       throw new ProtocolError(
         "POLICY_VIOLATION",
         `Cannot commit another offset for group "${group}": the cluster stores at most ${config.offsetsMaxCount} offsets (offsets.max.count); delete unused groups with "ottla group delete --idle-for 1d", or raise that setting`,

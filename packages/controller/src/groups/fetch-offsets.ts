@@ -1,16 +1,21 @@
-import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { METADATA_VERSION_WITH_KEPT_OFFSETS } from "@ottla/metadata";
+import { pb, ProtocolError, readsWholeTopics, uuidFromBytes } from "@ottla/protocol";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
 import { checkGroupId } from "./group-id.ts";
 import { unknownMember } from "./members.ts";
 import { isCopied } from "./copied-offsets.ts";
+import { topicsReadBy } from "./consumer/subscriptions.ts";
+import { unusedOffsets } from "./offset-retention.ts";
 
 /**
  * Answers with the group's offsets of the partitions named, or with all of them when none is named. An offset of -1 says that nothing is
  * committed.
  * @throws ProtocolError INVALID_GROUP_ID; UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH for a consumer whose partitions may have been reassigned
  */
-export function fetchOffsets({ entry, allowEmptyGroup, member }: Context, call: pb.FetchOffsetsCall): pb.FetchOffsetsAnswer {
+export function fetchOffsets(context: Context, call: pb.FetchOffsetsCall): pb.FetchOffsetsAnswer {
+  const { entry, allowEmptyGroup, member } = context;
   checkGroupId(call.group, allowEmptyGroup);
   if (member) checkMemberEpoch(entry.state.groups.get(call.group), member);
   const { offsets, pendingOffsets } = entry.state;
@@ -33,14 +38,35 @@ export function fetchOffsets({ entry, allowEmptyGroup, member }: Context, call: 
       copied: isCopied(record),
     };
   };
-  if (call.partitions.length === 0) return { offsets: [...(offsets.ofGroup(call.group) ?? [])].map(fetched), knowsRenewals: true };
-  return {
-    offsets: call.partitions.map(({ topicId, partition }) => {
+  const answer = (found: pb.FetchedOffset[]): pb.FetchOffsetsAnswer => ({
+    offsets: found,
+    knowsRenewals: true,
+    keepsOffsets: metadataVersionOf(entry.state) >= METADATA_VERSION_WITH_KEPT_OFFSETS,
+  });
+  if (call.partitions.length === 0 && !call.forLag) return answer(Array.from(offsets.ofGroup(call.group) ?? [], fetched));
+  return answer(
+    (call.partitions.length === 0 ? partitionsOfLag(context, call.group) : call.partitions).map(({ topicId, partition }) => {
       const found = offsets.get(call.group, uuidFromBytes(topicId), partition);
       return found ? fetched(found) : noOffset(topicId, partition, isPending(topicId, partition));
     }),
-    knowsRenewals: true,
-  };
+  );
+}
+
+function partitionsOfLag(context: Context, id: string): pb.TopicPartition[] {
+  const { state } = context.entry;
+  const group = state.groups.get(id);
+  const committed = [...(state.offsets.ofGroup(id) ?? [])];
+  if (!readsWholeTopics({ group: id, protocolType: group?.record.protocolType ?? "" }, committed)) return committed;
+  const topics = new Set(committed.map(({ topicId }) => uuidFromBytes(topicId)));
+  if (group !== undefined && group.members.size > 0) {
+    // The offsets of a topic that the members have given up stay, and would be a lag that grows for ever.
+    for (const { topicId } of unusedOffsets(context, id)) topics.delete(uuidFromBytes(topicId));
+    for (const topic of topicsReadBy(state, group) ?? []) topics.add(topic);
+  }
+  return [...topics].flatMap((topicId) => {
+    const topic = state.topics.get(topicId);
+    return topic?.partitions.map((_, partition) => ({ topicId: topic.idBytes, partition })) ?? [];
+  });
 }
 
 function checkMemberEpoch(group: Group | undefined, { memberId, generation }: pb.GroupMember): void {

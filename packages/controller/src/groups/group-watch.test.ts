@@ -76,8 +76,14 @@ class BusyController {
   readonly #watch: GroupWatch;
 
   constructor() {
-    const { config, state } = this.decisions;
-    this.#watch = new GroupWatch({ clock: this.#clock, config, state, proposer: { decide: (run) => void this.#queue.push(run) } });
+    const { config, state, unusedGroups } = this.decisions;
+    this.#watch = new GroupWatch({
+      clock: this.#clock,
+      config,
+      state,
+      unusedGroups,
+      proposer: { decide: (run) => void this.#queue.push(run) },
+    });
     this.decisions.memberWatch = this.#watch;
     this.decisions.broker(1, 1);
     this.#watch.tick();

@@ -10,6 +10,7 @@ import { groupTimeLimits, sessionKey } from "./time-limits.ts";
 import type { MemberWatch } from "./members.ts";
 import { completeJoin } from "./rebalance.ts";
 import { trimHistories } from "./trim-histories.ts";
+import type { UnusedGroups } from "./unused-groups.ts";
 
 /**
  * The first generation of a new group begins once no member has joined for this long, but at the latest group.initial.rebalance.delay.ms
@@ -18,8 +19,8 @@ import { trimHistories } from "./trim-histories.ts";
 const QUIET_MS = 100;
 
 /**
- * The leading controller's background work for groups: it enforces their timeouts, delays the first rebalance of a new group, and reassigns
- * partitions when subscribed topics change.
+ * The leading controller's background work for groups: it enforces their timeouts, delays the first rebalance of a new group, reassigns
+ * partitions when subscribed topics change, and removes unused groups near a limit.
  */
 export class GroupWatch implements MemberWatch {
   readonly #clock: Clock;
@@ -28,6 +29,7 @@ export class GroupWatch implements MemberWatch {
   /** `decide` queues a function that writes records to the pending entry. */
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #timeLimits: TimeLimits;
+  readonly #unusedGroups: UnusedGroups;
   /** By group: the member ids given to clients that must rejoin with them (KIP-394), each with its deadline. */
   readonly #pendingMemberIds = new Map<string, Map<string, number>>();
   /** Groups that wait for further members before their first generation begins. */
@@ -36,7 +38,8 @@ export class GroupWatch implements MemberWatch {
   #topicChanges = -1;
   #aclsVersion = -1;
 
-  constructor(o: { clock: Clock; config: NodeConfig; state: State; proposer: Pick<Proposer, "decide"> }) {
+  constructor(o: { clock: Clock; config: NodeConfig; state: State; proposer: Pick<Proposer, "decide">; unusedGroups: UnusedGroups }) {
+    this.#unusedGroups = o.unusedGroups;
     this.#clock = o.clock;
     this.#config = o.config;
     this.#state = o.state;
@@ -110,6 +113,7 @@ export class GroupWatch implements MemberWatch {
     this.#reassignIfTopicsChanged();
     const { historyEvents } = groupLimits(this.#config);
     if (this.#state.groups.olderEventCount > historyEvents) this.#proposer.decide((entry) => trimHistories(entry, historyEvents));
+    if (this.#unusedGroups.isDue(this.#state, this.#clock.wallMs())) this.#proposer.decide((entry) => this.#unusedGroups.makeRoom(entry));
   }
 
   #expirePendingMemberIds(): void {

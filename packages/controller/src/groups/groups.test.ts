@@ -1,8 +1,10 @@
+import { silentLogger } from "@ottla/host";
 import { errorName, kafka, pb } from "@ottla/protocol";
+import { testConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { RetryLaterError } from "../commands/context.ts";
 import { Decisions } from "../commands/decisions.test.kit.ts";
-import { expireOffsets } from "./expire-offsets.ts";
+import { UnusedGroups } from "./unused-groups.ts";
 import { completeJoin } from "./rebalance.ts";
 import { removeMember } from "./remove-member.ts";
 
@@ -274,12 +276,13 @@ test("offsets of a topic that members read are not deleted; those of others are"
   expect(rig.decisions.state.offsets.groupCount).toBe(0);
 });
 
-test("offsets do not age while their group has members, and a group that has neither is forgotten", () => {
+test("offsets do not age while their group has members, and a full cluster removes the group once they are old", () => {
+  const unusedGroups = new UnusedGroups(testConfig({ offsetsMaxCount: 1, offsetsRetentionMinutes: 10 }), silentLogger);
   const { rig, leader, other } = stable();
   rig.commit({ memberId: leader, instanceId: undefined, generation: 1 });
   const later = (minutes: number): unknown => {
     rig.decisions.nowMs += minutes * 60_000;
-    rig.decisions.entry((entry) => expireOffsets(entry, 10));
+    rig.decisions.entry((entry) => unusedGroups.makeRoom(entry));
     return [rig.decisions.state.offsets.groupCount, rig.decisions.state.groups.get("g") !== undefined];
   };
   expect(later(11)).toEqual([1, true]);

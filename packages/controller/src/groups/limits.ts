@@ -4,7 +4,6 @@ import { ProtocolError } from "@ottla/protocol";
 import { groupLimits } from "@ottla/settings";
 import type { Context } from "../commands/context.ts";
 import type { State } from "../state/state.ts";
-import { removeAbandonedGroups } from "./expire-offsets.ts";
 import type { ShareMembers } from "./share/members.ts";
 
 const DELETE_SHARE_GROUPS =
@@ -24,7 +23,7 @@ export function consumerGroupCount({ groups, offsets }: State): number {
  * @param error what the request reports at the limit
  */
 export function makeRoomForConsumerGroup(
-  { entry, config }: Context,
+  { entry, config, unusedGroups }: Context,
   group: string,
   error: "GROUP_MAX_SIZE_REACHED" | "POLICY_VIOLATION",
 ): void {
@@ -32,8 +31,7 @@ export function makeRoomForConsumerGroup(
   if (state.groups.get(group) || state.offsets.ofGroup(group)) return;
   const limit = groupLimits(config).consumerGroups;
   if (consumerGroupCount(state) < limit) return;
-  // This visits every group, and cannot help while the groups that have offsets fill the limit.
-  if (state.offsets.groupCount < limit) removeAbandonedGroups(entry);
+  unusedGroups.makeRoom(entry, { group, newOffsets: 0 });
   if (consumerGroupCount(state) < limit) return;
   throw new ProtocolError(
     error,

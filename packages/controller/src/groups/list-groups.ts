@@ -1,6 +1,7 @@
 import { pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
+import { isPastRetention } from "./offset-retention.ts";
 import { allProgress } from "./share/subscriptions.ts";
 
 const { EMPTY_GROUP, PREPARING_REBALANCE, COMPLETING_REBALANCE, RECONCILING, STABLE_GROUP } = pb.GroupState;
@@ -11,18 +12,22 @@ const stateOfPhase = [EMPTY_GROUP, PREPARING_REBALANCE, COMPLETING_REBALANCE, ST
  * Lists the groups that have members, or offsets that are committed or in an open transaction. The empty group id is valid only for
  * Kafka's clients, so others must ask for it.
  */
-export function listGroups({ entry, allowEmptyGroup, shareMembers }: Context, call: pb.ListGroupsCall): pb.ListGroupsAnswer {
+export function listGroups(context: Context, call: pb.ListGroupsCall): pb.ListGroupsAnswer {
+  const { entry, allowEmptyGroup, shareMembers } = context;
   const { groups, offsets, pendingOffsets } = entry.state;
   const listed: pb.ListedGroup[] = [];
   for (const [group, ofGroup] of offsets.groups()) {
-    let [partitions, lastCommitMs] = [0, -1];
-    for (const { commitTimeMs } of ofGroup) {
-      partitions++;
-      lastCommitMs = Math.max(lastCommitMs, commitTimeMs);
-    }
     const known = groups.get(group);
+    let [partitions, lastCommitMs] = [0, -1];
+    let unused = known === undefined || known.members.size === 0;
+    for (const offset of ofGroup) {
+      partitions++;
+      lastCommitMs = Math.max(lastCommitMs, offset.commitTimeMs);
+      unused &&= isPastRetention(context, known, offset);
+    }
+    if (unused && call.onlyInUse) continue;
     const emptySinceMs = known?.members.size === 0 ? known.record.changedMs : undefined;
-    listed.push({ group, partitions, lastCommitMs, emptySinceMs, ...summaryOf(known) });
+    listed.push({ group, partitions, lastCommitMs, emptySinceMs, unused, ...summaryOf(known) });
   }
   // Then the groups without committed offsets.
   for (const group of groups.all()) {
@@ -31,11 +36,11 @@ export function listGroups({ entry, allowEmptyGroup, shareMembers }: Context, ca
     const isShareGroup = group.record.type === pb.GroupType.SHARE;
     const summary = isShareGroup ? shareSummaryOf(shareMembers.countOf(id)) : summaryOf(group);
     const partitions = isShareGroup ? allProgress(entry.state, id).length : 0;
-    listed.push({ group: id, partitions, lastCommitMs: -1, emptySinceMs: undefined, ...summary });
+    listed.push({ group: id, partitions, lastCommitMs: -1, emptySinceMs: undefined, unused: false, ...summary });
   }
   for (const group of new Set(Array.from(pendingOffsets.all(), ({ offset }) => offset.group)))
     if (!offsets.ofGroup(group) && !groups.get(group))
-      listed.push({ group, partitions: 0, lastCommitMs: -1, emptySinceMs: undefined, ...summaryOf(undefined) });
+      listed.push({ group, partitions: 0, lastCommitMs: -1, emptySinceMs: undefined, unused: false, ...summaryOf(undefined) });
   return { groups: allowEmptyGroup || call.withEmptyId ? listed : listed.filter(({ group }) => group !== "") };
 }
 

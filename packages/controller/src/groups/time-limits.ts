@@ -4,17 +4,17 @@ import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Group } from "../state/groups.ts";
 import type { State } from "../state/state.ts";
 import type { TimeLimit } from "../commands/time-limits.ts";
-import { expireOffsets } from "./expire-offsets.ts";
 import { formatSeconds } from "./history.ts";
 import { completeJoin } from "./rebalance.ts";
 import { removeMember } from "./remove-member.ts";
+import { removeAbandonedGroups } from "./unused-groups.ts";
 
 const { PREPARING, COMPLETING } = pb.GroupRecord_Phase;
 const { TIMED_OUT, TOO_SLOW } = pb.GroupEvent_Kind;
 
 /**
- * The timeouts of groups: each member's session and revocation timeouts, the rebalance timeout, and the periodic expiry of offsets. The
- * timer of a limit runs as long as the state yields a limit with its `key`. After `ms`, the controller calls `decide`, which writes the
+ * The timeouts of groups: each member's session and revocation timeouts, the rebalance timeout, and the periodic removal of empty groups.
+ * The timer of a limit runs as long as the state yields a limit with its `key`. After `ms`, the controller calls `decide`, which writes the
  * consequences into the pending entry. `decide` returns whether work is left for another entry.
  */
 export function* groupTimeLimits(state: State, config: NodeConfig): Iterable<TimeLimit> {
@@ -24,11 +24,7 @@ export function* groupTimeLimits(state: State, config: NodeConfig): Iterable<Tim
     const { phase } = group.record;
     if (phase === PREPARING || phase === COMPLETING) yield rebalanceLimit(group);
   }
-  yield {
-    key: "offsets",
-    ms: config.offsetsRetentionCheckIntervalMs,
-    decide: (entry) => expireOffsets(entry, config.offsetsRetentionMinutes),
-  };
+  yield { key: "abandoned groups", ms: config.offsetsRetentionCheckIntervalMs, decide: removeAbandonedGroups };
 }
 
 /** The key of a member's session timeout, which restarts with each heartbeat. */

@@ -47,7 +47,7 @@ function hasOffset({ state }: PendingEntry, { group, topicId, partition }: Group
 
 /**
  * Writes an empty group record if the group has neither a record nor offsets and would otherwise vanish. As in Kafka, the group stays until
- * the next check for expired offsets, so tools can still describe or delete it.
+ * the next check for abandoned groups, so tools can still describe or delete it.
  */
 export function ensureGroupExists(entry: PendingEntry, group: string): void {
   const { groups, offsets } = entry.state;

@@ -9,6 +9,7 @@ import { LIVE_BROKERS, type Environment } from "../commands/context.ts";
 import { writeEvent } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { ShareMembers } from "../groups/share/members.ts";
+import { UnusedGroups } from "../groups/unused-groups.ts";
 import { expectStoredMembers, storeMembers } from "../groups/share/stored-members.ts";
 import { GroupWatch } from "../groups/group-watch.ts";
 import { changedWaitKeys } from "../groups/wait-keys.ts";
@@ -116,6 +117,7 @@ export class Server {
       onUnfenced: () => this.#commands.retryWaitingFor(LIVE_BROKERS),
     });
     this.#backup = new Backup(options, replica);
+    const unusedGroups = new UnusedGroups(config, logger);
     this.#commands = new Commands({
       host,
       logger,
@@ -128,12 +130,13 @@ export class Server {
       shareMembers: this.#shareMembers,
       endingTransactions: this.#endingTransactions,
       offsetLeases: this.#offsetLeases,
+      unusedGroups,
       appliedWaits: this.#appliedWaits,
       backup: this.#backup,
       onRegistered: (nodeId) => this.#metadataLag.forget(nodeId),
       confirmAlive: (except) => replica.quorum.confirmAlive(except),
     });
-    this.#groupWatch = new GroupWatch({ clock: host.clock, config, state, proposer });
+    this.#groupWatch = new GroupWatch({ clock: host.clock, config, state, proposer, unusedGroups });
     this.#transactionTimeLimits = new TimeLimits({
       clock: host.clock,
       state,

@@ -21,7 +21,7 @@ export function* transactionTimeLimits({ transactions }: State, config: NodeConf
     };
   yield {
     key: "transactional ids",
-    // Unused ids are looked for at the same interval as expired offsets.
+    // Unused ids are looked for at the same interval as abandoned groups.
     ms: config.offsetsRetentionCheckIntervalMs,
     decide: (entry) => expireIds(entry, config.transactionalIdExpirationMs),
   };

@@ -24,7 +24,7 @@ export const groupSettings = {
   groupMaxSize: int({ default: 2_147_483_647, min: 1, doc: "The maximum number of members of a group." }),
   groupMaxCount: int({
     ...followsMemory("100,000"),
-    doc: "The maximum number of consumer groups in the cluster, including empty groups whose offsets have not expired. At the limit, consumers can neither join a new group nor commit for one.",
+    doc: "The maximum number of consumer groups in the cluster, including empty groups that have offsets. Near the limit, the groups that have been unused longest are removed, if offsets.retention.minutes has passed. Otherwise consumers can neither join a new group nor commit for one at the limit.",
   }),
   groupConsumerSessionTimeoutMs: int({
     default: 45_000,
@@ -98,18 +98,18 @@ export const groupSettings = {
   offsetsRetentionMinutes: int({
     default: 7 * 24 * 60,
     min: 1,
-    doc: "A committed offset is deleted this number of minutes after its commit, or after its group lost its last member if that was later.",
+    doc: "The least time for which a committed offset is kept, in minutes. It counts from the commit, or from when the group lost its last member if that was later. Unlike Kafka, Ottla keeps the offset after that, until it is near offsets.max.count or group.max.count.",
   }),
   offsetsRetentionCheckIntervalMs: long({
     default: 10 * minute,
     min: 1,
     max: 2_147_483_647,
-    doc: "Time between two checks for committed offsets to delete, in milliseconds.",
+    doc: "Time between two checks for groups without members and offsets, and for expired transactional ids, in milliseconds.",
   }),
   offsetsMaxCount: int({
     default: 1_000_000,
     min: 1,
-    doc: "The maximum number of committed offsets of all groups together. The controllers hold them in memory, so the default is lower with under 4 GiB of memory.",
+    doc: "The maximum number of committed offsets of all groups together. Near it, the offsets that have been unused longest are removed, if offsets.retention.minutes has passed. The controllers hold them in memory, so the default is lower with under 4 GiB of memory.",
   }),
   offsetMetadataMaxBytes: int({
     default: 4096,

@@ -44,10 +44,7 @@ export async function waitUntilCaughtUp(cluster: BrokerCluster, group: string, t
 async function uncommitted(admin: Admin, group: string, signal: AbortSignal): Promise<string[] | null> {
   const partitions = await admin.groupLag(group, { signal }).catch(noneIfMissing);
   if (partitions.length === 0) return null;
-  const queries = partitions.map(({ topic, partition }) => ({ topic, partition, at: "earliest" as const }));
-  const starts = await admin.listOffsets(queries, { signal });
-  // An empty partition (its end offset equals its start offset) needs no commit.
-  return partitions.filter(({ lag, end }, at) => lag !== 0 && end !== starts[at]?.offset).map(describeLag);
+  return partitions.filter(({ lag }) => lag !== 0).map(describeLag);
 }
 
 /** A group does not exist until its first member joins, so that error counts as an empty result. */

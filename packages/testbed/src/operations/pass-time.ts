@@ -96,8 +96,9 @@ export class TimeSkipper {
     return first;
   }
 
-  /** Removes committed offsets of groups without members, according to `offsets.retention.minutes`. Share groups do not expire. */
+  /** An imitated Kafka removes the offsets of consumer groups without members after `offsets.retention.minutes`. Ottla keeps them. */
   async #expireOffsets(): Promise<void> {
+    if (!this.#cluster.isImitation) return;
     const admin = this.#cluster.ottla.admin();
     const limitMs = MINUTE_MS * Number(await this.#nodeSetting("offsets.retention.minutes"));
     const unused = (await admin.listGroups()).filter(({ members, type }) => members === 0 && type !== "share");

@@ -125,14 +125,14 @@ type FetchOffsetsRequest = pb.FetchOffsetsCall & { readonly member?: pb.GroupMem
 export async function fetchOffsets(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
-  { group, partitions, member }: FetchOffsetsRequest,
+  { group, partitions, forLag, member }: FetchOffsetsRequest,
 ): Promise<pb.FetchOffsetsAnswer> {
   requireRight(components, context, requiredRights.fetchOffsets, "group", group);
   for (const { topicId } of components.access.hasAuthorizer ? partitions : []) {
     const refusal = authorizationErrorByTopicId(components, context, requiredRights.fetchOffsets, uuidFromBytes(topicId));
     if (refusal !== null) throw refusal;
   }
-  const answer = await relay(components, context, "fetchOffsets", { group, partitions }, { member });
+  const answer = await relay(components, context, "fetchOffsets", { group, partitions, forLag }, { member });
   if (!components.access.hasAuthorizer || partitions.length > 0) return answer;
   const maySee = ({ topicId }: pb.FetchedOffset): boolean => {
     const name = components.image.topic(uuidFromBytes(topicId))?.name;

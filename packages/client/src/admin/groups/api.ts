@@ -24,6 +24,8 @@ export interface GroupListing {
   readonly members: number;
   /** `consumer` for consumers; empty for a group that never had members. */
   readonly protocolType: string;
+  /** Present if the group has had no member and no commit for `offsets.retention.minutes`. Ottla removes it when it needs the room. */
+  readonly unused?: true;
 }
 
 export interface GroupDescription extends Pick<GroupListing, "group" | "type" | "state" | "protocolType"> {
@@ -69,7 +71,10 @@ export interface PartitionLag extends TopicPartition {
   readonly committed: number | null;
   /** The next offset that will be written; null if the partition's leader does not answer. */
   readonly end: number | null;
-  /** How many records the group has yet to read; null if that is unknown. */
+  /**
+   * How many offsets the group has yet to read, from the start of the log if it has not committed; null if that is unknown. Transaction
+   * markers and compacted records have offsets too, so there may be fewer records.
+   */
   readonly lag: number | null;
   /** The age of the oldest record that the group has yet to read: 0 if there is none, null if it is unknown. */
   readonly lagMs: number | null;
@@ -169,7 +174,7 @@ export interface ShareProgress extends TopicPartition {
   readonly start: number;
   /** The next offset that will be written; null if the partition's leader does not answer. */
   readonly end: number | null;
-  /** How many records are unfinished, including those locked by members; null if the partition's leader does not answer. */
+  /** How many offsets are unfinished, including records that are locked by members; null if the partition's leader does not answer. */
   readonly left: number | null;
   /** How many records are locked by members now; null if the leader does not know, because no member has fetched from it yet. */
   readonly taken: number | null;

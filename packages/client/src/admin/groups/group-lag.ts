@@ -1,6 +1,7 @@
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { type pb, ProtocolError, readsWholeTopics, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
+import type { TopicInfo } from "../../connection/topics.ts";
 import type { TopicPartition } from "../../records.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
@@ -24,9 +25,14 @@ interface Position extends TopicPartition {
   readonly owner: PartitionOwner | null;
 }
 
+interface Committed extends TopicPartition {
+  readonly offset: number;
+  readonly leaderEpoch: number;
+}
+
 /** Computes the lag of groups from their committed offsets and the end offsets of the partitions.
  * @param ages whether to find the lag in time too, which is the age of the oldest unread record
- * @returns a row for each partition that has a committed offset or is assigned to a member, sorted by group, topic and partition */
+ * @returns a row for each partition that a group reads, sorted by group, topic and partition */
 export async function computeGroupLag(
   cluster: Cluster,
   groups: readonly string[],
@@ -35,7 +41,9 @@ export async function computeGroupLag(
 ): Promise<PartitionLag[]> {
   const positions = new Map<string, Position>();
   const [described, committed] = await Promise.all([membersOf(cluster, groups, limits), committedOffsets(cluster, groups, limits)]);
-  for (const position of committed) positions.set(keyOf(position), position);
+  for (const [group, offsets] of committed)
+    for (const { topic, partition, offset } of offsets)
+      positions.set(keyOf({ group, topic, partition }), { group, topic, partition, committed: offset < 0 ? null : offset, owner: null });
   for (const { group, members } of described)
     for (const { memberId, instanceId, clientId, clientHost, assigned } of members)
       for (const topicPartition of assigned) {
@@ -43,11 +51,24 @@ export async function computeGroupLag(
         const key = keyOf({ group, ...topicPartition });
         positions.set(key, { group, ...topicPartition, committed: positions.get(key)?.committed ?? null, owner });
       }
-  const order = new Map(groups.map((group, at) => [group, at]));
-  const sorted = [...positions.values()].sort(
-    (one, other) => (order.get(one.group) ?? 0) - (order.get(other.group) ?? 0) || byTopicAndPartition(one, other),
+  const ofWholeTopics = new Set(
+    described.filter((each) => readsWholeTopics(each, committed.get(each.group) ?? [])).map(({ group }) => group),
   );
-  return await withLag(cluster, sorted, ages, limits);
+  // `withTopics` fetches the metadata of the topics. The string names the action in its error for a topic or partition that does not exist.
+  return await withTopics(cluster, "read the lag on", [...positions.values()], limits, async (topics) => {
+    // Over gRPC the controllers have added these partitions already, but Kafka does not.
+    const readTopics = new Map(Array.from(positions.values(), (each) => [`${each.topic}/${each.group}`, each]));
+    for (const { group, topic } of readTopics.values())
+      for (const { partition } of ofWholeTopics.has(group) ? resolvedTopic(topics, topic).partitions : []) {
+        const position = { group, topic, partition, committed: null, owner: null };
+        if (!positions.has(keyOf(position))) positions.set(keyOf(position), position);
+      }
+    const order = new Map(groups.map((group, at) => [group, at]));
+    const sorted = [...positions.values()].sort(
+      (one, other) => (order.get(one.group) ?? 0) - (order.get(other.group) ?? 0) || byTopicAndPartition(one, other),
+    );
+    return await withLag(cluster, topics, sorted, { ages, ofWholeTopics }, limits);
+  });
 }
 
 /** Returns no groups if the broker is too old to describe them. The lag can be computed without the members. */
@@ -60,91 +81,102 @@ async function membersOf(cluster: Cluster, groups: readonly string[], limits: Ca
   }
 }
 
-async function committedOffsets(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<Position[]> {
+async function committedOffsets(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<Map<string, Committed[]>> {
   const found: { group: string; offset: pb.FetchedOffset }[] = [];
   for (let from = 0; from < groups.length; from += GROUPS_AT_ONCE)
     await Promise.all(
       groups.slice(from, from + GROUPS_AT_ONCE).map(async (group) => {
-        const { offsets } = await cluster.call("fetchOffsets", { case: "fetchOffsets", value: { group, partitions: [] } }, limits);
+        const { offsets } = await cluster.call(
+          "fetchOffsets",
+          { case: "fetchOffsets", value: { group, partitions: [], forLag: {} } },
+          limits,
+        );
         for (const offset of offsets) found.push({ group, offset });
       }),
     );
   const ids = found.map(({ offset: { topicId } }) => uuidFromBytes(topicId));
   const names = await topicNames(cluster, ids, limits);
-  return found.flatMap(({ group, offset: { topicId, partition, offset } }) => {
+  const committed = new Map<string, Committed[]>(groups.map((group) => [group, []]));
+  for (const { group, offset: fetched } of found) {
+    const { topicId, partition, offset, leaderEpoch } = fetched;
     const topic = names.get(uuidFromBytes(topicId));
-    return topic === undefined ? [] : { group, topic, partition, committed: offset, owner: null };
-  });
+    if (topic !== undefined) committed.get(group)?.push({ topic, partition, offset, leaderEpoch });
+  }
+  return committed;
 }
 
-/** Adds the end offset and the lag, in records and in time, to each position. */
-function withLag(cluster: Cluster, positions: readonly Position[], ages: boolean, limits: CallLimits): Promise<PartitionLag[]> {
+/** Adds the end offset and the lag, in offsets and in time, to each position.
+ * @param options.ofWholeTopics the groups that have a lag also where they have not committed */
+async function withLag(
+  cluster: Cluster,
+  topics: ReadonlyMap<string, TopicInfo>,
+  positions: readonly Position[],
+  { ages, ofWholeTopics }: { ages: boolean; ofWholeTopics: ReadonlySet<string> },
+  limits: CallLimits,
+): Promise<PartitionLag[]> {
   const limitsOfLeaders = withMaxSilence(limits, LEADER_SILENCE_MS);
-  // `withTopics` fetches the metadata of the topics. The string names the action in its error for a topic or partition that does not exist.
-  return withTopics(cluster, "read the lag on", positions, limits, async (topics) => {
-    const distinct = new Map(positions.map(({ topic, partition }) => [`${topic}-${partition}`, { topic, partition }]));
-    const requests = [...distinct.values()].map(({ topic, partition }) => ({
-      topic: resolvedTopic(topics, topic),
-      partition,
-    }));
-    const offsetsAt = async (timestamp: number): Promise<Map<string, number>> => {
-      const answers = await listOffsets(
-        cluster,
-        requests.map((request) => ({ ...request, timestamp })),
-        READ_UNCOMMITTED,
-        limitsOfLeaders,
-      );
-      const offsets = new Map<string, number>();
-      for (const [{ topic, partition }, answer] of answers)
-        if (!(answer instanceof ProtocolError)) offsets.set(`${topic.name}-${partition}`, answer.offset);
-      return offsets;
-    };
-    const [starts, ends] = await Promise.all([offsetsAt(EARLIEST_TIMESTAMP), offsetsAt(LATEST_TIMESTAMP)]);
-    const rows = positions.map((position) => {
-      const partitionKey = `${position.topic}-${position.partition}`;
-      const end = ends.get(partitionKey) ?? null;
-      const lag =
-        end === null || position.committed === null
-          ? null
-          : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
-      return { ...position, end, lag };
-    });
-    // A lag may consist only of transaction markers and aborted records. So build a lookup of each lagging row's first unread record: the
-    // result tells whether there is one, and its timestamp gives the lag in time. `atOffset` asks for the first record at or after an
-    // offset; `timestamp` is then ignored.
-    const unread = rows.flatMap(({ topic, partition, committed, lag, ...row }) =>
-      committed !== null && lag !== null && lag > 0
-        ? {
-            topic: resolvedTopic(topics, topic),
-            partition,
-            timestamp: LATEST_TIMESTAMP,
-            atOffset: nextReadableOffset(committed, starts.get(`${topic}-${partition}`)),
-            rowKey: keyOf({ ...row, topic, partition }),
-          }
-        : [],
+  const distinct = new Map(positions.map(({ topic, partition }) => [`${topic}-${partition}`, { topic, partition }]));
+  const requests = [...distinct.values()].map(({ topic, partition }) => ({
+    topic: resolvedTopic(topics, topic),
+    partition,
+  }));
+  const offsetsAt = async (timestamp: number): Promise<Map<string, number>> => {
+    const answers = await listOffsets(
+      cluster,
+      requests.map((request) => ({ ...request, timestamp })),
+      READ_UNCOMMITTED,
+      limitsOfLeaders,
     );
-    const nowMs = cluster.host.clock.wallMs();
-    const agesMs = new Map<string, number>();
-    /** The keys of the rows that have only transaction markers and aborted records left to read. Their lag is reported as 0. */
-    const caughtUp = new Set<string>();
-    // With `ages` (the lag in time is wanted), run all lookups. Offset -1 means no unread record, timestamp -1 a record without a
-    // timestamp. Without `ages`, only `caughtUp` is needed, and `findCaughtUp` finds that with fewer lookups.
-    if (ages) {
-      for (const [{ rowKey }, found] of await listOffsets(cluster, unread, READ_COMMITTED, limitsOfLeaders))
-        if (found instanceof ProtocolError) continue;
-        else if (found.offset < 0) caughtUp.add(rowKey);
-        else if (found.timestamp >= 0) agesMs.set(rowKey, Math.max(0, nowMs - found.timestamp));
-    } else for (const { rowKey } of await findCaughtUp(cluster, unread, limitsOfLeaders)) caughtUp.add(rowKey);
-    return rows.map(({ owner, ...row }) => {
-      const lag = caughtUp.has(keyOf(row)) ? 0 : row.lag;
-      return { ...row, lag, lagMs: lag === 0 ? 0 : (agesMs.get(keyOf(row)) ?? null), owner };
-    });
+    const offsets = new Map<string, number>();
+    for (const [{ topic, partition }, answer] of answers)
+      if (!(answer instanceof ProtocolError)) offsets.set(`${topic.name}-${partition}`, answer.offset);
+    return offsets;
+  };
+  const [starts, ends] = await Promise.all([offsetsAt(EARLIEST_TIMESTAMP), offsetsAt(LATEST_TIMESTAMP)]);
+  const rows = positions.map((position) => {
+    const partitionKey = `${position.topic}-${position.partition}`;
+    const end = ends.get(partitionKey) ?? null;
+    const lag =
+      end === null || (position.committed === null && !ofWholeTopics.has(position.group))
+        ? null
+        : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
+    return { ...position, end, lag };
+  });
+  // A lag may consist only of transaction markers and aborted records. So build a lookup of each lagging row's first unread record: the
+  // result tells whether there is one, and its timestamp gives the lag in time. `atOffset` asks for the first record at or after an
+  // offset; `timestamp` is then ignored.
+  const unread = rows.flatMap(({ topic, partition, committed, lag, ...row }) =>
+    lag !== null && lag > 0
+      ? {
+          topic: resolvedTopic(topics, topic),
+          partition,
+          timestamp: LATEST_TIMESTAMP,
+          atOffset: nextReadableOffset(committed, starts.get(`${topic}-${partition}`)),
+          rowKey: keyOf({ ...row, topic, partition }),
+        }
+      : [],
+  );
+  const nowMs = cluster.host.clock.wallMs();
+  const agesMs = new Map<string, number>();
+  /** The keys of the rows that have only transaction markers and aborted records left to read. Their lag is reported as 0. */
+  const caughtUp = new Set<string>();
+  // With `ages` (the lag in time is wanted), run all lookups. Offset -1 means no unread record, timestamp -1 a record without a
+  // timestamp. Without `ages`, only `caughtUp` is needed, and `findCaughtUp` finds that with fewer lookups.
+  if (ages) {
+    for (const [{ rowKey }, found] of await listOffsets(cluster, unread, READ_COMMITTED, limitsOfLeaders))
+      if (found instanceof ProtocolError) continue;
+      else if (found.offset < 0) caughtUp.add(rowKey);
+      else if (found.timestamp >= 0) agesMs.set(rowKey, Math.max(0, nowMs - found.timestamp));
+  } else for (const { rowKey } of await findCaughtUp(cluster, unread, limitsOfLeaders)) caughtUp.add(rowKey);
+  return rows.map(({ owner, ...row }) => {
+    const lag = caughtUp.has(keyOf(row)) ? 0 : row.lag;
+    return { ...row, lag, lagMs: lag === 0 ? 0 : (agesMs.get(keyOf(row)) ?? null), owner };
   });
 }
 
-/** The next offset that the group can read. That is the log start offset if the records at the committed offset have been deleted. */
-function nextReadableOffset(committed: number, start = 0): number {
-  return Math.max(committed, start);
+/** The next offset that the group can read. That is the log start offset if the group has not committed, or its records are deleted. */
+function nextReadableOffset(committed: number | null, start = 0): number {
+  return Math.max(committed ?? start, start);
 }
 
 function keyOf({ group, topic, partition }: TopicPartition & { readonly group: string }): string {

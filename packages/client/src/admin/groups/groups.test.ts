@@ -25,7 +25,7 @@ async function started(): Promise<{ cluster: FakeCluster; admin: Admin; [Symbol.
   return { cluster, admin: client.admin(), [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose]() };
 }
 
-test("a group's lag is reported in records and in time, with the member that reads each partition", async () => {
+test("a group's lag is reported in offsets and in time, with the member that reads each partition", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   const offsets = [0, 2].map((partition) => ({ topic: "t", partition, offset: partition === 0 ? 1 : 0 }));
@@ -33,12 +33,12 @@ test("a group's lag is reported in records and in time, with the member that rea
   const rows = await cluster.run(admin.groupLag("g"));
   expect(rows.map(({ partition, committed, end, lag, owner }) => [partition, committed, end, lag, owner?.clientId])).toEqual([
     [0, 1, 3, 2, "billing-1"],
-    [1, null, 0, null, "billing-1"],
+    [1, null, 0, 0, "billing-1"],
     [2, 0, 0, 0, undefined],
   ]);
   expect(rows[0]?.lagMs).toBeGreaterThanOrEqual(59_000);
   expect(rows[0]?.lagMs).toBeLessThan(60_000);
-  expect(rows.slice(1).map(({ lagMs }) => lagMs)).toEqual([null, 0]);
+  expect(rows.slice(1).map(({ lagMs }) => lagMs)).toEqual([0, 0]);
 });
 
 test("records that were deleted before the group read them do not count as lag", async () => {

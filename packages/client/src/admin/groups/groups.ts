@@ -31,7 +31,12 @@ function groupType(type: pb.GroupType): GroupType {
 
 export async function listGroups(cluster: Cluster, limits: CallLimits): Promise<GroupListing[]> {
   const { groups } = await cluster.call("listGroups", { case: "listGroups", value: { withEmptyId: false } }, limits);
-  return groups.map(({ type, state, emptySinceMs: _, ...listed }) => ({ ...listed, type: groupType(type), state: groupState(state) }));
+  return groups.map(({ type, state, emptySinceMs: _, unused, ...listed }) => ({
+    ...listed,
+    type: groupType(type),
+    state: groupState(state),
+    ...(unused && { unused }),
+  }));
 }
 
 /** @throws AdminError GROUP_ID_NOT_FOUND; ProtocolError UNSUPPORTED_VERSION from an older broker */

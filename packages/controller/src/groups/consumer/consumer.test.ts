@@ -1,9 +1,11 @@
+import { silentLogger } from "@ottla/host";
 import { errorName, kafka, pb, uuidFromBytes } from "@ottla/protocol";
 import * as fc from "fast-check";
+import { testConfig } from "@ottla/settings";
 import { describe, expect, test } from "vitest";
 import { RetryLaterError } from "../../commands/context.ts";
 import { decodeFact, encodeFact } from "../../state/facts.ts";
-import { expireOffsets } from "../expire-offsets.ts";
+import { UnusedGroups } from "../unused-groups.ts";
 import { completeJoin } from "../rebalance.ts";
 import { reassignAfterTopicChange } from "./assign.ts";
 import { Decisions } from "../../commands/decisions.test.kit.ts";
@@ -417,9 +419,10 @@ test("offsets of topics that a live group reads neither expire nor can be delete
   ]);
   const retained = { topicId: rig.decisions.topicId("former"), partition: 0, offset: 6, leaderEpoch: -1, metadata: "" };
   const member = { memberId: "a", instanceId: undefined, generation: a.epoch };
+  const ofFullCluster = new UnusedGroups(testConfig({ offsetsMaxCount: 1, offsetsRetentionMinutes: 10 }), silentLogger);
   const left = (minutes: number): number => {
     rig.decisions.nowMs += minutes * 60_000;
-    rig.decisions.entry((entry) => expireOffsets(entry, 10));
+    rig.decisions.entry((entry) => ofFullCluster.makeRoom(entry));
     return [...(rig.decisions.state.offsets.ofGroup("g") ?? [])].length;
   };
   rig.ask("commitOffsets", { group: "g", offsets: [retained], member: undefined, transaction: undefined, retentionMs: 3_600_000 }, member);
@@ -693,5 +696,5 @@ test("committed offsets are given to members of the present epoch, and to tools 
     "STALE_MEMBER_EPOCH",
     "UNKNOWN_MEMBER_ID",
   ]);
-  expect(rig.ask("fetchOffsets", { group: "g", partitions: [] })).toEqual({ offsets: [], knowsRenewals: true });
+  expect(rig.ask("fetchOffsets", { group: "g", partitions: [] })).toEqual({ offsets: [], knowsRenewals: true, keepsOffsets: true });
 });

@@ -3612,9 +3612,11 @@ export interface FetchOffsetsCall {
   group: string;
   /** Empty: all that the group has committed. */
   partitions: TopicPartition[];
+  /** Only with empty `partitions`. Earlier nodes ignore this field. */
+  forLag?: PartitionsOfLag | undefined;
 }
 export const FetchOffsetsCall: MessageType<FetchOffsetsCall> = messageType<FetchOffsetsCall>({
-  empty: () => ({ group: "", partitions: [] }),
+  empty: () => ({ group: "", partitions: [], forLag: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FetchOffsetsCall");
@@ -3625,15 +3627,33 @@ export const FetchOffsetsCall: MessageType<FetchOffsetsCall> = messageType<Fetch
         case 18:
           r.push(m.partitions, r.message(TopicPartition, "FetchOffsetsCall.partitions"), "FetchOffsetsCall.partitions");
           break;
+        case 26:
+          m.forLag = r.message(PartitionsOfLag, "FetchOffsetsCall.forLag");
+          break;
         default:
           r.skip(tag, "FetchOffsetsCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.forLag !== undefined) w.message(m.forLag, PartitionsOfLag, "FetchOffsetsCall.forLag").tag(26);
     w.messages(m.partitions, TopicPartition, 18, "FetchOffsetsCall.partitions");
     if (m.group !== "") w.string(m.group).tag(10);
   },
+});
+
+/** Asks for the partitions that count toward the group's lag. That adds those in which it has not committed, with offset -1, and leaves out
+ * topics that its members have not read for offsets.retention.minutes. */
+export type PartitionsOfLag = Record<never, never>;
+export const PartitionsOfLag: MessageType<PartitionsOfLag> = messageType<PartitionsOfLag>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("PartitionsOfLag");
+      r.skip(tag, "PartitionsOfLag");
+    }
+  },
+  write: () => {},
 });
 
 export interface TopicPartition {
@@ -3668,9 +3688,11 @@ export interface FetchOffsetsAnswer {
   /** True if the broker and the controller that have handled this call support CommitOffsetsCall.renewal with the member "ottla.renewal". If it is
    * false, assume that they apply a renewal like any commit. */
   knowsRenewals: boolean;
+  /** True if every controller keeps offsets beyond offsets.retention.minutes, so that they need no renewal. Since metadata.version 17. */
+  keepsOffsets: boolean;
 }
 export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<FetchOffsetsAnswer>({
-  empty: () => ({ offsets: [], knowsRenewals: false }),
+  empty: () => ({ offsets: [], knowsRenewals: false, keepsOffsets: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FetchOffsetsAnswer");
@@ -3681,12 +3703,16 @@ export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<F
         case 16:
           m.knowsRenewals = r.bool("FetchOffsetsAnswer.knowsRenewals");
           break;
+        case 24:
+          m.keepsOffsets = r.bool("FetchOffsetsAnswer.keepsOffsets");
+          break;
         default:
           r.skip(tag, "FetchOffsetsAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.keepsOffsets) w.bool(m.keepsOffsets).tag(24);
     if (m.knowsRenewals) w.bool(m.knowsRenewals).tag(16);
     w.messages(m.offsets, FetchedOffset, 10, "FetchOffsetsAnswer.offsets");
   },
@@ -3755,9 +3781,10 @@ export const FetchedOffset: MessageType<FetchedOffset> = messageType<FetchedOffs
 export interface ListGroupsCall {
   /** Also lists the group with the empty id, which only Kafka's clients can use. */
   withEmptyId: boolean;
+  onlyInUse?: GroupsInUse | undefined;
 }
 export const ListGroupsCall: MessageType<ListGroupsCall> = messageType<ListGroupsCall>({
-  empty: () => ({ withEmptyId: false }),
+  empty: () => ({ withEmptyId: false, onlyInUse: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ListGroupsCall");
@@ -3765,14 +3792,31 @@ export const ListGroupsCall: MessageType<ListGroupsCall> = messageType<ListGroup
         case 8:
           m.withEmptyId = r.bool("ListGroupsCall.withEmptyId");
           break;
+        case 18:
+          m.onlyInUse = r.message(GroupsInUse, "ListGroupsCall.onlyInUse");
+          break;
         default:
           r.skip(tag, "ListGroupsCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.onlyInUse !== undefined) w.message(m.onlyInUse, GroupsInUse, "ListGroupsCall.onlyInUse").tag(18);
     if (m.withEmptyId) w.bool(m.withEmptyId).tag(8);
   },
+});
+
+/** Leaves out the groups that are `unused`. */
+export type GroupsInUse = Record<never, never>;
+export const GroupsInUse: MessageType<GroupsInUse> = messageType<GroupsInUse>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("GroupsInUse");
+      r.skip(tag, "GroupsInUse");
+    }
+  },
+  write: () => {},
 });
 
 export interface ListGroupsAnswer {
@@ -3810,9 +3854,11 @@ export interface ListedGroup {
   protocolType: string;
   /** When the last member left a consumer group. Absent for other groups, and from earlier nodes. */
   emptySinceMs: number | undefined;
+  /** True if the group has had no member and no commit for offsets.retention.minutes. It is removed when the cluster needs the room. */
+  unused: boolean;
 }
 export const ListedGroup: MessageType<ListedGroup> = messageType<ListedGroup>({
-  empty: () => ({ group: "", partitions: 0, lastCommitMs: 0, type: 0, state: 0, members: 0, protocolType: "", emptySinceMs: undefined }),
+  empty: () => ({ group: "", partitions: 0, lastCommitMs: 0, type: 0, state: 0, members: 0, protocolType: "", emptySinceMs: undefined, unused: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ListedGroup");
@@ -3841,12 +3887,16 @@ export const ListedGroup: MessageType<ListedGroup> = messageType<ListedGroup>({
         case 64:
           m.emptySinceMs = r.sint64("ListedGroup.emptySinceMs");
           break;
+        case 72:
+          m.unused = r.bool("ListedGroup.unused");
+          break;
         default:
           r.skip(tag, "ListedGroup");
       }
     }
   },
   write: (w, m) => {
+    if (m.unused) w.bool(m.unused).tag(72);
     if (m.emptySinceMs !== undefined) w.sint64(m.emptySinceMs, "ListedGroup.emptySinceMs").tag(64);
     if (m.protocolType !== "") w.string(m.protocolType).tag(58);
     if (m.members !== 0) w.uint32(m.members, "ListedGroup.members").tag(48);

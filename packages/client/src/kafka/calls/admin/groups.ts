@@ -29,6 +29,7 @@ export async function listGroups(attempt: KafkaAttempt): Promise<pb.ListGroupsAn
       state: groupState(group.groupState),
       members: group.groupState === "Empty" ? 0 : (members.get(group.groupId) ?? -1),
       protocolType: group.protocolType,
+      unused: false,
     }));
   });
   // Two brokers may list a group while its coordinator moves.

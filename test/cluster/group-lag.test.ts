@@ -1,0 +1,84 @@
+import type { Ottla } from "@ottla/client";
+import { expect, test } from "vitest";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+
+const GROUP = "billing";
+
+/** Starts a node whose topic "orders" has two partitions with three records each. */
+async function start(nodes: SimulatedNodes): Promise<Ottla> {
+  await nodes.start([1], [1], { "group.lag.sample.interval.ms": 1_000, "offsets.retention.minutes": 1 });
+  const ottla = nodes.client();
+  await nodes.clock.run(ottla.admin().createTopic({ name: "orders", partitions: 2 }));
+  await nodes.clock.run(
+    ottla.producer().sendAll(
+      "orders",
+      [0, 0, 0, 1, 1, 1].map((partition) => ({ value: "order", partition })),
+    ),
+  );
+  return ottla;
+}
+
+/** A group's total lag according to the admin client over both protocols, the metrics and the lag history. */
+async function lagsOf(nodes: SimulatedNodes, group = GROUP): Promise<number[]> {
+  const { clock } = nodes;
+  const sum = (values: readonly (number | null)[]): number => values.reduce<number>((total, each) => total + (each ?? 0), 0);
+  const metric = () =>
+    nodes.running
+      .get(1)
+      ?.samples()
+      .find(({ name }) => name === "kafka_consumergroup_lag_sum");
+  metric();
+  await clock.advance(2_000);
+  const measured = sum((metric()?.values ?? []).map((each) => ("value" in each ? each.value : null)));
+  const rows = await clock.run(Promise.all(["node-1:9093", "node-1:9092"].map((address) => nodes.client(address).admin().groupLag(group))));
+  const [history] = await clock.run(nodes.client().admin().groupLagHistory(group));
+  return [...rows.map((each) => sum(each.map(({ lag }) => lag))), measured, history?.points.at(-1)?.lag ?? 0];
+}
+
+test("the lag includes a partition in which the group has never committed, from the start of its log", async () => {
+  await using nodes = new SimulatedNodes();
+  const admin = (await start(nodes)).admin();
+  await nodes.clock.run(admin.commitGroupOffsets(GROUP, [{ topic: "orders", partition: 0, offset: 3 }]));
+  await nodes.clock.run(admin.deleteRecords([{ topic: "orders", partition: 1, before: 1 }]));
+  expect(await lagsOf(nodes)).toEqual([2, 2, 2, 2]);
+});
+
+test("the lag of a stopped group includes a partition that is added later", async () => {
+  await using nodes = new SimulatedNodes();
+  const ottla = await start(nodes);
+  await nodes.clock.run(ottla.consumer({ group: GROUP, topics: ["orders"], until: "end" }).run({ eachRecord() {} }));
+  await nodes.clock.run(ottla.admin().createPartitions("orders", 3));
+  await nodes.clock.run(nodes.client().producer().send("orders", { value: "order", partition: 2 }));
+  expect(await lagsOf(nodes)).toEqual([1, 1, 1, 1]);
+});
+
+test.each([
+  { group: GROUP, lag: 6 },
+  { group: "ottla-schedule-nightly", lag: 0 },
+])("the group $group has a lag of $lag while its member has committed nothing", async ({ group, lag }) => {
+  await using nodes = new SimulatedNodes();
+  const ottla = await start(nodes);
+  void ottla.consumer({ group, topics: ["orders"], autoCommit: false }).run({ eachRecord() {} });
+  await nodes.clock.advance(1_000);
+  expect(await lagsOf(nodes, group)).toEqual([lag, lag, lag, lag]);
+});
+
+test("a consumer that assigns itself one partition has no lag in the others", async () => {
+  await using nodes = new SimulatedNodes();
+  const ottla = await start(nodes);
+  await nodes.clock.run(ottla.consumer({ group: GROUP, assign: [{ topic: "orders", partition: 0 }], count: 2 }).run({ eachRecord() {} }));
+  expect(await lagsOf(nodes)).toEqual([1, 1, 1, 1]);
+});
+
+test("a topic that a group's members gave up more than offsets.retention.minutes ago is no lag", async () => {
+  await using nodes = new SimulatedNodes();
+  const ottla = await start(nodes);
+  await nodes.clock.run(ottla.admin().createTopic({ name: "former", partitions: 1 }));
+  await nodes.clock.run(ottla.producer().send("former", { value: "unread" }));
+  await nodes.clock.run(ottla.admin().resetGroupOffsets(GROUP, ["former"], "beginning"));
+  void ottla.consumer({ group: GROUP, topics: ["orders"], autoCommitIntervalMs: 100 }).run({ eachRecord() {} });
+  await nodes.clock.advance(1_000);
+  nodes.clock.shiftWall(180_000);
+  // Kafka's protocol cannot tell which topics are given up.
+  expect(await lagsOf(nodes)).toEqual([0, 1, 0, 0]);
+});

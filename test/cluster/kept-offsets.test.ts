@@ -1,0 +1,77 @@
+import type { Settings } from "@ottla/node";
+import { expect, test } from "vitest";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+
+const MINUTE_MS = 60_000;
+const ORDERS = { topic: "orders", partition: 0 };
+
+/** Starts a node whose offsets have a retention time of one minute. The topic "orders" has two records. */
+async function start(nodes: SimulatedNodes, settings: Settings = {}) {
+  await nodes.start([1], [1], { "offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 1_000, ...settings });
+  const { clock } = nodes;
+  const ottla = nodes.client();
+  const admin = ottla.admin();
+  await clock.run(admin.createTopic({ name: "orders", partitions: 1 }));
+  await clock.run(ottla.producer().sendAll("orders", [{ value: "a" }, { value: "b" }]));
+  return {
+    clock,
+    ottla,
+    admin,
+    commit: (group: string) => clock.run(admin.commitGroupOffsets(group, [{ ...ORDERS, offset: 1 }])),
+    groups: async () => (await clock.run(admin.listGroups())).map(({ group }) => group),
+    async passMinutes(minutes: number) {
+      clock.shiftWall(minutes * MINUTE_MS);
+      await clock.advance(2_000);
+    },
+  };
+}
+
+test("a group that pauses for longer than offsets.retention.minutes resumes at its offset, and has no lag metrics meanwhile", async () => {
+  await using nodes = new SimulatedNodes();
+  const { clock, ottla, admin, commit, passMinutes } = await start(nodes);
+  await commit("billing");
+  await passMinutes(10);
+  await commit("shipping");
+  expect(await clock.run(admin.listGroups())).toMatchObject([{ group: "billing", unused: true }, { group: "shipping" }]);
+  const lagMetric = () =>
+    nodes.running
+      .get(1)
+      ?.samples()
+      .find(({ name }) => name === "kafka_consumergroup_group_max_lag_seconds");
+  lagMetric();
+  await clock.advance(1_000);
+  expect(lagMetric()?.values).toMatchObject([{ labels: { group: "shipping" } }]);
+  const values: string[] = [];
+  const consumer = ottla.consumer({ group: "billing", topics: ["orders"], until: "end" });
+  await clock.run(consumer.run({ eachRecord: ({ value }) => void values.push(String(value)) }));
+  expect(values).toEqual(["b"]);
+});
+
+test.each(["offsets.max.count", "group.max.count"])(
+  "near %s the groups that have been unused longest are removed, without a warning",
+  async (setting) => {
+    await using nodes = new SimulatedNodes();
+    const { clock, admin, commit, groups, passMinutes } = await start(nodes, { [setting]: 10 });
+    for (let n = 0; n < 12; n++) {
+      await commit(`dead-${n}`);
+      await passMinutes(2);
+    }
+    expect(await groups()).toEqual([5, 6, 7, 8, 9, 10, 11].map((n) => `dead-${n}`));
+    expect(await clock.run(admin.describeHealth())).toMatchObject({ headline: "Healthy" });
+  },
+);
+
+test.each([
+  ["gRPC", "node-1:9093"],
+  ["Kafka's protocol", "node-1:9092"],
+])("a consumer with assign over %s sends Ottla no renewals, and keeps the offset of a quiet partition", async (_, bootstrap) => {
+  await using nodes = new SimulatedNodes();
+  const { clock, admin, commit, passMinutes } = await start(nodes);
+  await commit("billing");
+  const stored = await clock.run(admin.fetchGroupOffsets("billing"));
+  const consumer = nodes.client(bootstrap).consumer({ assign: ["orders"], group: "billing", autoCommit: false });
+  void consumer.run({ eachRecord() {} });
+  await clock.advance(21_000);
+  await passMinutes(10);
+  expect(await clock.run(admin.fetchGroupOffsets("billing"))).toEqual(stored);
+});
