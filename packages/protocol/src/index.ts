@@ -105,3 +105,4 @@ export { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, defaultDeadLetterT
 export { RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
 export { shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";
 export { readsWholeTopics } from "./group-lag.ts";
+export { withoutManyUnused } from "./unused-groups.ts";

@@ -54,7 +54,7 @@ export function commandScenarios(bootstrap: () => string): void {
     expect((await runCommand(["consume", topic, "-b", bootstrap()])).output).toBe("a\nb\nc\n");
     expect(await ottla("topic list")).toContain(`${topic} 1 `);
     expect(await ottla(`topic trim ${topic} --before 1`)).toContain(`${topic} 0 1\n`);
-    expect(await ottla(`topic describe ${topic}`)).toMatch(/retention.ms=86400000\n.*\n0 .* 1 3 \d+ B\n2 records\n/);
+    expect(await ottla(`topic describe ${topic}`)).toMatch(/retention.ms=86400000\n.*\n0 .* 1 3 \d+ B\nAt most 2 records\n/);
     const [described] = JSON.parse(await ottla(`topic describe ${topic} --json`));
     expect(described.partitions).toMatchObject([{ start: 1, end: 3, minInSync: expect.any(Number) }]);
     expect(await ottla(`offsets topic ${topic}`)).toContain("0 1 3 2\n");
@@ -82,7 +82,7 @@ export function commandScenarios(bootstrap: () => string): void {
   test("a group reads, shows its lag, and is reset and deleted", async () => {
     const [topic, group] = [await filledTopic(), unique("billing")];
     expect(await ottla(`consume ${topic} --group ${group} --count 1`)).toBe("a\n");
-    expect(await ottla(`group describe ${group}`)).toMatch(new RegExp(`2 records behind\n.*\n${topic} 0 1 3 2 `));
+    expect(await ottla(`group describe ${group}`)).toMatch(new RegExp(`2 offsets behind\n.*\n${topic} 0 1 3 2 `));
     expect(JSON.parse(await ottla(`group describe ${group} --json`))).toMatchObject([{ partitions: [{ lag: 2 }] }]);
     expect(await ottla(`group offsets ${group}`)).toContain(`${topic} 0 1 3 2 -\n`);
     expect(await ottla("group list --behind")).toContain(`${group} Empty 0 1 2 -\n`);

@@ -2,22 +2,22 @@ import type { GroupDescription, GroupMember, PartitionLag, ShareProgress, TopicP
 import { defaultDeadLetterTopic, escapeControlCharacters, ottlaCommand } from "@ottla/protocol";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
-import { withoutUnknownGroups } from "../groups/listed-groups.ts";
+import { withoutClutter, withoutUnknownGroups } from "../groups/listed-groups.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { printItems, showJson } from "../output/show.ts";
-import { formatAge, formatCount } from "../output/size.ts";
+import { counted, formatAge } from "../output/size.ts";
 import { table } from "../output/table.ts";
 
 const describeColumns = `Columns:
   COMMITTED  the next offset that the group will read; -: it has committed none
   END        the next offset that will be written; -: the partition's leader does not answer
-  LAG        records between the two
+  LAG        offsets between the two, or from the start of the log if the group has committed none; transaction markers have offsets too
   BEHIND     the age of the oldest record that the group has not read
   CLIENT     the client id of the member that reads the partition, HOST its address; -: no member does
 
 Columns of share groups, whose members acknowledge records one by one:
   START      the first record that is not done (neither acknowledged nor dead)
-  LEFT       records that are not done, including those that members are processing
+  LEFT       offsets that are not done, including records that members are processing
   TAKEN      records that members are processing; -: no member has fetched from the partition's present leader lately
   WAITING    records that are scheduled for later delivery, or failed and wait for a retry
   OLDEST     the age of the first record that is not done
@@ -26,16 +26,22 @@ Columns of share groups, whose members acknowledge records one by one:
 
 export function describeCommand(context: CommandContext): Command {
   return new Command("describe")
-    .description("the state of groups and, for each partition, the lag in records and in time, and who reads it")
+    .description("the state of groups and, for each partition, the lag in offsets and in time, and who reads it")
     .argument("[groups...]", "default: all")
     .addHelpText("after", `\n${describeColumns}`)
     .action(async (named: string[], options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
-        const groups = named.length > 0 ? named : (await admin.listGroups({ signal: context.signal })).map(({ group }) => group).toSorted();
+        const listed = named.length > 0 ? [] : await admin.listGroups({ signal: context.signal });
+        const groups =
+          named.length > 0
+            ? named
+            : withoutClutter(listed, context.terminal)
+                .map(({ group }) => group)
+                .toSorted();
         // The list is also empty if this user may not see any group; that case is reported as an error.
-        if (groups.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
+        if (named.length + listed.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
         const describeAll = (some: readonly string[]): Promise<GroupDescription[]> =>
           admin.describeGroups(some, { signal: context.signal });
         const described = await (named.length > 0 ? describeAll(groups) : withoutUnknownGroups(groups, describeAll));
@@ -57,7 +63,7 @@ export function describeCommand(context: CommandContext): Command {
             context.terminal,
             rows.map((row) => ({ ...withKnownGeneration(row), members: row.members.map(withKnownGeneration) })),
           );
-        if (rows.length === 0) context.terminal.error("There are no groups\n");
+        if (rows.length + listed.length === 0) context.terminal.error("There are no groups\n");
         for (const [at, group] of rows.entries())
           await context.terminal.write(
             `${at === 0 ? "" : "\n"}${group.progress !== undefined ? describeShareGroup(group, group.progress) + deadLetterNote(group.deadLetterTopic) : describe(group)}`,
@@ -79,7 +85,7 @@ function describe(group: GroupDescription & { readonly partitions: readonly Part
     ...(group.generation > 0 ? [`generation ${group.generation}`] : []),
     ...(group.assignor === "" ? [] : [`assignor ${group.assignor}`]),
     `${members.length} ${members.length === 1 ? "member" : "members"}`,
-    `${formatCount(lag)} records behind`,
+    `${counted(lag, "offset")} behind`,
   ];
   const idle = members.filter(({ assigned }) => assigned.length === 0).map(memberLabel);
   const rows = partitions.map((one) => [
@@ -120,7 +126,7 @@ function describeShareGroup({ group, state, members }: GroupDescription, progres
   if (progress === null)
     return `${escapeControlCharacters(group)}  ${state}, share group, ${memberCount}\nIts progress is not available over the Kafka protocol\n`;
   const left = progress.reduce((sum, each) => sum + (each.left ?? 0), 0);
-  const facts = [state, "share group", memberCount, `${formatCount(left)} records not done`];
+  const facts = [state, "share group", memberCount, `${counted(left, "offset")} not done`];
   const columns = [
     { title: "TOPIC" },
     { title: "PARTITION", align: "right" },

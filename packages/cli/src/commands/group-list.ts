@@ -1,7 +1,7 @@
 import type { PartitionLag } from "@ottla/client";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
-import { commitTime, listGroups, withoutUnknownGroups } from "../groups/listed-groups.ts";
+import { commitTime, listGroups, withoutClutter, withoutUnknownGroups } from "../groups/listed-groups.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { printItems } from "../output/show.ts";
 
@@ -13,23 +13,29 @@ const SHARE_GROUPS_MAX = 100;
 
 interface Options extends ClusterFlags {
   behind: boolean;
+  all: boolean;
 }
 
 export function listCommand(context: CommandContext): Command {
   return new Command("list")
     .description("the groups of the cluster with their state, members and lag")
     .option("--behind", "only groups that have records to read, the largest lag first", false)
+    .option("--all", "also the groups that have been unused for offsets.retention.minutes, however many there are", false)
     .action(async (options: Options) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
-        const groups = (await listGroups(admin, context.signal)).toSorted((one, other) => (one.group < other.group ? -1 : 1));
-        if (groups.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
-        const withOffsets = groups.filter(({ partitions, type }) => (partitions ?? 0) > 0 && type !== "share").map(({ group }) => group);
-        const measured = options.behind ? withOffsets : withOffsets.slice(0, GROUPS_AT_ONCE);
-        if (measured.length < withOffsets.length)
+        const all = (await listGroups(admin, context.signal)).toSorted((one, other) => (one.group < other.group ? -1 : 1));
+        if (all.length === 0) await throwIfListIsHidden(admin, "group", context.signal);
+        const groups = options.all ? all : withoutClutter(all, context.terminal);
+        // Members can have a lag before their first commit.
+        const reading = groups.flatMap(({ group, partitions, members, type }) =>
+          type !== "share" && (partitions || members) ? group : [],
+        );
+        const measured = options.behind ? reading : reading.slice(0, GROUPS_AT_ONCE);
+        if (measured.length < reading.length)
           context.terminal.error(
-            `There are ${withOffsets.length} groups; only the first ${measured.length} have their lag here (--behind looks at all)\n`,
+            `There are ${reading.length} groups; only the first ${measured.length} have their lag here (--behind looks at all)\n`,
           );
         const lags = new Map<string, number>();
         // `ages: false` leaves out the lag in time, which costs a read for each partition.
@@ -39,12 +45,12 @@ export function listCommand(context: CommandContext): Command {
         const shareGroups = groups.filter(({ type }) => type === "share").map(({ group }) => group);
         const hasProgress = (await ottla.protocol()) === "grpc";
         const progress = hasProgress ? await admin.shareProgress(shareGroups.slice(0, SHARE_GROUPS_MAX), { signal: context.signal }) : [];
-        // The lag of a share group is the number of records that it has not finished (`left`).
+        // The lag of a share group is what it has not finished (`left`).
         for (const { group, left } of progress) if (left !== null) lags.set(group, (lags.get(group) ?? 0) + left);
         const rows = groups.map((group) => ({ ...group, lag: lags.get(group.group) ?? null }));
         const behind = rows.filter(({ lag }) => lag !== null && lag > 0).sort((one, other) => (other.lag ?? 0) - (one.lag ?? 0));
         await printItems(context.terminal, cluster.json, options.behind ? behind : rows, {
-          emptyMessage: options.behind ? "No group has anything left to read" : "There are no groups",
+          emptyMessage: options.behind ? "No group has anything left to read" : `There are no ${all.length > 0 ? "other " : ""}groups`,
           columns: [
             { title: "GROUP" },
             { title: "STATE" },

@@ -2,7 +2,7 @@ import type { Admin, Ottla, TopicPartition } from "@ottla/client";
 import { ottlaCommand } from "@ottla/protocol";
 import type { CommandContext } from "../invocation.ts";
 import { printItems } from "../output/show.ts";
-import { commitTime } from "./listed-groups.ts";
+import { commitTime, withoutUnknownGroups } from "./listed-groups.ts";
 
 /** Prints the committed offsets of a group, and the lag in each partition. */
 export async function showCommittedOffsets(
@@ -12,22 +12,20 @@ export async function showCommittedOffsets(
   { terminal, signal }: CommandContext,
 ): Promise<void> {
   const admin = ottla.admin();
-  const committed = (await admin.fetchGroupOffsets(group, undefined, { signal })).toSorted((a, b) =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
+  const [committed, lags] = await Promise.all([
+    admin.fetchGroupOffsets(group, undefined, { signal }),
+    withoutUnknownGroups([group], (groups) => admin.groupLag(groups, { ages: false, signal })),
+  ]);
+  const lagOf = new Map(lags.map((one) => [labelOf(one), one]));
+  const uncommitted = lags.flatMap(({ topic, partition, committed: offset, lag }) =>
+    offset === null && lag ? { topic, partition, offset, commitTimeMs: -1 } : [],
   );
-  const ends =
-    committed.length === 0
-      ? []
-      : await admin.listOffsets(
-          committed.map(({ topic, partition }) => ({ topic, partition, at: "latest" as const })),
-          { signal },
-        );
-  const rows = committed.map((one, at) => ({
-    ...one,
-    commitTimeMs: one.commitTimeMs < 0 ? null : one.commitTimeMs,
-    end: ends[at]?.offset ?? one.offset,
-    lag: Math.max(0, (ends[at]?.offset ?? one.offset) - one.offset),
-  }));
+  const rows = [...committed, ...uncommitted]
+    .toSorted((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
+    .map((one) => {
+      const { end = null, lag = null } = lagOf.get(labelOf(one)) ?? {};
+      return { ...one, commitTimeMs: one.commitTimeMs < 0 ? null : one.commitTimeMs, end, lag };
+    });
   const isShareGroup = rows.length === 0 && (await admin.listGroups({ signal })).some((one) => one.group === group && one.type === "share");
   await printItems(terminal, json, rows, {
     emptyMessage: isShareGroup

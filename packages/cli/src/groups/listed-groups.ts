@@ -1,5 +1,6 @@
 import type { Admin, GroupListing } from "@ottla/client";
-import { ProtocolError } from "@ottla/protocol";
+import { ProtocolError, withoutManyUnused } from "@ottla/protocol";
+import type { Terminal } from "../terminal.ts";
 
 /** The most requests for committed offsets at a time. */
 const PARALLEL_REQUESTS = 16;
@@ -20,6 +21,16 @@ export async function listGroups(admin: Admin, signal: AbortSignal): Promise<Lis
   for (let from = 0; from < groups.length; from += PARALLEL_REQUESTS)
     listed.push(...(await Promise.all(groups.slice(from, from + PARALLEL_REQUESTS).map(complete))));
   return listed;
+}
+
+/** Leaves out the unused groups if there are many, and tells the user so. */
+export function withoutClutter<Group extends Pick<GroupListing, "unused">>(groups: readonly Group[], terminal: Terminal): readonly Group[] {
+  const shown = withoutManyUnused(groups);
+  if (shown.length < groups.length)
+    terminal.error(
+      `${groups.length - shown.length} groups are left out, because they have been unused for offsets.retention.minutes; ottla group list --all shows them\n`,
+    );
+  return shown;
 }
 
 async function countOffsets(admin: Admin, group: string, signal: AbortSignal): Promise<number | null> {

@@ -1,3 +1,4 @@
+import { withoutManyUnused } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "../api.ts";
@@ -39,7 +40,10 @@ export function GroupsView(): JSX.Element {
   const [filter, setFilter] = useFilter();
   const [shown, setShown] = useState<readonly Listed[] | "all">([]);
   const found = (value ?? []).filter(({ group }) => group.toLowerCase().includes(filter.toLowerCase()));
-  const wanted = shown === "all" ? found : shown;
+  const [showsUnused, setShowsUnused] = useState(false);
+  const ordinary = withoutManyUnused(found);
+  const rows = showsUnused ? found : ordinary;
+  const wanted = shown === "all" ? rows : shown;
 
   // It outlasts a change of the rows, so that the known lags stay on the screen.
   const details = useRef(new Map<string, Details>()).current;
@@ -104,6 +108,12 @@ export function GroupsView(): JSX.Element {
       <div class="title">
         <h1>Groups</h1>
         <Filter title="Find a group" text={filter} change={setFilter} />
+        {found.length === ordinary.length ? null : (
+          <label>
+            <input type="checkbox" checked={showsUnused} onChange={(event) => setShowsUnused(event.currentTarget.checked)} /> Show{" "}
+            {plural(found.length - ordinary.length, "unused group")}
+          </label>
+        )}
       </div>
       <ErrorMessage text={error ?? lags.error} />
       <Loading when={value === undefined && error === null} />
@@ -123,12 +133,12 @@ export function GroupsView(): JSX.Element {
           <SortedTable
             label="Groups"
             columns={columns}
-            rows={found}
+            rows={rows}
             keyOf={({ group }) => group}
             order={{ by: "Group", descending: false }}
             pageSize={PAGE_SIZE}
-            empty="No group has this in its name."
-            onShown={(rows, order) => setShown(order?.by === "Lag" ? "all" : rows)}
+            empty={found.length > 0 ? "All these groups are unused." : "No group has this in its name."}
+            onShown={(page, order) => setShown(order?.by === "Lag" ? "all" : page)}
           />
         </div>
       ) : null}

@@ -1,3 +1,4 @@
+import { withoutManyUnused } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { type AdminResult, callAdmin } from "../api.ts";
@@ -24,9 +25,10 @@ export function TopicGroups({ topic }: { topic: string }): JSX.Element {
   const { kind } = useTarget();
   // No request lists the groups of a topic. So every group is checked once, and those that read other topics again only when they change.
   const others = useRef({ sinceMs: performance.now(), looks: new Set<string>() });
-  const load = async (): Promise<{ readers: Reader[]; everyMs: number; lacksShareGroups: boolean }> => {
+  const load = async (): Promise<{ readers: Reader[]; everyMs: number; lacksShareGroups: boolean; lacksUnused: boolean }> => {
     if (performance.now() - others.current.sinceMs > RECHECK_MS) others.current = { sinceMs: performance.now(), looks: new Set() };
-    const groups = await callAdmin("listGroups");
+    const listedGroups = await callAdmin("listGroups");
+    const groups = withoutManyUnused(listedGroups);
     const due = groups.filter((listed) => !others.current.looks.has(lookOf(listed)));
     const byGroup = new Map<string, LagRow[]>(due.map(({ group }) => [group, []]));
     for (const row of await loadLags(due, kind)) byGroup.get(row.group)?.push(row);
@@ -42,7 +44,8 @@ export function TopicGroups({ topic }: { topic: string }): JSX.Element {
     }
     // Listing a group costs much less than reading its lag.
     const everyMs = lagEveryMs(Math.max(readers.length, groups.length / 20), partitions);
-    return { readers, everyMs, lacksShareGroups: kind === "kafka" && groups.some(({ type }) => type === "share") };
+    const lacksShareGroups = kind === "kafka" && groups.some(({ type }) => type === "share");
+    return { readers, everyMs, lacksShareGroups, lacksUnused: groups.length < listedGroups.length };
   };
   const { value, error } = usePolled(load, (latest) => latest?.everyMs ?? 15_000, topic);
   return (
@@ -64,6 +67,9 @@ export function TopicGroups({ topic }: { topic: string }): JSX.Element {
           order={{ by: "Lag", descending: true }}
         />
       )}
+      {value?.lacksUnused === true ? (
+        <p class="explains footnote">Groups that have been unused for offsets.retention.minutes are left out.</p>
+      ) : null}
       {value?.lacksShareGroups === true ? (
         <p class="explains footnote">Share groups are left out: the console cannot read their progress on Kafka.</p>
       ) : null}
