@@ -37,7 +37,7 @@ Any value can come [from a file](tls.md#secrets-in-files), which is useful for s
 
 The file is UTF-8 in \`.properties\` format: \`name=value\`, \`name: value\` or \`name value\`. Comments are lines that start with \`#\` or \`!\`. A backslash at the end of a line continues it, and a literal backslash must be doubled: \`data.dir=C:\\\\ottla\`. Quotes around a value are removed.
 
-A node reports all problems at once, and \`ottla config check FILE\` does that without starting one. An unknown name is an error, but a Kafka setting that Ottla does not need is ignored with a warning. Variables that are not settings, such as \`KAFKA_HEAP_OPTS\` and Kubernetes' \`OTTLA_SERVICE_HOST\`, are ignored.
+A node reports all problems at once, and \`ottla config check FILE\` does that without starting one. An unknown name is an error, but a Kafka setting that Ottla does not need is ignored with a warning. If it asks for a protection of data or access that the node would lack, such as a Java class that checks logins, the node does not start and says what to set. Variables that are not settings, such as \`KAFKA_HEAP_OPTS\` and Kubernetes' \`OTTLA_SERVICE_HOST\`, are ignored.
 
 ## Listener addresses
 
@@ -64,7 +64,7 @@ A topic without its own value uses the node's setting.
 ${overriding(topics.effective)}
 ## Ignored topic settings
 
-Kafka's other topic settings are validated and stored, because tools expect them, but have no effect: ${names(topics.withoutEffect)}.
+Kafka's other topic settings are validated and stored, because tools expect them, but have no effect: ${names(topics.withoutEffect)}. The exceptions protect data: \`flush.messages\` and \`flush.ms\` tighten an inherited \`flush.policy\`, and \`message.timestamp.difference.max.ms\` the inherited limits on timestamps.
 
 ## Group settings
 

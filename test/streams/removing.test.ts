@@ -13,8 +13,8 @@ describe.each([
   ["Kafka", "kafka-3.6"],
 ] as const)("on %s", (_, imitation) => {
   /** A node on which applications count the records of a topic whose name begins like their own topics. */
-  async function shop() {
-    const node = await TestNode.start({}, imitation);
+  async function shop(settings = {}) {
+    const node = await TestNode.start(settings, imitation);
     onTestFinished(() => node[Symbol.asyncDispose]());
     const { ottla, bootstrap, directory } = node;
     const admin = ottla.admin();
@@ -66,6 +66,14 @@ describe.each([
     expect((await admin.listTopics()).toSorted()).toEqual(before.toSorted());
     await order();
     expect(await totals("sales-v2", 2)).toEqual([1, 2]);
+  });
+
+  test("streams reset keeps the group's offsets if the cluster does not delete topics", { tags: "slow" }, async () => {
+    const { admin, cli, order, totals } = await shop({ "delete.topic.enable": false });
+    await order();
+    await totals("sales", 1);
+    expect(await cli("streams", "reset", "sales", "--execute")).toEqual({ code: 1, text: expect.stringContaining("delete.topic.enable") });
+    expect(await admin.listGroups()).toMatchObject([{ group: "sales" }]);
   });
 
   test("a rewind of the group is refused, and streams reset counts from zero despite the local state", { tags: "slow" }, async () => {

@@ -62,3 +62,4 @@ export type { SchemaCatalog, SchemaContent, StoredSchema, SubjectSettings, Subje
 export { type SchemaChange, SchemaChangeRefused, type SchemaChangeResult, type SchemaRefusal } from "./schemas/change.ts";
 export { catalogLimits } from "./schemas/limits.ts";
 export { contentBytes, type SchemaTables } from "./schemas/schema-tables.ts";
+export { requireTopicDeletion } from "./topic-deletion.ts";

@@ -15,6 +15,8 @@ import { inheritedSettings } from "./topic-settings.ts";
 export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<string, string>): pb.DescribedConfig[] {
   const effective = topicSettings(node, overrides);
   const fromNode = inheritedSettings(node);
+  const isSameWithout = (name: string): boolean =>
+    JSON.stringify(effective) === JSON.stringify(topicSettings(node, new Map([...overrides].filter(([each]) => each !== name))));
   return topicConfigNames().map((name) => {
     const found = topicSetting(name);
     if (found === undefined) throw new Error(`Cannot describe topic setting ${name}: it is listed but not in the table`);
@@ -24,22 +26,21 @@ export function describeTopicConfig(node: NodeConfig, overrides: ReadonlyMap<str
     const override = overrides.get(name);
     const byDefault = setting.format(setting.default);
     const inherited = key === null ? byDefault : setting.format(fromNode[key]);
-    // flush.messages is inert, with one exception: the value 1 sets flush.policy=commit, unless the topic has its own flush.policy.
-    // When the exception applies, flush.policy is shown as set by the topic, and flush.messages as having an effect.
-    const isSetByFlushMessages = name === "flush.policy" && override === undefined && overrides.get("flush.messages") === "1";
-    const setsFlushPolicy = name === "flush.messages" && override === "1" && !overrides.has("flush.policy");
+    const value = override ?? (key === null ? byDefault : setting.format(effective[key]));
+    // Some inert settings tighten another one, as flush.ms does flush.policy. That one is then shown as set by the topic.
+    const tightensAnother = key === null && override !== undefined && !isSameWithout(name);
     // A retention that is set to the default value differs from the default: it deletes the unfinished records of share groups.
     const isDefault = inherited === byDefault && (key !== "retentionMs" || node.hasDefaultRetention);
     return row(name, setting, {
-      value: override ?? (key === null ? byDefault : setting.format(effective[key])),
+      value,
       source:
-        override !== undefined || isSetByFlushMessages
+        override !== undefined || value !== inherited
           ? pb.ConfigSource.SOURCE_TOPIC
           : isDefault
             ? pb.ConfigSource.SOURCE_DEFAULT
             : pb.ConfigSource.SOURCE_STATIC,
       readOnly: false,
-      withoutEffect: key === null && !setsFlushPolicy,
+      withoutEffect: key === null && !tightensAnother,
     });
   });
 }

@@ -25,3 +25,21 @@ export function flushPolicy(options: { default: FlushPolicy; doc: string }): Set
     format: (policy) => (policy.kind === "interval" ? `interval:${policy.ms}` : policy.kind),
   };
 }
+
+/** The weakest policy that meets Kafka's limits on unsynced records and on their age. No policy counts records, so any count means `commit`. */
+export function flushPolicyOfKafka({
+  messages,
+  ms,
+}: {
+  readonly messages?: string | undefined;
+  readonly ms?: string | undefined;
+}): FlushPolicy {
+  const isLimit = (text: string | undefined): boolean => Number(text) < Number.MAX_SAFE_INTEGER;
+  if (isLimit(messages) || Number(ms) < 1) return { kind: "commit" };
+  return isLimit(ms) ? { kind: "interval", ms: Math.min(Number(ms), maxIntervalMs) } : { kind: "os" };
+}
+
+export function isStricter(one: FlushPolicy, other: FlushPolicy): boolean {
+  const unsyncedMs = (policy: FlushPolicy): number => (policy.kind === "interval" ? policy.ms : policy.kind === "commit" ? 0 : Infinity);
+  return unsyncedMs(one) < unsyncedMs(other);
+}

@@ -14,7 +14,9 @@ export { groupLimits } from "./group-limits.ts";
 export { metadataLimits } from "./metadata-limits.ts";
 export { httpApiRequiresAuthentication, httpApiScope } from "./http-api.ts";
 export { type InitialUser, initialUsers } from "./initial-users.ts";
+export { insteadOfJavaPlugin } from "./java-plugins.ts";
 export { ignoredKafkaSetting } from "./kafka-names.ts";
+export { mayAskForProtection } from "./unmet-protections.ts";
 export { type NamedListener, speaksTls } from "./listeners.ts";
 export { loadNodeConfig, type ConfigEntry, type LoadedConfig } from "./load.ts";
 export {

@@ -15,7 +15,8 @@ function subjectNameStrategy(part: "key" | "value"): Setting<string> {
 
 /**
  * Kafka's topic settings that have no effect in Ottla. Their values are checked, stored and shown, because tools set and read them. Some
- * accept only the value that matches what Ottla does: another one is refused, because users would rely on it.
+ * accept only the value that matches what Ottla does: another one is refused, because users would rely on it. Three
+ * protect data, so `topicSettings` translates them into settings that have an effect.
  */
 export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map<string, Setting<unknown>>(
   Object.entries({
@@ -23,8 +24,11 @@ export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map
     "confluent.key.subject.name.strategy": subjectNameStrategy("key"),
     "confluent.value.subject.name.strategy": subjectNameStrategy("value"),
     "file.delete.delay.ms": long({ default: 60_000, doc: "Delay before a removed segment's file is deleted." }),
-    "flush.messages": long({ default: unlimited, min: 1, doc: "1 means flush.policy=commit; other numbers have no effect." }),
-    "flush.ms": long({ default: unlimited, doc: "Use flush.policy=interval:<ms>." }),
+    "flush.messages": long({ default: unlimited, min: 1, doc: "Any limit means flush.policy=commit, unless the topic sets flush.policy." }),
+    "flush.ms": long({
+      default: unlimited,
+      doc: "Tightens a weaker policy to flush.policy=interval:<ms>, unless the topic sets flush.policy.",
+    }),
     "internal.segment.bytes": int({
       default: 1_073_741_824,
       min: 1,
@@ -40,7 +44,7 @@ export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map
     "message.format.version": string({ default: "3.0-IV1", allowEmpty: false, doc: "The record format. Ottla always uses version 2." }),
     "message.timestamp.difference.max.ms": long({
       default: unlimited,
-      doc: "Use message.timestamp.before.max.ms and message.timestamp.after.max.ms.",
+      doc: "Lowers message.timestamp.before.max.ms and message.timestamp.after.max.ms, unless they are set.",
     }),
     preallocate: bool({ default: false, doc: "Allocation of segment files in advance." }),
     "remote.copy.lag.bytes": long({ default: -1, min: -1, doc: "Bytes that are not yet copied to tiered storage." }),

@@ -1,6 +1,6 @@
 /**
  * The broker and controller settings of Apache Kafka 3.x and 4.x that have no effect in Ottla. A configuration that was written for Kafka
- * may contain them; each causes a warning.
+ * may contain them; each causes a warning, unless `unmetProtections` stops the start.
  */
 const names = `
 add.partitions.to.txn.retry.backoff.max.ms add.partitions.to.txn.retry.backoff.ms advertised.host.name advertised.port
@@ -14,7 +14,7 @@ controller.quorum.election.backoff.max.ms controller.quorum.election.timeout.ms 
 controller.quorum.request.timeout.ms controller.quorum.retry.backoff.ms controller.quota.window.num
 controller.quota.window.size.seconds controller.socket.timeout.ms create.topic.policy.class.name delegation.token.expiry.check.interval.ms
 delegation.token.expiry.time.ms delegation.token.master.key delegation.token.max.lifetime.ms delegation.token.secret.key
-delete.records.purgatory.purge.interval.requests delete.topic.enable early.start.listeners eligible.leader.replicas.enable
+delete.records.purgatory.purge.interval.requests early.start.listeners eligible.leader.replicas.enable
 fetch.purgatory.purge.interval.requests follower.fetch.last.tiered.offset.enable follower.replication.throttled.rate
 follower.replication.throttled.replicas group.consumer.assignors
 group.consumer.max.heartbeat.interval.ms group.consumer.max.session.timeout.ms

@@ -85,7 +85,7 @@ test("the value of a misspelt password setting is not shown", () => {
 
 test("a setting of Kafka without effect causes one warning that names the alternative", () => {
   const { config, warnings } = loadNodeConfig({
-    ...file("log.dirs=/var/lib/kafka\nnum.io.threads=8\nnum.partitions=6"),
+    ...file("log.dirs=/tmp/kafka-logs\nnum.io.threads=8\nnum.partitions=6"),
     env: { KAFKA_ZOOKEEPER_CONNECT: "zk:2181" },
   });
   expect(config.numPartitions).toBe(6);
@@ -175,7 +175,7 @@ test.each([
 });
 
 test("an escaped backslash or number sign is accepted, and any in a setting without effect", () => {
-  const { config } = loadNodeConfig(file("data.dir=C:\\\\new\\ \\#1\nssl.provider=a\\nb # c"));
+  const { config } = loadNodeConfig(file("data.dir=C:\\\\new\\ \\#1\nmetric.reporters=a\\nb # c"));
   expect(config.dataDir).toBe("C:\\new #1");
 });
 

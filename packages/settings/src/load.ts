@@ -7,6 +7,7 @@ import { InvalidValue, dottedName, type Setting } from "./setting.ts";
 import { configOfListener, type ListenerSettings, listenerOfVariable, listenerSetting } from "./per-listener.ts";
 import { type CollectedSettings, type Entry, shownValue } from "./setting-entries.ts";
 import { collectSettings, type ConfigSources } from "./sources.ts";
+import { unmetProtections } from "./unmet-protections.ts";
 
 export interface LoadedConfig {
   readonly config: NodeConfig;
@@ -85,6 +86,7 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
     (key, text) => problems.push({ name: dottedName(key), value: format(key), source: whereOf(key), text }),
     (text) => warnings.add(text),
   );
+  problems.push(...unmetProtections(config, collected));
   if (problems.length > 0) throw new ConfigError(problems);
   const entries = new Map<string, ConfigEntry>([
     ...allSettings.map(

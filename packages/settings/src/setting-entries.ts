@@ -23,6 +23,8 @@ export interface Entry {
 export interface CollectedSettings {
   /** The entries by setting name. For each name only the entry of the source with the highest precedence is kept. */
   readonly entries: Map<string, Entry>;
+  /** The same for the settings of Kafka that have no effect. */
+  readonly ignored: Map<string, Entry>;
   readonly problems: ConfigProblem[];
   /** A set, so that each warning is given once. */
   readonly warnings: Set<string>;
@@ -53,14 +55,16 @@ export function isNearlySetting(name: string): boolean {
  * Adds an entry, replacing any earlier one of the same name. An unknown name is recorded as a problem, an ignored Kafka setting as a
  * warning.
  */
-export function addEntry(entry: Entry, { entries, problems, warnings }: CollectedSettings): void {
+export function addEntry(entry: Entry, { entries, ignored, problems, warnings }: CollectedSettings): void {
   if (isSetting(entry.name)) {
     entries.set(entry.name, entry);
     return;
   }
   const whyIgnored = ignoredKafkaSetting(entry.name);
-  if (whyIgnored !== null) warnings.add(`${entry.name} (${entry.where}) ${whyIgnored}`);
-  else
+  if (whyIgnored !== null) {
+    ignored.set(entry.name, entry);
+    warnings.add(`${entry.name} (${entry.where}) ${whyIgnored}`);
+  } else
     problems.push({
       name: entry.name,
       value: shownValue(entry),

@@ -22,7 +22,13 @@ export interface ConfigSources {
  * KAFKA_CFG_, OTTLA_), the flags.
  */
 export function collectSettings(sources: ConfigSources): CollectedSettings {
-  const collected: CollectedSettings = { entries: new Map(), problems: [], warnings: new Set(), secretFiles: new Set() };
+  const collected: CollectedSettings = {
+    entries: new Map(),
+    ignored: new Map(),
+    problems: [],
+    warnings: new Set(),
+    secretFiles: new Set(),
+  };
   for (const [name, value] of Object.entries(sources.implied?.settings ?? {}))
     addEntry({ name, value, source: "flag", where: `flag --${sources.implied?.flag}` }, collected);
   if (sources.file !== undefined) addFile(sources.file, sources, collected);

@@ -101,7 +101,7 @@ export const topicSettingTable = {
   }),
   flushPolicy: flushPolicy({
     default: node.logFlushPolicy.default,
-    doc: "When records are synced to the disk: commit, interval:<ms> or os, as log.flush.policy. Not in Kafka; flush.messages=1 means commit.",
+    doc: "When records are synced to the disk: commit, interval:<ms> or os, as log.flush.policy. Not in Kafka, whose flush.messages and flush.ms tighten the policy that a topic inherits.",
   }),
   indexIntervalBytes: int({
     default: node.logIndexIntervalBytes.default,

@@ -6,7 +6,7 @@ import { inertTopicSettings } from "./inert-topic-settings.ts";
 import { loadNodeConfig } from "./load.ts";
 import { testConfig } from "./test-config.ts";
 import { checkTopicName } from "./topic-name.ts";
-import { checkTopicConfig, topicConfigNames, topicSetting, topicSettings } from "./topic.ts";
+import { checkTopicConfig, topicConfigNames, topicSetting, mergeTopicSettings, topicSettings } from "./topic.ts";
 
 function refusal(check: () => void): string {
   try {
@@ -68,12 +68,26 @@ test("a topic uses the settings of its node unless it has its own", () => {
   });
 });
 
-test("flush.messages=1 means flush.policy=commit, other numbers have no effect, and flush.policy wins over it", () => {
+test("flush.messages and flush.ms make a weaker flush policy stricter, and flush.policy wins over them", () => {
   const os = testConfig({ logFlushPolicy: { kind: "os" } });
   const policy = (overrides: Record<string, string>) => topicSettings(os, new Map(Object.entries(overrides))).flushPolicy.kind;
   expect(policy({ "flush.messages": "1" })).toBe("commit");
-  expect(policy({ "flush.messages": "2" })).toBe("os");
+  expect(policy({ "flush.messages": "2" })).toBe("commit");
+  expect(policy({ "flush.messages": "9223372036854775807" })).toBe("os");
+  expect(policy({ "flush.ms": "1000" })).toBe("interval");
+  const withClusterDefault = (flushPolicy: string) =>
+    topicSettings(os, mergeTopicSettings(new Map([["flush.policy", flushPolicy]]), new Map([["flush.ms", "1000"]]))).flushPolicy;
+  expect(withClusterDefault("commit")).toEqual({ kind: "commit" });
+  expect(withClusterDefault("interval:5000")).toEqual({ kind: "interval", ms: 1000 });
   expect(policy({ "flush.messages": "1", "flush.policy": "interval:5" })).toBe("interval");
+});
+
+test("message.timestamp.difference.max.ms limits timestamps in each direction that has no setting of its own", () => {
+  const own = new Map([
+    ["message.timestamp.difference.max.ms", "5000"],
+    ["message.timestamp.after.max.ms", "9000"],
+  ]);
+  expect(topicSettings(testConfig({}), own)).toMatchObject({ messageTimestampBeforeMaxMs: 5000, messageTimestampAfterMaxMs: 9000 });
 });
 
 describe("topic settings are checked before they are stored", () => {

@@ -1,4 +1,5 @@
 import { didYouMean, ProtocolError } from "@ottla/protocol";
+import { type FlushPolicy, flushPolicyOfKafka, isStricter } from "./flush-policy.ts";
 import { inertTopicSettings } from "./inert-topic-settings.ts";
 import { type NodeConfig, nodeDefaults } from "./node-settings.ts";
 import { topicSettingName } from "./setting-names.ts";
@@ -57,16 +58,32 @@ export function initialClusterSettings(
 export function mergeTopicSettings(defaults: ReadonlyMap<string, string>, own: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   if (defaults.size === 0) return own;
   const stored = new Map([...defaults, ...own]);
-  // flush.messages=1 of the topic also sets the flush policy, so it must win over the cluster's default.
-  if (own.get("flush.messages") === "1" && !own.has("flush.policy")) stored.delete("flush.policy");
+  const byDefault = own.has("flush.policy") ? undefined : defaults.get("flush.policy");
+  // flush.messages and flush.ms must win over a weaker default of the cluster.
+  if (
+    byDefault !== undefined &&
+    isStricter(
+      kafkaFlushPolicy(stored),
+      topicSettingTable.flushPolicy.parse(byDefault, () => {}),
+    )
+  )
+    stored.delete("flush.policy");
   return stored;
+}
+
+function kafkaFlushPolicy(stored: ReadonlyMap<string, string>): FlushPolicy {
+  return flushPolicyOfKafka({ messages: stored.get("flush.messages"), ms: stored.get("flush.ms") });
 }
 
 /** The effective settings of a topic: its stored settings, which were checked before, and for the rest those of the node. */
 export function topicSettings(node: NodeConfig, overrides: ReadonlyMap<string, string>): TopicSettings {
   const settings: Record<string, unknown> = { ...inheritedSettings(node) };
-  // Kafka's flush.messages=1 means flush.policy=commit. A stored flush.policy replaces it in the loop below.
-  if (overrides.get("flush.messages") === "1") settings.flushPolicy = { kind: "commit" };
+  // These settings of Kafka tighten what the topic inherits. The topic's own flush.policy and timestamp limits win in the loop below.
+  const flushPolicy = kafkaFlushPolicy(overrides);
+  if (isStricter(flushPolicy, node.logFlushPolicy)) settings.flushPolicy = flushPolicy;
+  const differenceMs = Number(overrides.get("message.timestamp.difference.max.ms") ?? Infinity);
+  settings.messageTimestampBeforeMaxMs = Math.min(differenceMs, node.logMessageTimestampBeforeMaxMs);
+  settings.messageTimestampAfterMaxMs = Math.min(differenceMs, node.logMessageTimestampAfterMaxMs);
   if (overrides.has("retention.ms")) settings.hasDefaultRetention = false;
   // The second argument of `parse` receives warnings, which are ignored here.
   for (const [name, value] of overrides) {

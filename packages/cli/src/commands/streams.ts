@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import type { Admin } from "@ottla/client";
 import { ProtocolError, streamTopic } from "@ottla/protocol";
 import { Command } from "commander";
@@ -106,6 +107,11 @@ async function deleteApplication(
   settings: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
+  // Without its offsets but with its state, the application would count everything twice. So first ask, with a topic that does not exist,
+  // whether the cluster deletes topics at all.
+  await admin.deleteTopics([`${id}-${randomUUID()}`], { signal }).catch((error: unknown) => {
+    if (!(error instanceof ProtocolError) || error.error === "TOPIC_DELETION_DISABLED") throw error;
+  });
   await admin.deleteGroups([id], { signal }).catch((error: unknown) => {
     if (!(error instanceof ProtocolError) || error.error !== "GROUP_ID_NOT_FOUND") throw error;
   });

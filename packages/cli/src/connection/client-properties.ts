@@ -3,7 +3,7 @@ import { dirname, resolve } from "node:path";
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { shellQuote, withoutCredentials } from "@ottla/protocol";
-import { parseProperties } from "@ottla/settings";
+import { insteadOfJavaPlugin, parseProperties } from "@ottla/settings";
 import { readCredentialFile } from "../credential-files.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type Environment, parsePairs, saslMechanisms } from "../security-flags.ts";
@@ -15,8 +15,8 @@ const JKS_MAGIC = /^(feedfeed|cececece)/;
 const DER_SEQUENCE = /^308[0-3]/;
 
 /**
- * The connection settings in the .properties file of a Kafka client, under Java's names or librdkafka's. Other settings are ignored. Each
- * part is checked only when it is asked for, so that a flag can replace a part that is unusable. Errors never quote a value that may be secret.
+ * The connection settings in the .properties file of a Kafka client, under Java's names or librdkafka's. Other settings are ignored,
+ * unless they restrict TLS. Each part is checked only when it is asked for, so that a flag can replace a part that is unusable. Errors never quote a value that may be secret.
  */
 export class ClientProperties {
   /** Names the line where characters may have been decoded wrongly; null if there is none. */
@@ -44,9 +44,21 @@ export class ClientProperties {
   /** @param given TLS options from flags; they replace the file's stores */
   tls(given: TlsOptions): SecurityOptions["tls"] {
     if (!this.#securityProtocol().endsWith("SSL")) return undefined;
-    const ca = given.ca ?? this.#get("ssl.truststore.certificates") ?? this.#store("ssl.truststore.location", "ssl.ca.location");
-    const tls = { ...(ca !== undefined && { ca }), ...(given.cert === undefined && this.#clientCertificate()), ...given };
+    const tls = { ...this.trust(given), ...(given.cert === undefined && this.#clientCertificate()), ...given };
     return Object.keys(tls).length === 0 ? true : tls;
+  }
+
+  /** Which brokers to trust. Rejects a restriction of TLS that the command cannot enforce. */
+  trust(given: TlsOptions = {}): Pick<TlsOptions, "ca" | "crl"> {
+    const unmet = [...this.#properties].find(([name, { value }]) => restrictsTls(name, value.trim()))?.[0];
+    if (unmet !== undefined)
+      throw this.#error(
+        `this command cannot enforce ${unmet}: it uses TLS 1.2 or 1.3 with the cipher suites of Node.js. If that is enough, remove the setting`,
+      );
+    const inline = (): string | undefined => this.#get("ssl.truststore.certificates") ?? this.#get("ssl.ca.pem");
+    const ca = given.ca ?? inline() ?? this.#store("ssl.truststore.location", "ssl.ca.location");
+    const crl = given.crl ?? this.#store("ssl.crl.location");
+    return { ...(ca !== undefined && { ca }), ...(crl !== undefined && { crl }) };
   }
 
   /** @param hasLogin whether flags give the credentials */
@@ -162,6 +174,15 @@ export class ClientProperties {
   #error(problem: string): UsageError {
     return new UsageError(`${this.#path}: ${problem}`);
   }
+}
+
+function restrictsTls(name: string, value: string): boolean {
+  if (value === "") return false;
+  if (name === "ssl.enabled.protocols") return !value.includes("TLSv1.2");
+  return (
+    ["ssl.cipher.suites", "ssl.curves.list", "ssl.sigalgs.list"].includes(name) ||
+    (/^(ssl|security)\./.test(name) && insteadOfJavaPlugin(name, value) !== null)
+  );
 }
 
 function readBytes(path: string, failure: string): Buffer {

@@ -68,6 +68,13 @@ test("a client.properties file gives addresses, TLS, login and registry, however
   }
 });
 
+test("a CA in the file itself and a revocation list are used", () => {
+  const crl = file("crl.pem", PEM);
+  const tls = `ssl.ca.pem=${PEM.trim().replaceAll("\n", "\\n")}\nssl.crl.location=${crl}\nssl.enabled.protocols=TLSv1.2,TLSv1.3`;
+  const commandConfig = file("rd.properties", `bootstrap.servers=b:1\nsecurity.protocol=SSL\n${tls}`);
+  expect(resolved({ commandConfig }).security).toEqual({ tls: { ca: PEM.trim(), crl: PEM } });
+});
+
 test("librdkafka's names work too", () => {
   expect(resolved({ commandConfig: file("rd.properties", "metadata.broker.list=b:9092") }).bootstrap).toEqual(["b:9092"]);
   const commandConfig = file("rd.properties", `${SASL}sasl.mechanisms=PLAIN\nsasl.username=key\nsasl.password=secret`);
@@ -81,6 +88,9 @@ test.each([
   [`${SASL}sasl.mechanism=AWS_MSK_IAM`, "--token-file"],
   ["bootstrap.servers=b:9092\nsasl.password=hunter2", "sasl.password has no effect without security.protocol"],
   ["security.protocol=SSL", "has no bootstrap.servers"],
+  ["bootstrap.servers=b:1\nsecurity.protocol=SSL\nssl.enabled.protocols=TLSv1.3", "cannot enforce ssl.enabled.protocols"],
+  ["bootstrap.servers=b:1\nsecurity.protocol=SSL\nssl.cipher.suites=TLS_AES_256_GCM_SHA384", "cannot enforce ssl.cipher.suites"],
+  ["bootstrap.servers=b:1\nsecurity.protocol=SSL\nssl.engine.factory.class=com.example.Engine", "cannot enforce ssl.engine.factory.class"],
   ["hunter2", "has no setting of a Kafka client"],
 ])("a file that cannot be used is rejected without its secrets: %#", (text, message) => {
   const read = (): Connection => resolved({ commandConfig: file("bad.properties", text) });

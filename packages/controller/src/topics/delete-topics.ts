@@ -1,4 +1,4 @@
-import type { Topic } from "@ottla/metadata";
+import { requireTopicDeletion, type Topic } from "@ottla/metadata";
 import { mirrorSettings, type pb, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { failedOutcome, successOutcome } from "../commands/outcome.ts";
@@ -48,6 +48,7 @@ export function forgetReplicas(
 function deleteTopic(context: Context, requested: { name: string; topicId: Uint8Array }, find: () => Topic): pb.TopicOutcome {
   const { entry } = context;
   try {
+    requireTopicDeletion(context.config);
     const topic = find();
     const nodes = new Set(topic.partitions.flatMap(({ replicas }) => replicas));
     // A mirror's id may be used again, and a broker that was down during a reassignment still has its log.

@@ -47,6 +47,10 @@ export const logSettings = {
     default: true,
     doc: "Whether a missing topic is created when a client requests it and allows auto-creation.",
   }),
+  deleteTopicEnable: bool({
+    default: true,
+    doc: "Whether topics can be deleted. If false on the broker that gets the request or on the active controller, a deletion fails with TOPIC_DELETION_DISABLED. Give every node the same value.",
+  }),
   messageMaxBytes: int({
     default: MiB + 12, // Kafka's default: 1 MiB plus a batch's offset and length fields
     min: 0,

@@ -49,6 +49,7 @@ const versionedErrors: { readonly [Name in ErrorName]?: VersionedError } = {
     only: true,
     before: "UNKNOWN_TOPIC_OR_PARTITION",
   },
+  TOPIC_DELETION_DISABLED: { since: { DeleteTopics: 3 }, before: "INVALID_REQUEST" },
   THROTTLING_QUOTA_EXCEEDED: { since: { CreateTopics: 6, DeleteTopics: 5, CreatePartitions: 3 }, before: "REQUEST_TIMED_OUT" },
   TRANSACTION_ABORTABLE: { since: { Produce: 11, AddPartitionsToTxn: 5, TxnOffsetCommit: 4 }, before: "INVALID_TXN_STATE" },
   // Kafka uses this code too while another change of the voters is in progress.

@@ -11,6 +11,7 @@ import {
   nodeDefaults,
   perBrokerLogSettings,
   topicSettingName,
+  topicSettings,
 } from "@ottla/settings";
 import { requireClusterRight, requireRight } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
@@ -85,7 +86,9 @@ export function topicConfigEntries(
   const clusterConfigs = image.brokerDefaults();
   const nodeValues = inheritedTopicConfigs(config);
   const defaultValues = inheritedTopicConfigs(defaultNodeConfig);
-  const effective = topicConfigs.size === 0 ? [...nodeValues.values()] : describeTopicConfig(config, topicConfigs);
+  // Whether the topic's flush.messages or flush.ms has an effect depends on the cluster's flush policy.
+  const inheriting = (): NodeConfig => ({ ...config, logFlushPolicy: topicSettings(config, clusterConfigs).flushPolicy });
+  const effective = topicConfigs.size === 0 ? [...nodeValues.values()] : describeTopicConfig(inheriting(), topicConfigs);
   return effective.map((row): ConfigEntry => {
     const { name } = row;
     const brokerName = brokerSettingName(name);

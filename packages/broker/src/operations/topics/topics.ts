@@ -1,4 +1,4 @@
-import { type Requirement, requiredRights } from "@ottla/metadata";
+import { type Requirement, requiredRights, requireTopicDeletion } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
 import { lowSpaceError } from "../../partition/errors.ts";
 import { runForAuthorized, authorizationErrorByTopicId, authorizationError } from "../../access/checks.ts";
@@ -42,10 +42,11 @@ export async function createTopics(
 }
 
 export async function deleteTopics(
-  components: Components<"access" | "clock" | "controllerLink" | "image">,
+  components: Components<"access" | "clock" | "config" | "controllerLink" | "image">,
   context: RequestContext,
   { names, topicIds }: pb.DeleteTopicsCall,
 ): Promise<pb.DeleteTopicsAnswer> {
+  requireTopicDeletion(components.config);
   const { image } = components;
   type RequestedTopic = Pick<pb.TopicOutcome, "name" | "topicId">;
   const asked: RequestedTopic[] = [

@@ -1,4 +1,4 @@
-import { ignoredKafkaSetting, nodeSettingRows } from "@ottla/settings";
+import { ignoredKafkaSetting, mayAskForProtection, nodeSettingRows } from "@ottla/settings";
 import { isFromKubernetes, type KafkaVariables } from "./kafka-variables.ts";
 
 const NO_FORMAT_STEP = "a cluster generates its id itself, and needs no format step";
@@ -50,9 +50,9 @@ export function removeIneffectiveVariables(kafka: KafkaVariables): string | null
   return `These variables of Kafka have no effect here: ${[...groups].map(([why, variables]) => `${variables.join(", ")} (${why})`).join("; ")}`;
 }
 
-/** @returns why a setting has no effect; null for one that has */
+/** @returns why a setting has no effect; null for one that has, or whose value the node must check */
 function whyIgnored(name: string): string | null {
-  const warning = name.startsWith("listener.name.") ? null : ignoredKafkaSetting(name);
+  const warning = name.startsWith("listener.name.") || mayAskForProtection(name) ? null : ignoredKafkaSetting(name);
   if (warning === null) return null;
   // The text is "is a setting of Kafka that has no effect here", followed by a colon and advice if there is any.
   const colon = warning.indexOf(": ");

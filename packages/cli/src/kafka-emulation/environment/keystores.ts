@@ -1,5 +1,6 @@
 // These are paths inside a container, so they are POSIX paths even when this code runs on Windows.
 import { join } from "node:path/posix";
+import { UsageError } from "../../exit-codes.ts";
 import type { KafkaVariables } from "./kafka-variables.ts";
 import type { ContainerHost } from "./surroundings.ts";
 
@@ -10,6 +11,11 @@ const bitnamiFolders = ["/opt/bitnami/kafka/config/certs", "/bitnami/kafka/confi
 
 /** Sets the keystore and truststore as Kafka's images do: variables name the store and its password file, both in /etc/kafka/secrets. */
 export function findKeystores(kafka: KafkaVariables, { readFile, exists }: Pick<ContainerHost, "readFile" | "exists">): void {
+  const checksRevocation = /-Dcom\.sun\.net\.ssl\.checkRevocation=true/i.test(kafka.get("opts") ?? "");
+  if (checksRevocation && !kafka.isSetByUser("OTTLA_SSL_CRL_LOCATION") && kafka.get("ssl.crl.location") === undefined)
+    throw new UsageError(
+      "KAFKA_OPTS makes Java reject revoked certificates. For that, Ottla needs the revocation lists in a PEM file: name it in OTTLA_SSL_CRL_LOCATION",
+    );
   if (kafka.isForBitnami) findForBitnami(kafka, exists);
   for (const store of ["ssl.keystore", "ssl.truststore"] as const) {
     const file = kafka.take(`${store}.filename`);
@@ -40,6 +46,11 @@ function findForBitnami(kafka: KafkaVariables, exists: (path: string) => boolean
   const isPem = kafka.take("tls.type")?.toUpperCase() === "PEM";
   const auth = kafka.take("tls.client.auth") ?? "required";
   kafka.take("tls.truststore.file");
+  for (const name of kafka.names) {
+    const listener = /^tls\.(.+)\.client\.auth$/.exec(name)?.[1];
+    const listenerAuth = listener === undefined ? undefined : kafka.take(name);
+    if (listenerAuth !== undefined) kafka.set(`listener.name.${listener}.ssl.client.auth`, listenerAuth);
+  }
   // Matches entries such as SSL://:9093, SASL_SSL://:9093 and CLIENT:SSL.
   const speaksTls = [...kafka.list("listeners"), ...kafka.list("listener.security.protocol.map")].some((entry) =>
     /(^|:|_)SSL(:\/\/|$)/i.test(entry),

@@ -4,11 +4,24 @@ import { controllerListenerNames, type KafkaVariables, protocolsOf } from "./kaf
 /** Throws a UsageError if the Kafka settings secure the traffic between nodes, but OTTLA_NODE_SECURITY_PROTOCOL is not set. */
 export function throwIfNodesUnsecured(kafka: KafkaVariables): void {
   // Such as "The listener CONTROLLER speaks SSL".
-  const securedPhrase = securedInternalListener(kafka);
+  const securedPhrase = securedInternalListener(kafka) ?? securedZookeeper(kafka);
   if (securedPhrase === null || kafka.isSetByUser("OTTLA_NODE_SECURITY_PROTOCOL")) return;
   throw new UsageError(
     `${securedPhrase} between nodes. Ottla's nodes authenticate each other with their own certificates: create them with ottla cert, and set OTTLA_NODE_SECURITY_PROTOCOL=SSL (docs/operations/security.md). OTTLA_NODE_SECURITY_PROTOCOL=PLAINTEXT leaves the nodes open to everybody who reaches their port`,
   );
+}
+
+/** @returns a phrase that names a variable which protects ZooKeeper, whose part a controller takes; null if there is none */
+function securedZookeeper(kafka: KafkaVariables): string | null {
+  const variables = [
+    ...["zookeeper.set.acl", "zookeeper.ssl.client.enable"].map((name) => kafka.variableOf(name)),
+    "ZOO_ENABLE_AUTH",
+    "ZOO_TLS_CLIENT_ENABLE",
+    "ZOOKEEPER_SECURE_CLIENT_PORT",
+    "ZOOKEEPER_REQUIRE_CLIENT_AUTH_SCHEME",
+  ];
+  const secured = variables.find((variable) => !/^(false|no|0|)$/i.test(kafka.env[variable] ?? ""));
+  return secured === undefined ? null : `${secured} protects the traffic`;
 }
 
 /** Whether every listener for clients requires SASL authentication. */

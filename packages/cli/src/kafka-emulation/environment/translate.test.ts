@@ -406,3 +406,18 @@ test("a larger KAFKA_MESSAGE_MAX_BYTES raises the gRPC message limit too", async
   expect(config.messageMaxBytes).toBe(20_971_520);
   expect(config.grpcMaxMessageBytes).toBeGreaterThan(20_971_520);
 });
+
+test.each([
+  [{ ...kraft, KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME: "com.example.Policy" }, "KAFKA_CREATE_TOPIC_POLICY_CLASS_NAME"],
+  [{ ...kraft, KAFKA_OPTS: "-Dcom.sun.net.ssl.checkRevocation=true" }, "OTTLA_SSL_CRL_LOCATION"],
+  [{ ZOO_MY_ID: "1", ZOO_ENABLE_AUTH: "yes" }, "OTTLA_NODE_SECURITY_PROTOCOL"],
+  [{ KAFKA_ZOOKEEPER_CONNECT: "zoo:2181", KAFKA_ZOOKEEPER_SET_ACL: "true" }, "OTTLA_NODE_SECURITY_PROTOCOL"],
+])("a container does not start without a protection that its variables ask for: %j", async (env, named) => {
+  await expect(nodeWith(env, { askZookeeper: () => Promise.resolve("ottla") })).rejects.toThrow(named);
+});
+
+test("KAFKA_DELETE_TOPIC_ENABLE and Bitnami's client authentication for one listener are honored", async () => {
+  expect((await nodeWith({ ...kraft, KAFKA_DELETE_TOPIC_ENABLE: "false" })).config.deleteTopicEnable).toBe(false);
+  const { config } = await nodeWith({ ...kraft, ALLOW_PLAINTEXT_LISTENER: "yes", KAFKA_TLS_HOST_CLIENT_AUTH: "required" });
+  expect(clientAuthOf(config, "HOST")).toBe("required");
+});

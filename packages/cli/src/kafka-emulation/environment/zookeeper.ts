@@ -80,6 +80,7 @@ export function replaceZookeeper(kafka: KafkaVariables): boolean {
     throw new UsageError(
       `This container was one of ${servers.length} servers of ZooKeeper. One controller in their place is enough to begin with: keep one of these services, and name only that in KAFKA_ZOOKEEPER_CONNECT. For three controllers, set KAFKA_CONTROLLER_QUORUM_VOTERS on every node (docs/reference/kafka-images.md)`,
     );
+  throwIfNodesUnsecured(kafka);
   kafka.set("process.roles", "controller");
   kafka.set("node.id", String(CONTROLLER_ID_BASE + id));
   kafka.setOttlaIfUnset("OTTLA_NODE_LISTENERS", `0.0.0.0:${port}`);

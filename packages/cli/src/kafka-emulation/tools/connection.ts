@@ -2,10 +2,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { Ottla, SecurityOptions } from "@ottla/client";
 import { parseProperties } from "@ottla/settings";
 import { kafkaProblem } from "../../commands/check-kafka.ts";
+import { ClientProperties } from "../../connection/client-properties.ts";
 import { jaasOption } from "../../connection/jaas.ts";
-import { UsageError } from "../../exit-codes.ts";
 import { type ClusterOptions, type CommandContext, withClient } from "../../invocation.ts";
-import { readSettingsFile, readValueFile } from "../../text-files.ts";
+import { readSettingsFile } from "../../text-files.ts";
 import type { ToolOptions, OptionTable } from "./options.ts";
 
 /** The connection options that Ottla's emulations of Kafka's command-line tools share. "value" marks an option that takes one value.
@@ -78,11 +78,7 @@ export async function readSecurityOptions(path: string): Promise<Pick<SecurityOp
   const jaas = settings.get("sasl.jaas.config") ?? "";
   const [user, password] = [jaasOption(jaas, "username"), jaasOption(jaas, "password")];
   const credentials = user === undefined || password === undefined ? {} : { user, password };
-  if (!(settings.get("security.protocol") ?? "PLAINTEXT").endsWith("SSL")) return credentials;
-  const trusted = settings.get("ssl.truststore.location");
-  if (trusted !== undefined && !/\.(pem|crt|cer)$/.test(trusted))
-    throw new UsageError(
-      `${path}: ssl.truststore.location=${trusted} must be a PEM file, with ssl.truststore.type=PEM; convert it with: openssl pkcs12 -in FILE -nokeys -out ca.pem`,
-    );
-  return { ...credentials, tls: trusted === undefined ? true : { ca: readValueFile(trusted) } };
+  if (!(settings.get("security.protocol") ?? "PLAINTEXT").trim().toUpperCase().endsWith("SSL")) return credentials;
+  const trust = new ClientProperties(path).trust();
+  return { ...credentials, tls: Object.keys(trust).length === 0 ? true : trust };
 }

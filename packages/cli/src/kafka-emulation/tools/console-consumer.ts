@@ -1,8 +1,10 @@
 import type { Consumer, ConsumerRecord, Ottla, ReceivedRecord, SeekTarget } from "@ottla/client";
+import { parseProperties } from "@ottla/settings";
 import { UsageError } from "../../exit-codes.ts";
 import type { CommandContext } from "../../invocation.ts";
 import { parseKeyValues, parseWholeNumber } from "../../option-values.ts";
 import { waitForTopics } from "../../records/wait-for-topics.ts";
+import { readSettingsFile } from "../../text-files.ts";
 import { connectionOptions, withCluster } from "./connection.ts";
 import { ToolOptions } from "./options.ts";
 
@@ -41,7 +43,13 @@ const properties: readonly string[] = [...parts, "key.separator", "line.separato
 export async function consoleConsumer(args: readonly string[], context: CommandContext): Promise<void> {
   const options = new ToolOptions(args, optionTable);
   const show = formatOf(parseKeyValues("--property", [...options.all("property"), ...options.all("formatter-property")]));
-  const settings = parseKeyValues("--consumer-property", [...options.all("consumer-property"), ...options.all("command-property")]);
+  const file = options.get("command-config") ?? options.get("consumer.config");
+  const inFile = file === undefined ? [] : parseProperties((await readSettingsFile(file)).text);
+  const settings = new Map([
+    // Ignoring this setting would print the records of aborted transactions.
+    ...inFile.flatMap(({ name, value }) => (name === "isolation.level" ? [[name, value.trim()] as const] : [])),
+    ...parseKeyValues("--consumer-property", [...options.all("consumer-property"), ...options.all("command-property")]),
+  ]);
   // A deserializer must be Java's StringDeserializer, or not be given.
   for (const option of ["key-deserializer", "value-deserializer"])
     if (!/StringDeserializer$|^$/.test(options.get(option) ?? ""))
