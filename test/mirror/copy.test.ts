@@ -70,15 +70,28 @@ test("the target's shorter default retention deletes nothing, before or after th
     },
   ));
 
-test("a retention.ms that the source removes is removed in the target too, whose default keeps unfinished jobs", () =>
-  withOrders({ configs: { "retention.ms": "86400000" } }, async (both, _source, target) => {
+const WEEK_MS = 7 * 86_400_000;
+
+test.each([
+  { target: "has a shorter retention", settings: { "log.retention.ms": 60_000 }, changes: [], left: 1 },
+  { target: "has seven days in its configuration", settings: { "log.retention.hours": 168 }, changes: [], left: 1 },
+  { target: "has the default", settings: {}, changes: [86_400_000, null], left: 1 },
+  { target: "has the default", settings: {}, changes: [WEEK_MS, null], left: 1 },
+  { target: "has a shorter retention", settings: { "log.retention.ms": 60_000 }, changes: [WEEK_MS], left: 0 },
+])("a target that $target keeps $left old jobs if the source's retention.ms was changed to $changes", ({ settings, changes, left }) =>
+  withOrders({ target: { settings: { ...settings, "log.retention.check.interval.ms": 1_000 } } }, async (both, _source, target) => {
     await startAndCatchUp(both);
-    await both.pause(1_000);
-    await both.route().source.setTopic("orders", { "retention.ms": null });
+    for (const ms of changes) {
+      await both.route().source.setTopic("orders", { "retention.ms": ms === null ? null : String(ms) });
+      await both.pause(3_000);
+    }
     await both.finish();
-    const [described] = await target.admin.describeConfigs([{ topic: "orders" }], { names: ["retention.ms"] });
-    expect(described?.configs).toMatchObject([{ source: "default" }]);
-  }));
+    await target.admin.resetShareGroup("senders", [{ ...ORDERS, offset: 0 }]);
+    await target.ottla.producer().send("orders", { value: "job", timestamp: both.route().target.clock.wallMs() - 2 * WEEK_MS });
+    await both.pause(3_000);
+    expect(await placed(target)).toHaveLength(left);
+  }),
+);
 
 test("a mirror gets the added partitions of its source, although ordered jobs wait in the target", () =>
   withOrders({}, async (both, source, target) => {

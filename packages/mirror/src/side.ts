@@ -27,6 +27,8 @@ export interface Topic extends TopicInfo {
   readonly settings: ReadonlyMap<string, string>;
   /** The names of the settings that are set on the topic itself. */
   readonly explicit: readonly string[];
+  /** Whether nobody has set retention.ms for the topic, its cluster or the broker that has described it. */
+  readonly inheritsDefaultRetention: boolean;
 }
 
 /** By {@link keyOf}. */
@@ -153,6 +155,7 @@ export class Side {
       ...info,
       settings,
       explicit: configs.filter(({ source }) => source === pb.ConfigSource.SOURCE_TOPIC).map((each) => each.name),
+      inheritsDefaultRetention: configs.some((each) => each.name === "retention.ms" && each.source === pb.ConfigSource.SOURCE_DEFAULT),
     };
   }
 }

@@ -8,6 +8,7 @@ export const mirrorSettings = {
   firstEpoch: "mirror.first.epoch",
   error: "mirror.error",
   endOffsets: "mirror.end.offsets",
+  defaultRetentionMs: "mirror.default.retention.ms",
 } as const;
 
 export function isMirrorSetting(name: string): boolean {

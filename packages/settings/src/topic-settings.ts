@@ -139,6 +139,12 @@ export const topicSettingTable = {
     allowEmpty: true,
     doc: "Where the partitions of a former mirror ended when it became writable, separated by commas. `ottla mirror back` continues from there. Until then, after `first-copy:`, where the source ended when the mirror was created.",
   }),
+  mirrorDefaultRetentionMs: long({
+    default: -1,
+    min: -1,
+    minMeans: "none",
+    doc: "The retention.ms that a mirror has copied from a source in which nobody had set it. While retention.ms has this value, it keeps the unfinished records of share groups, as the default does.",
+  }),
   leaderReplicationThrottledReplicas: throttledReplicas(
     "Pairs of a partition and a broker. While the broker leads the partition, its leader.replication.throttled.rate limits what it sends to replicas that are not in sync.",
   ),
@@ -195,6 +201,7 @@ export function inheritedSettings(config: NodeConfig): TopicSettings {
     mirrorFirstEpoch: topicSettingTable.mirrorFirstEpoch.default,
     mirrorError: topicSettingTable.mirrorError.default,
     mirrorEndOffsets: topicSettingTable.mirrorEndOffsets.default,
+    mirrorDefaultRetentionMs: topicSettingTable.mirrorDefaultRetentionMs.default,
     leaderReplicationThrottledReplicas: topicSettingTable.leaderReplicationThrottledReplicas.default,
     followerReplicationThrottledReplicas: topicSettingTable.followerReplicationThrottledReplicas.default,
   };

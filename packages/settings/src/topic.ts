@@ -90,5 +90,7 @@ export function topicSettings(node: NodeConfig, overrides: ReadonlyMap<string, s
     const key = keys.get(name);
     if (key !== undefined) settings[key] = topicSettingTable[key].parse(value, () => {});
   }
+  // A mirror can copy the default of its source only by setting retention.ms.
+  if (settings.retentionMs !== -1 && settings.retentionMs === settings.mirrorDefaultRetentionMs) settings.hasDefaultRetention = true;
   return settings as unknown as TopicSettings;
 }

@@ -4,7 +4,7 @@ import type { Route } from "../route.ts";
 import { isCompacted, keyOf, offsetIn, type Offsets, partitionsOf } from "../side.ts";
 import { DELETED, findDeleted, forgetFinished } from "../topics/finished.ts";
 import { findPairs, type MirroredPair, type Pair, syncedMs } from "../topics/pairs.ts";
-import { copySettings, differingSettings, hasOutdatedRetention, leftOutText } from "../topics/settings.ts";
+import { copySettings, differingSettings, leftOutText } from "../topics/settings.ts";
 import { maxUnsavedMs } from "../topics/synced.ts";
 import type { Copier } from "./copier.ts";
 import { PartitionCopy } from "./partition-copy.ts";
@@ -66,13 +66,8 @@ export class TopicFollower {
     const notes = this.#deletedNames.map(deletedText);
     const copying = this.pairs.filter((pair): pair is MirroredPair => pair.state === "copying");
     await forEach(copying, async (pair) => {
-      // A copied default would count as set, and delete the jobs that share groups have not finished. If the target's own default differs
-      // too, the next round copies the source's.
-      const resetsRetention = hasOutdatedRetention(pair.source, pair.target);
-      if (resetsRetention) await target.setTopic(pair.name, { "retention.ms": null });
-      const settings = differingSettings(pair.source, pair.target).filter(({ name }) => !resetsRetention || name !== "retention.ms");
       // The settings are copied before the first record, because the target might compact topics by default.
-      const leftOut = await copySettings(target, pair.name, settings);
+      const leftOut = await copySettings(target, pair.name, differingSettings(pair.source, pair.target));
       notes.push(...leftOut.map((setting) => leftOutText(pair.name, setting)));
       this.#startCopying(pair);
       if (this.copies.get(pair.name)?.wasOvertaken === true) notes.push(overtakenText(pair.name));

@@ -15,6 +15,7 @@ function topic({ explicit = {}, defaults = {} }: { explicit?: Settings; defaults
     maxBatchBytes: 1,
     isCompacted: false,
     reportedEpoch: 0,
+    inheritsDefaultRetention: false,
   };
   return { ...info, settings: new Map(Object.entries({ ...defaults, ...explicit })), explicit: Object.keys(explicit) };
 }

@@ -1,5 +1,5 @@
 // Which topic settings are copied.
-import { isMirrorSetting, ProtocolError } from "@ottla/protocol";
+import { isMirrorSetting, mirrorSettings, ProtocolError } from "@ottla/protocol";
 import { MirrorError } from "../errors.ts";
 import type { Side, Topic } from "../side.ts";
 
@@ -26,7 +26,7 @@ export interface Setting {
  * so that the user can be told.
  */
 export function differingSettings(source: Topic, target: Topic): Setting[] {
-  return [...source.settings].flatMap(([name, value]) => {
+  const differing = [...source.settings].flatMap(([name, value]) => {
     const whyLeftOut = whyNeverCopied(name);
     const isCopiedDefault = whyLeftOut === null && target.settings.has(name) && !TIERING.test(name);
     if (isMirrorSetting(name) || !(isCopiedDefault || source.explicit.includes(name))) return [];
@@ -34,6 +34,7 @@ export function differingSettings(source: Topic, target: Topic): Setting[] {
     const isThere = isSameValue(value, target.settings.get(name)) && (!mustBeExplicit || target.explicit.includes(name));
     return isThere ? [] : { name, value, whyLeftOut };
   });
+  return [...differing, ...defaultRetentionChange(source, target)];
 }
 
 /**
@@ -48,12 +49,19 @@ export function leftOutDefaults(source: Topic, target: Topic): string[] {
   });
 }
 
-/** Whether the target's topic has a retention.ms of its own, and the source's has gone back to a default that differs from it. */
-export function hasOutdatedRetention(source: Topic, target: Topic): boolean {
-  const name = "retention.ms";
-  const value = source.settings.get(name);
-  if (value === undefined || source.explicit.includes(name)) return false;
-  return target.explicit.includes(name) && !isSameValue(value, target.settings.get(name));
+/**
+ * The default retention keeps the jobs that share groups have not finished, and a retention.ms that is set deletes them. If the target's
+ * topic gets the source's default as a set value, it needs a second setting to keep those jobs.
+ */
+function defaultRetentionChange(source: Topic, target: Topic): Setting[] {
+  const name = mirrorSettings.defaultRetentionMs;
+  const retentionMs = source.settings.get("retention.ms");
+  const current = target.settings.get(name);
+  if (retentionMs === undefined || current === undefined) return [];
+  const isDefault = source.inheritsDefaultRetention || retentionMs === source.settings.get(name);
+  const inheritsSame = target.inheritsDefaultRetention && retentionMs === target.settings.get("retention.ms");
+  const value = isDefault && (!inheritsSame || source.explicit.includes("retention.ms")) ? retentionMs : "-1";
+  return value === current ? [] : [{ name, value, whyLeftOut: null }];
 }
 
 function whyNeverCopied(name: string): string | null {
