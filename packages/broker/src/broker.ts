@@ -198,9 +198,10 @@ export class Broker implements AsyncDisposable {
         logger.warn({}, text);
     });
     this.#groupLag = new GroupLag({ ...taskOptions, codecs, controllerLink }, config);
-    this.#retention = new Retention(clock, this.#partitions, this.#tiering, config.logRetentionCheckIntervalMs, logger, (partitions) =>
-      this.#shareGroups.onRecordsExpired(partitions),
-    );
+    this.#retention = new Retention(clock, this.#partitions, this.#tiering, config.logRetentionCheckIntervalMs, logger, {
+      onCheck: () => this.#retentionHolds.beginCheck(),
+      onDeleted: (partitions) => this.#shareGroups.onRecordsExpired(partitions),
+    });
     this.#compactor = new Compactor({
       ...taskOptions,
       random: host.random,

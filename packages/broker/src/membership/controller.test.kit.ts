@@ -285,6 +285,8 @@ export class StandInController {
         const { progress, blocks = [] } = written ?? this.shareProgress;
         return { case: "readShareProgress", value: { progress, blocks, configs, reclaimingMembers: [] } };
       }
+      case "listShareTopics":
+        return { case: "listShareTopics", value: { topicIds: [] } };
       case "readShareBacklogs":
         return { case: "readShareBacklogs", value: { backlogs: [] } };
       case "writeShareProgress": {

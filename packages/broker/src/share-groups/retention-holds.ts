@@ -7,6 +7,7 @@ import type { ControllerLink } from "../membership/link.ts";
 import type { ShareGroupHolds } from "../partition/environment.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partition } from "../partition/partition.ts";
+import { ShareTopics } from "./share-topics.ts";
 import { survivingEnd } from "./starting-point.ts";
 
 const TIMEOUT_MS = 5_000;
@@ -41,6 +42,7 @@ export class RetentionHolds implements ShareGroupHolds {
   readonly #components: HoldComponents;
   readonly #warnings: ClientWarnings;
   readonly #held = new WeakMap<Leader, Held>();
+  readonly #topics: ShareTopics;
   readonly #closed = new AbortController();
 
   constructor(components: HoldComponents) {
@@ -48,14 +50,20 @@ export class RetentionHolds implements ShareGroupHolds {
     setMaxListeners(0, this.#closed.signal);
     this.#components = components;
     this.#warnings = new ClientWarnings(components.clock, components.logger, WARN_EVERY_MS);
+    this.#topics = new ShareTopics(components.clock, () => components.controllerLink(), this.#closed.signal);
+  }
+
+  /** Call this when a retention check begins, also if nothing has expired: an outage of the controllers needs a recent list of topics. */
+  beginCheck(): void {
+    if (this.#components.image.metadataVersion >= METADATA_VERSION_WITH_SHARE_GROUPS) this.#topics.refresh();
   }
 
   async heldFrom(leader: Leader, expiredTo: number): Promise<number> {
-    const { settings, topicName: topic, name } = leader.replica;
-    if (!settings.hasDefaultRetention) return Infinity;
+    const { settings, topicId, topicName: topic, name } = leader.replica;
+    if (!settings.hasDefaultRetention || this.#components.image.metadataVersion < METADATA_VERSION_WITH_SHARE_GROUPS) return Infinity;
     let backlogs: pb.ShareBacklog[];
     try {
-      backlogs = await this.#read(leader);
+      backlogs = (await this.#topics.has(topicId)) ? await this.#read(leader) : [];
     } catch (error) {
       const text = `The default retention deletes nothing of ${name} until the controllers tell which records share groups have finished: ${messageOf(error)}`;
       if (!this.#closed.signal.aborted) this.#warnings.warn("read", { partition: name }, text);

@@ -28,7 +28,7 @@ import { awaitGroup, joinGroup } from "../groups/join-group.ts";
 import { describeGroups } from "../groups/describe-groups.ts";
 import { leaveGroup } from "../groups/leave-group.ts";
 import { heartbeatGroup, syncGroup } from "../groups/sync-group.ts";
-import { readShareBacklogs } from "../groups/share/backlogs.ts";
+import { listShareTopics, readShareBacklogs } from "../groups/share/backlogs.ts";
 import { shareHeartbeat } from "../groups/share/heartbeat.ts";
 import { alterShareOffsets, describeShareOffsets } from "../groups/share/offsets.ts";
 import { readShareProgress, writeShareProgress } from "../groups/share/progress.ts";
@@ -107,6 +107,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   shareHeartbeat,
   readShareProgress, // which records a share group has finished
   writeShareProgress,
+  listShareTopics,
   readShareBacklogs, // where the unfinished records of all share groups of a topic begin
   describeShareOffsets,
   alterShareOffsets,

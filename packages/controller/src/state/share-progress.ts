@@ -47,6 +47,14 @@ export class ShareProgress {
     for (const [group, partitions] of this.#byGroup) if (partitions.has(key)) yield group;
   }
 
+  /** The topics in which any group has progress. */
+  topicIds(): Set<Uuid> {
+    const ids = new Set<Uuid>();
+    for (const partitions of this.#byGroup.values())
+      for (const { record } of partitions.values()) if (record) ids.add(uuidFromBytes(record.topicId));
+    return ids;
+  }
+
   /** The keys under which the controller's state stores a group's progress in one partition. */
   *keysOf(groupPartition: GroupPartition): Iterable<FactKey> {
     const { record, blocks } = this.get(groupPartition) ?? {};

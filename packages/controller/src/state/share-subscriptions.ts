@@ -23,6 +23,11 @@ export class ShareSubscriptions {
     for (const [group, topics] of this.#byGroup) if (topics.has(topic)) yield group;
   }
 
+  /** The topic names to which any group has subscribed. */
+  topics(): Set<string> {
+    return new Set([...this.#byGroup.values()].flatMap((topics) => [...topics.keys()]));
+  }
+
   applyChange({ value: { group, topic }, before, after }: FactChange<pb.ShareSubscriptionRecord>): void {
     putNested(this.#byGroup, group, topic, after);
     this.#count += (after ? 1 : 0) - (before ? 1 : 0);

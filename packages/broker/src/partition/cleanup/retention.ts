@@ -11,7 +11,12 @@ const PAUSE_MS = 10;
 /** Limit on the partitions that delete segments at the same time. Each of them waits for its followers. */
 const DELETING_MAX = 16;
 
-type OnDeleted = (partitions: readonly Partition[]) => Promise<void>;
+interface RetentionListener {
+  /** Called before each check of all partitions. */
+  onCheck(): void;
+  /** Called after each check of all partitions with those that have lost records, if any have. It must not reject. */
+  onDeleted(partitions: readonly Partition[]): Promise<void>;
+}
 
 /** Applies retention.ms and retention.bytes to all partitions, a few at a time, every `intervalMs`. */
 export class Retention {
@@ -20,8 +25,8 @@ export class Retention {
   readonly #tiering: Tiering;
   readonly #intervalMs: number;
   readonly #logger: Logger;
-  readonly #onDeleted: OnDeleted;
-  /** The partitions that have lost records since `#onDeleted` was last called. */
+  readonly #listener: RetentionListener;
+  /** The partitions that have lost records since `onDeleted` was last called. */
   readonly #shortened = new Set<Partition>();
   #isReporting = false;
   readonly #slots = new Limiter(DELETING_MAX);
@@ -29,9 +34,8 @@ export class Retention {
   #running: Promise<void> = Promise.resolve();
   #stopped = false;
 
-  /** @param onDeleted called after each check of all partitions with those that have lost records, if any have. It must not reject. */
-  constructor(clock: Clock, partitions: Partitions, tiering: Tiering, intervalMs: number, logger: Logger, onDeleted: OnDeleted) {
-    this.#onDeleted = onDeleted;
+  constructor(clock: Clock, partitions: Partitions, tiering: Tiering, intervalMs: number, logger: Logger, listener: RetentionListener) {
+    this.#listener = listener;
     this.#clock = clock;
     this.#partitions = partitions;
     this.#tiering = tiering;
@@ -47,7 +51,11 @@ export class Retention {
   }
 
   #scheduleSweep(): void {
-    if (!this.#stopped) this.#timer = this.#clock.after(this.#intervalMs, () => this.#sweep(this.#partitions.all().toReversed()));
+    if (this.#stopped) return;
+    this.#timer = this.#clock.after(this.#intervalMs, () => {
+      this.#listener.onCheck();
+      this.#sweep(this.#partitions.all().toReversed());
+    });
   }
 
   /** Applies retention to the next batch of partitions, and schedules the rest.
@@ -66,7 +74,7 @@ export class Retention {
   #reportDeletions(): void {
     if (this.#isReporting || this.#shortened.size === 0) return;
     this.#isReporting = true;
-    void this.#onDeleted([...this.#shortened]).finally(() => (this.#isReporting = false));
+    void this.#listener.onDeleted([...this.#shortened]).finally(() => (this.#isReporting = false));
     this.#shortened.clear();
   }
 

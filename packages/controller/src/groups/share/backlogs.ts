@@ -1,9 +1,20 @@
 import type { Topic } from "@ottla/metadata";
-import { OFFSETS_PER_SHARE_BLOCK, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { groupConfig } from "@ottla/settings";
 import type { Context } from "../../commands/context.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
 import { progressFromStart, progressIn } from "./subscriptions.ts";
+
+/** Lists the topics for which {@link readShareBacklogs} may find a group. */
+export function listShareTopics({ entry }: Context): pb.ListShareTopicsReply {
+  const { shareProgress, shareSubscriptions, topics } = entry.state;
+  const ids = shareProgress.topicIds();
+  for (const name of shareSubscriptions.topics()) {
+    const topic = topics.byName(name);
+    if (topic !== undefined) ids.add(topic.id);
+  }
+  return { topicIds: Array.from(ids, (id) => uuidToBytes(id)) };
+}
 
 /**
  * Tells where the unfinished records of each share group of a topic begin, also of groups without members, and of those that have

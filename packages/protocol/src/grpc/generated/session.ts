@@ -148,6 +148,7 @@ export interface Command {
     | { case: "describeBackup"; value: DescribeBackupCall }
     | { case: "alterBackup"; value: AlterBackupCall }
     | { case: "readShareBacklogs"; value: ReadShareBacklogsCommand }
+    | { case: "listShareTopics"; value: ListShareTopicsCommand }
     | { case: undefined };
 }
 export const Command: MessageType<Command> = messageType<Command>({
@@ -345,6 +346,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         case 530:
           m.command = { case: "readShareBacklogs", value: r.message(ReadShareBacklogsCommand, "Command.readShareBacklogs") };
           break;
+        case 538:
+          m.command = { case: "listShareTopics", value: r.message(ListShareTopicsCommand, "Command.listShareTopics") };
+          break;
         default:
           r.skip(tag, "Command");
       }
@@ -522,6 +526,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         break;
       case "readShareBacklogs":
         w.message(m.command.value, ReadShareBacklogsCommand, "Command.readShareBacklogs").tag(530);
+        break;
+      case "listShareTopics":
+        w.message(m.command.value, ListShareTopicsCommand, "Command.listShareTopics").tag(538);
         break;
       case undefined:
     }
@@ -900,6 +907,7 @@ export interface CommandReply {
     | { case: "describeBackup"; value: DescribeBackupAnswer }
     | { case: "alterBackup"; value: AlterBackupAnswer }
     | { case: "readShareBacklogs"; value: ReadShareBacklogsReply }
+    | { case: "listShareTopics"; value: ListShareTopicsReply }
     | { case: undefined };
 }
 export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>({
@@ -1097,6 +1105,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         case 530:
           m.reply = { case: "readShareBacklogs", value: r.message(ReadShareBacklogsReply, "CommandReply.readShareBacklogs") };
           break;
+        case 538:
+          m.reply = { case: "listShareTopics", value: r.message(ListShareTopicsReply, "CommandReply.listShareTopics") };
+          break;
         default:
           r.skip(tag, "CommandReply");
       }
@@ -1274,6 +1285,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         break;
       case "readShareBacklogs":
         w.message(m.reply.value, ReadShareBacklogsReply, "CommandReply.readShareBacklogs").tag(530);
+        break;
+      case "listShareTopics":
+        w.message(m.reply.value, ListShareTopicsReply, "CommandReply.listShareTopics").tag(538);
         break;
       case undefined:
     }
@@ -2974,6 +2988,41 @@ export const ReadShareProgressReply: MessageType<ReadShareProgressReply> = messa
     w.messages(m.configs, ConfigEntry, 26, "ReadShareProgressReply.configs");
     w.messages(m.blocks, ShareBlockRecord, 18, "ReadShareProgressReply.blocks");
     if (m.progress !== undefined) w.message(m.progress, ShareProgressRecord, "ReadShareProgressReply.progress").tag(10);
+  },
+});
+
+/** Asks which topics have a share group that has subscribed or has progress. Older controllers answer UNSUPPORTED_VERSION. */
+export type ListShareTopicsCommand = Record<never, never>;
+export const ListShareTopicsCommand: MessageType<ListShareTopicsCommand> = messageType<ListShareTopicsCommand>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("ListShareTopicsCommand");
+      r.skip(tag, "ListShareTopicsCommand");
+    }
+  },
+  write: () => {},
+});
+
+export interface ListShareTopicsReply {
+  topicIds: Uint8Array[];
+}
+export const ListShareTopicsReply: MessageType<ListShareTopicsReply> = messageType<ListShareTopicsReply>({
+  empty: () => ({ topicIds: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ListShareTopicsReply");
+      switch (tag) {
+        case 10:
+          r.push(m.topicIds, r.bytes("ListShareTopicsReply.topicIds"), "ListShareTopicsReply.topicIds");
+          break;
+        default:
+          r.skip(tag, "ListShareTopicsReply");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.byteStrings(m.topicIds, 10);
   },
 });
 
