@@ -109,6 +109,24 @@ test("the status names the commands that keep an abandoned share group from hold
   await expect.poll(heldTopics).toEqual([]);
 });
 
+test("topic alter sets a retention.ms that ends the hold of a share group only with --force", { tags: ["slow"] }, async () => {
+  const { client, admin, run } = await startNode({ "log.retention.check.interval.ms": 20 });
+  await admin.createTopic({ name: "jobs", partitions: 1 });
+  await admin.resetShareGroup("senders", [{ topic: "jobs", partition: 0, offset: 0 }]);
+  await client.producer().send("jobs", { value: "job", timestamp: Date.now() - 40 * 86_400_000 });
+  await expect.poll(async () => (await admin.describeHealth()).shareGroupHolds).toHaveLength(1);
+  const raise = ["topic", "alter", "jobs", "--set", `retention.ms=${30 * 86_400_000}`];
+  expect(await run(...raise)).toMatchObject({ code: 1, stderr: expect.stringMatching(/unfinished jobs.*--force/s) });
+  expect(await run(...raise, "--force", "--validate-only")).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("At the next check"),
+  });
+  expect((await admin.describeConfigs([{ topic: "jobs" }], { names: ["retention.ms"] }))[0]?.configs).toMatchObject([
+    { source: "default" },
+  ]);
+  expect((await run(...raise, "--force")).code).toBe(0);
+});
+
 test("topic alter adds partitions to a topic with unfinished ordered jobs only with --force", { tags: ["slow"] }, async () => {
   const { client, admin, run } = await startNode({});
   await admin.createTopic({ name: "jobs", partitions: 1 });

@@ -12,7 +12,7 @@ export function alterCommand(context: CommandContext): Command {
     .description("add partitions, change the replication factor or settings")
     .argument("<name>")
     .option("-p, --partitions <total>", "the new total number")
-    .option("--force", "with --partitions: add them even if that breaks the order of a share group's waiting jobs", false)
+    .option("--force", "add partitions or set retention.ms even if that reorders or deletes the waiting jobs of a share group", false)
     .option("-r, --replication-factor <count>", "the new number of replicas of each partition; changed without interrupting clients")
     .option("--rate <bytes>", "with --replication-factor: bytes a second that a leader sends to each new replica, such as 20MiB")
     .option("-s, --set <name=value>", "set, may be repeated", collectRepeated, [])
@@ -51,17 +51,16 @@ export function alterCommand(context: CommandContext): Command {
         const factor =
           options.replicationFactor === undefined ? null : parseWholeNumber("--replication-factor", options.replicationFactor, 1, 1000);
         if (factor === null && options.rate !== undefined) throw new UsageError("--rate goes together with --replication-factor");
-        if (options.partitions === undefined && options.force) throw new UsageError("--force goes together with --partitions");
+        if (options.force && options.partitions === undefined && typeof changes.set["retention.ms"] !== "string")
+          throw new UsageError("--force goes together with --partitions or --set retention.ms");
         const rate = replicationRate(options.rate);
         await withClient(cluster, async (ottla) => {
           if (factor !== null) await requireGrpc(ottla, "--replication-factor of ottla topic alter");
           const admin = ottla.admin();
-          const notice = await retentionNotice(
-            ottla,
-            { topic: name, connectionFlags: repeatedFlags(options, cluster) },
-            changes,
-            context.signal,
-          );
+          const notice = await retentionNotice(ottla, { topic: name, connectionFlags: repeatedFlags(options, cluster) }, changes, {
+            force: options.force,
+            signal: context.signal,
+          });
           if (options.partitions !== undefined)
             await admin.createPartitions(name, parseWholeNumber("--partitions", options.partitions, 1), {
               ...request,

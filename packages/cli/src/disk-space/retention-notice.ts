@@ -17,18 +17,26 @@ interface Target {
 /**
  * The lines that say what a lower retention of a topic will free. Call it before the settings change, because the brokers may delete at
  * once. Empty if the changes lower no retention.
+ * @throws Error without `force`, if setting retention.ms would delete jobs that the default retention keeps for a share group
  */
 export async function retentionNotice(
   ottla: Ottla,
   target: Target,
   { set: changes = {}, append = {}, subtract = {} }: ConfigChanges,
-  signal: AbortSignal,
+  { force, signal }: { readonly force: boolean; readonly signal: AbortSignal },
 ): Promise<string[]> {
   const limits = [...retentionNames, ...localRetentionNames].filter((name) => Number(changes[name] ?? -1) >= 0);
   if (limits.length === 0) return [];
   const current = await fetchTopicSettings(ottla, target.topic, signal);
   if (current === null) return [unknownLine(target, "this user cannot read the settings of the topic")];
-  const lowered = limits.filter((name) => Number(current.get(name)) < 0 || Number(changes[name]) <= Number(current.get(name)));
+  const endsHold = limits.includes("retention.ms") && (await isHeldByShareGroup(ottla, target.topic, signal));
+  if (endsHold && !force)
+    throw new Error(
+      `Cannot set retention.ms of ${target.topic}: the default retention keeps its unfinished jobs beyond seven days, and any retention.ms that is set deletes jobs whether they are finished or not. ${ottlaCommand("cluster status", [], target.connectionFlags)} names their share group. To keep the jobs, leave retention.ms unset until they are finished. To give them up, add --force; with --validate-only as well, the command only shows what it would delete`,
+    );
+  const lowered = limits.filter(
+    (name) => Number(current.get(name)) < 0 || Number(changes[name]) <= Number(current.get(name)) || (endsHold && name === "retention.ms"),
+  );
   if (lowered.length === 0) return [];
   const settings = new Map([...current, ...Object.entries(changes)]);
   // Of the settings that decide what retention deletes, only cleanup.policy is a list.
@@ -45,6 +53,14 @@ export async function retentionNotice(
     if (error instanceof ProtocolError) return [unknownLine(target, error.message)];
     throw error;
   }
+}
+
+/** False also if the brokers do not tell. */
+async function isHeldByShareGroup(ottla: Ottla, topic: string, signal: AbortSignal): Promise<boolean> {
+  const [described] = await ottla.admin().describeTopics([topic], { signal });
+  if (described === undefined) return false;
+  const { partitions } = await fetchTopicStorage(ottla, described, signal);
+  return partitions.some(({ replicas }) => replicas.some(({ heldFrom }) => heldFrom !== undefined));
 }
 
 /**
