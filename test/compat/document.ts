@@ -113,6 +113,9 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 | \`fetch.min.bytes\` | A fetch waits for that many bytes | No effect: one record is enough |
 | A record that waits for a retry | Blocks the records more than 2,000 offsets after it | Blocks nothing, and may be redelivered after later records |
 | A released record | Is delivered before all later records | Is delivered after the records that are available already, so that it holds up no others |
+| Default of \`share.isolation.level\` | \`read_uncommitted\` | \`read_committed\` |
+| Retention | Deletes records whether a share group has finished them or not | [Keeps unfinished records](share-groups.md#jobs-and-retention) while nobody has set \`retention.ms\` |
+| Adding partitions | Is always possible | [Fails](share-groups.md#ordering-by-key) with \`POLICY_VIOLATION\` while a group with \`share.order=key\` has unfinished records in the topic |
 | Changing \`share.isolation.level\` | Applies from the next fetch | Applies to a partition when its leader changes, or after a minute without fetches. So does \`share.order=none\`. Ottla's own \`share.order=key\` applies from the next fetch, which waits until the partition has no locked records left. |
 | Partitions per member | Can be just one | All of them, with up to eight members. In larger groups, at least three per topic, and each partition has at least eight members. |
 | Members after a controller election | Are known | Are unknown until their next heartbeat. Meanwhile the group looks empty, and can be reset or deleted. |

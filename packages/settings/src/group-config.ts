@@ -86,8 +86,8 @@ const groupSettingTable = {
   },
   shareAutoOffsetReset: startOfShareGroup,
   shareIsolationLevel: oneOf(["read_uncommitted", "read_committed"], {
-    default: "read_uncommitted",
-    doc: "Whether a share group waits for the end of transactions, and leaves out the records of aborted ones.",
+    default: "read_committed",
+    doc: "Whether a share group waits for the end of transactions, and leaves out the records of aborted ones. Kafka's default is read_uncommitted.",
   }),
   shareOrder: oneOf(["none", "key"], {
     default: "none",
