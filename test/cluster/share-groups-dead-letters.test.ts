@@ -188,3 +188,32 @@ test("a worker that could write to no topic at all writes its dead letter once i
   await clock.advance(65_000);
   expect(await jobs.deadLetters()).toEqual(["mail"]);
 });
+
+test.each([
+  ["fails", {}, { deadLetterTopic: "failed" }],
+  ["cannot be decoded", { topics: [topic("emails", json())], onDecodeError: { deadLetterTopic: "failed" } }, {}],
+])("a consumer group creates a dead-letter topic whose records do not expire, for a record that %s", async (_, consumer, options) => {
+  await using jobs = await queue({ "auto.create.topics.enable": true });
+  await jobs.clock.run(
+    jobs.ottla
+      .consumer({ group: "readers", topics: ["emails"], until: "end", ...(consumer as object) })
+      .run({ ...options, eachRecord: fail }),
+  );
+  expect(await jobs.deadLetters("failed")).toEqual(["mail"]);
+  expect(await jobs.retentionOf("failed")).toContain("retention.ms=-1");
+});
+
+test("a share group that another client has created skips the records of aborted transactions", async () => {
+  await using jobs = await queue();
+  const { clock, ottla } = jobs;
+  const aborting = ottla.producer({ transactionalId: "relay" }).transaction(async (tx) => {
+    await tx.send("emails", { value: "aborted" });
+    throw new Error("abort");
+  });
+  await expect(clock.run(aborting)).rejects.toThrow("abort");
+  await clock.run(jobs.admin.resetShareGroup("senders", [{ topic: "emails", partition: 0, offset: 0 }]));
+  const seen: string[] = [];
+  jobs.work({ eachRecord: ({ value }) => void seen.push(String(value)) });
+  await clock.advance(2_000);
+  expect(seen).toEqual(["mail"]);
+});

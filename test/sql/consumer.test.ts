@@ -220,6 +220,7 @@ test.each([
   await expect(consume({ eachRecord })).rejects.toThrow(text);
   expect(await w.seen()).toEqual(numbered(5));
   void createOutbox(w.ottla, w.database).run();
+  await w.run(w.ottla.admin().deleteTopics(["failed"]));
   await consume({ eachRecord, deadLetterTopic: "failed", retry: { attempts: 3 } });
   expect(await w.seen()).toEqual(numbered(9).toSpliced(5, 1));
   const letters = w.ottla.consumer({ assign: [{ topic: "failed", offset: 0 }] });
@@ -229,6 +230,8 @@ test.each([
     "3",
     expect.stringContaining(text),
   ]);
+  const [described] = await w.run(w.ottla.admin().describeConfigs([{ topic: "failed" }], { names: ["retention.ms"] }));
+  expect(described?.configs).toMatchObject([{ value: "-1" }]);
 });
 
 test("eachBatch can redeliver, and a record that cannot be decoded becomes a dead letter", async () => {

@@ -150,7 +150,7 @@ test("a record that fails ends the program, is left out, or goes to a topic with
       values.push([value, ...headers.map((each) => `${each.key}=${String(each.value)}`)].join(" "));
     return values;
   };
-  await ottla.admin().createTopics(["stopped", "skipped", "kept", "failures"].map((name) => ({ name, partitions: 1 })));
+  await ottla.admin().createTopics(["stopped", "skipped", "kept"].map((name) => ({ name, partitions: 1 })));
   const stopped = await start("stopped", undefined);
   await expect(stopped.finished).rejects.toThrow(/^Cannot process the record of numbers-0 at offset 1: .*JSON.*the option onError$/);
   expect(stopped.status.state).toBe("failed");
@@ -169,6 +169,8 @@ test("a record that fails ends the program, is left out, or goes to a topic with
   expect(await read("failures", 1)).toEqual([
     expect.stringMatching(/^one dead-letter.topic=numbers dead-letter.partition=0 dead-letter.offset=1 .*dead-letter.error=Cannot process/),
   ]);
+  const [described] = await ottla.admin().describeConfigs([{ topic: "failures" }], { names: ["retention.ms"] });
+  expect(described?.configs).toMatchObject([{ value: "-1" }]);
 });
 
 test("when an input topic gets more partitions, a stateless program reads them and a stateful program fails", async () => {

@@ -1,3 +1,4 @@
+import type { ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "./callback-scope.ts";
 import type { Cluster } from "./connection/cluster.ts";
 import type { OttlaOptions } from "./ottla-options.ts";
@@ -18,6 +19,12 @@ export interface ClientContext {
   readonly telemetry: Telemetry | null;
   readonly callbacks: CallbackScope;
   readonly shutdown: Shutdown;
+  /**
+   * Creates a missing dead-letter topic, so that its records do not expire as those of an automatically created topic would.
+   * @returns null if the topic exists afterwards; otherwise the error with which the cluster has rejected the topic or the user
+   * @throws ProtocolError if the cluster cannot be reached
+   */
+  ensureDeadLetterTopic(name: string, signal?: AbortSignal): Promise<ProtocolError | null>;
   /**
    * The options of the client, for creating another client in a worker thread, or why there are none: they contain a function, or the
    * caller has passed a host, whose network a thread cannot reach.

@@ -1,6 +1,7 @@
 import { type Address, errorLogger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
+import { ensureDeadLetterTopic } from "./admin/topics/ensure-topic.ts";
 import { guardAgainstOutage, type OutageGuardOptions } from "./admin/cluster/outage-guard.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
 import { CallbackScope } from "./callback-scope.ts";
@@ -135,6 +136,7 @@ export class Ottla implements AsyncDisposable {
       topicCodecs: new TopicCodecs(this.#host, logger, schemaRegistry),
       callbacks: new CallbackScope(this.#host.clock, logger),
       shutdown: new Shutdown(this.#cluster),
+      ensureDeadLetterTopic: (name, signal) => ensureDeadLetterTopic(this.#cluster, name, signal),
       telemetry: options.opentelemetry === undefined ? null : new Telemetry(options.opentelemetry, this.#host.clock, clientId),
       threadOptions: this.#ownsHost ? cloneForWorkerThread(options) : "own-host",
     };

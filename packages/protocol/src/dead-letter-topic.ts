@@ -4,8 +4,8 @@ import { murmur2 } from "./batch/murmur2.ts";
 export const DEAD_LETTER_TOPIC_PREFIX = "ottla-dead-letters-";
 
 /**
- * The settings of a new dead-letter topic for jobs. A dead letter is the only lasting copy of its job, so the broker's defaults must not
- * delete it. It has more headers than the job and is not compressed, so the topic accepts the largest record that the client can send.
+ * The settings of a new dead-letter topic. A dead letter is the only lasting copy of its record, so the broker's defaults must not
+ * delete it. It has more headers than the record and is not compressed, so the topic accepts the largest record that the client can send.
  */
 export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
   "cleanup.policy": "delete",

@@ -1,19 +1,16 @@
 import { messageOf } from "@ottla/runtime";
-import { DEAD_LETTER_TOPIC_CONFIGS, defaultDeadLetterTopic, ottlaCommand, ProtocolError, shellQuote } from "@ottla/protocol";
-import { ensureTopic } from "../admin/topics/ensure-topic.ts";
+import { defaultDeadLetterTopic, ottlaCommand, ProtocolError, shellQuote } from "@ottla/protocol";
 import type { ClientContext } from "../client-context.ts";
 import type { RawRecord } from "../consumer/partition.ts";
 import { DeadLetterWriter } from "../consumer/run/dead-letters.ts";
 
-/** Writes the dead jobs of a worker to a dead-letter topic, which it creates when the first job needs it. */
+/** Writes the dead jobs of a worker to a dead-letter topic. */
 export class JobDeadLetters {
   readonly #client: ClientContext;
   readonly #topic: string;
   readonly #group: string;
   /** Null until a job fails for good, so that a worker whose jobs all succeed needs no permission to write. */
   #writer: DeadLetterWriter | null = null;
-  /** The check whether the topic exists, which the jobs that fail meanwhile share. */
-  #ensuring: Promise<void> | null = null;
 
   constructor(client: ClientContext, topic: string, group: string) {
     this.#client = client;
@@ -27,10 +24,6 @@ export class JobDeadLetters {
     const { cluster } = this.#client;
     const name = this.#topic;
     try {
-      // Check each time, because deleting the topic is a common way to clear it.
-      await (this.#ensuring ??= ensureTopic(cluster, name, DEAD_LETTER_TOPIC_CONFIGS, cluster.closing).finally(
-        () => (this.#ensuring = null),
-      ));
       await (this.#writer ??= new DeadLetterWriter(this.#client, name, this.#group)).add(record, cause, attempts);
     } catch (failure) {
       // A producer that was denied its producer id stays unusable, also once the permission is granted.

@@ -12,12 +12,14 @@ type Header = readonly [name: string, value: string];
 /** The header with the text of the error. It is the only one that may be long. */
 const ERROR_HEADER = "dead-letter.error";
 
-/** Puts records that cannot be processed into the dead-letter topic. */
+/** Puts records that cannot be processed into the dead-letter topic, which it creates when a record needs it. */
 export class DeadLetterWriter {
   readonly #client: ClientContext;
   readonly #topic: string;
   readonly #group: string | null;
   readonly #producer: Producer;
+  /** The check whether the topic exists, which the records that fail meanwhile share. */
+  #ensuring: Promise<void> | null = null;
 
   constructor(client: ClientContext, topic: string, group: string | null) {
     this.#client = client;
@@ -43,6 +45,8 @@ export class DeadLetterWriter {
       );
     const added = deadLetterHeaders(record, this.#group, attempts, error);
     try {
+      // Check each time, because deleting the topic is a common way to clear it.
+      await (this.#ensuring ??= this.#ensureTopic().finally(() => (this.#ensuring = null)));
       await this.#send(record, added).catch((failure: unknown) => {
         if (!isTooLarge(failure)) throw failure;
         // The added headers can push a record over the size limit. Try again without the error text, which is logged below anyway.
@@ -69,6 +73,15 @@ export class DeadLetterWriter {
 
   close(): Promise<void> {
     return this.#producer.close();
+  }
+
+  async #ensureTopic(): Promise<void> {
+    const { cluster } = this.#client;
+    const rejection = await this.#client.ensureDeadLetterTopic(this.#topic);
+    if (rejection?.error.endsWith("_AUTHORIZATION_FAILED") === true) throw rejection;
+    // A managed service that rejects the topic's settings may still create the topic automatically.
+    if (rejection === null) cluster.metadata.neverCreated.add(this.#topic);
+    else cluster.metadata.neverCreated.delete(this.#topic);
   }
 
   /**
