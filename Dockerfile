@@ -12,7 +12,7 @@ RUN node -e 'const { version, dependencies, optionalDependencies } = require("/b
     const addons = { "classic-level": dependencies["classic-level"], ...optionalDependencies }; \
     fs.writeFileSync("package.json", JSON.stringify({ name: "ottla-image", version, private: true, dependencies: addons }))' \
  && npm install --no-audit --no-fund --omit=dev --ignore-scripts \
- && mkdir -p dist && cp -r /build/packages/cli/dist/bundle dist/bundle && rm -f dist/bundle/*.map dist/bundle/*.cache-* \
+ && mkdir -p dist && cp -r /build/packages/cli/dist/bundle dist/bundle && rm -f dist/bundle/*.map \
  && cp -r /build/packages/cli/bin bin && cp /build/deploy/container-health.cjs health.cjs && cp -r /build/deploy/kafka-names . && cp /build/LICENSE .
 
 FROM node:26-bookworm-slim

@@ -1,5 +1,5 @@
 // Captures what Apache Kafka and its clients really send, as test data of the codec: starts one Kafka node whose clients go through a
-// proxy, runs Kafka's own tools, kcat and kafkajs, then asks it everything once more in all versions. Needs Java 17, and kcat if it is to
+// proxy, runs Kafka's own tools, kcat and kafkajs, then asks it everything once more in all versions. Needs Java 25, and kcat if it is to
 // take part.
 //   npx tsx --conditions=ottla-source scripts/capture-kafka-frames.ts <directory of Kafka's jars> <version of Kafka> [share]
 // With "share" it runs the tools of share groups alone (Kafka 4.4 or later), and keeps the other frames that are there.

@@ -1,4 +1,4 @@
-// Prints the tags of a release's image, one on each line, for .github/workflows/release.yml. Node.js 24 runs it without `npm ci`.
+// Prints the tags of a release's image, one on each line, for .github/workflows/release.yml. Node.js runs it without `npm ci`.
 import { Registry } from "./release/registry.ts";
 import { imageTags } from "./release/tags.ts";
 

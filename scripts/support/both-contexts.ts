@@ -5,10 +5,6 @@ import { runInThisContext } from "node:vm";
 
 const main = runInThisContext("globalThis") as typeof globalThis;
 
-// Node 20 and 22 add these symbols to the main context only. A program that writes `using` needs them too.
-for (const name of ["dispose", "asyncDispose"] as const)
-  if (!(name in Symbol)) Object.defineProperty(Symbol, name, { value: main.Symbol[name] });
-
 function inBoth<T extends abstract new (...args: never[]) => object>(here: T, there: T): T {
   if (here === there) return here;
   const both: T = new Proxy(here, {

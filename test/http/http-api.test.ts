@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib";
 import { Ottla } from "@ottla/client";
-import { releaseNeededForFix, silentLogger } from "@ottla/host";
+import { isEarlierRelease, silentLogger } from "@ottla/host";
 import { Node, type Settings } from "@ottla/node";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../rigs/ports.ts";
@@ -307,7 +307,7 @@ test("input is read as its headers say, and as programs on Windows write it", as
   expect(await send("metadata", { ...json, "content-encoding": "gzip" }, gzipped)).toEqual([200, expect.anything()]);
   expect(await send("metadata", { ...json, "content-encoding": "gzip" }, "{}")).toEqual([400, expect.anything()]);
   expect(await send(records, { ...text, "content-encoding": "zstd" }, "Zoe")).toEqual([415, expect.anything()]);
-  const decodesBrotli = releaseNeededForFix(process.versions.node, ["22.23.4", "24.22.1", "26.12.1"]) === null;
+  const decodesBrotli = !isEarlierRelease(process.versions.node, "26.12.1");
   const brotli = { ...json, "content-encoding": "br" };
   expect(await send("metadata", brotli, brotliCompressSync("{}"))).toEqual([decodesBrotli ? 200 : 415, expect.anything()]);
   const bytes = (await send(records, text, Buffer.from("J\u00f6rg", "latin1")))[1];

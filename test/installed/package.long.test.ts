@@ -71,8 +71,6 @@ test("each package holds its code as one module, the types, a licence, a README,
       for (const file of ["bin/ottla.cjs", ...manualFiles(undefined).keys()]) wanted.add(file);
       for (const file of ["ottla", "reading-worker", "registry-worker"])
         for (const end of ["", ".LEGAL.txt"]) wanted.add(`dist/bundle/${file}.cjs${end}`);
-      // Compiled code for the Node.js that has built the command last.
-      for (const file of files) if (file.startsWith("dist/bundle/ottla.cjs.cache-")) wanted.add(file);
     }
     expect(
       [...wanted].filter((file) => !files.includes(file)),

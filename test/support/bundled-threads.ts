@@ -15,8 +15,7 @@ export function bundledThreads(): Plugin {
   return {
     name: "bundled-threads",
     // What this makes of a file depends on other files, so it must not be cached.
-    configureVitest: (context) =>
-      context.experimental_defineCacheKeyGenerator(({ sourceCode }) => (THREAD_FILE.test(sourceCode) ? false : "")),
+    configureVitest: (context) => context.defineCacheKeyGenerator(({ sourceCode }) => (THREAD_FILE.test(sourceCode) ? false : "")),
     async transform(code, id) {
       const name = THREAD_FILE.exec(code)?.[1];
       if (name === undefined) return null;

@@ -7,8 +7,6 @@ const ROOMY_MEMORY_BYTES = 1000 << 20;
 /** With thousands of partitions the heap is larger than this, and marking it in one go would stop the node for over 100 ms. */
 const LARGE_HEAP_BYTES = 48 << 20;
 const CHECK_EVERY_MS = 2000;
-/** The versions of V8, in Node.js 22 and 24, that have --scavenger-max-new-space-capacity-mb. Others would print an error. */
-const V8_WITH_YOUNG_CAPACITY = [12, 13];
 
 /** @param memoryBytes the memory that the node may use */
 export function tuneHeap(memoryBytes: number): void {
@@ -16,9 +14,6 @@ export function tuneHeap(memoryBytes: number): void {
   if (process.versions["bun"] !== undefined || process.versions["deno"] !== undefined) return;
   const isRoomy = memoryBytes >= ROOMY_MEMORY_BYTES;
   if (isRoomy) setFlagsFromString("--heap-growing-percent=300");
-  // V8 collects young buffers at a multiple of this size. By default it would wait for 128 MiB, but at 64 MiB it starts a full collection.
-  if (isRoomy && V8_WITH_YOUNG_CAPACITY.includes(Number.parseInt(process.versions.v8, 10)))
-    setFlagsFromString("--scavenger-max-new-space-capacity-mb=2");
   onceHeapIsLarge(isRoomy ? 3 * LARGE_HEAP_BYTES : LARGE_HEAP_BYTES, () => {
     setFlagsFromString("--incremental-marking");
     // V8 would let the heap grow to four times what is alive.

@@ -1,9 +1,5 @@
 import { expect, test } from "vitest";
-import { getOrCreate, groupBy, lowerBound, splitBySize } from "./collections.ts";
-
-test("groups keep the order of their items", () => {
-  expect([...groupBy("abc", (_, at) => at % 2).values()]).toEqual([["a", "c"], ["b"]]);
-});
+import { getOrCreate, lowerBound, splitBySize } from "./collections.ts";
 
 test("a value is created once, even if it is falsy", () => {
   const map = new Map<string, number>();

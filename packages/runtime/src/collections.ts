@@ -1,11 +1,3 @@
-/** As `Map.groupBy`, which Node.js 20 lacks. */
-export function groupBy<T, Key>(items: Iterable<T>, keyOf: (item: T, index: number) => Key): Map<Key, T[]> {
-  const groups = new Map<Key, T[]>();
-  let index = 0;
-  for (const item of items) pushTo(groups, keyOf(item, index++), item);
-  return groups;
-}
-
 /** Appends an item to the list of its key. */
 export function pushTo<Key, T>(lists: Map<Key, T[]>, key: Key, item: T): void {
   const list = lists.get(key);

@@ -42,10 +42,7 @@ export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefine
   });
 }
 
-/**
- * Aborts `target` when a longer-lived signal aborts, until the result is disposed. With `AbortSignal.any`, Node.js 20 would keep an entry in
- * that signal for ever.
- */
+/** Aborts `target` when a longer-lived signal aborts, until the result is disposed. */
 export function forwardAbort(signal: AbortSignal, target: AbortController): Disposable {
   const abort = (): void => target.abort(signal.reason);
   if (signal.aborted) abort();

@@ -70,7 +70,7 @@ export function startCommand(context: CommandContext): Command {
       const { logger, endStart } = options.json
         ? { logger: createLogger(loaded.config, context.terminal), endStart: () => {} }
         : createQuietStartLogger(loaded.config, context.terminal);
-      const advice = runtimeAdvice(process.versions.node, loaded.config);
+      const advice = runtimeAdvice(process.versions.node);
       if (advice !== null) logger.warn({}, advice);
       tuneHeap(memoryLimitOf(loaded.config, nodeHost().memory?.limitBytes));
       const { signal } = context;

@@ -223,7 +223,6 @@ export class Reader<R> {
       await run.run();
     } finally {
       this.#parallel = null;
-      caller?.close();
       await deadLetters?.close();
     }
   }

@@ -203,8 +203,7 @@ export class Commands {
 
   #context(entry: PendingEntry, { nodeId }: BrokerSession, command: pb.Command, waitUntilMs: number): Context {
     const { environment, host, quorum, state, brokerWatch, endingTransactions, memberWatch, shareMembers } = this.#options;
-    // Properties are listed instead of spread: Node 20 takes microseconds to add a property to a spread object, and there are thousands of
-    // heartbeats.
+    // Properties are listed instead of spread: that is faster, and there are thousands of heartbeats.
     return {
       config: environment.config,
       metadataVersions: environment.metadataVersions,

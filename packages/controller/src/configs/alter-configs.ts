@@ -1,4 +1,3 @@
-import { groupBy } from "@ottla/host";
 import { isMirrorSetting, pb, ProtocolError } from "@ottla/protocol";
 import { splitList } from "@ottla/settings";
 import { type ConfigTarget, findTarget } from "./config-target.ts";
@@ -20,7 +19,7 @@ interface Change {
 /** Alters settings of several resources. For each resource either all changes are made or none. */
 export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.AlterConfigsAnswer {
   const keyOf = ({ type, name }: pb.AlterResource): string => `${type}/${name}`;
-  const byKey = groupBy(call.resources, keyOf);
+  const byKey = Map.groupBy(call.resources, keyOf);
   const alter = (resource: pb.AlterResource): void => {
     if (byKey.get(keyOf(resource))?.length !== 1)
       throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${resource.name}": the request names it twice`);

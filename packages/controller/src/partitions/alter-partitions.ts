@@ -1,4 +1,3 @@
-import { groupBy } from "@ottla/host";
 import { isActive } from "@ottla/metadata";
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
@@ -55,7 +54,7 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
     );
     writeEvent(entry, "isr", {}, `The in-sync replicas of ${partitionList} changed${reason === undefined ? "" : `: ${reason}`}`);
   });
-  for (const [why, changed] of groupBy(changes, whyNewLeaderEpoch)) writeLeaderEvents(entry, changed, why);
+  for (const [why, changed] of Map.groupBy(changes, whyNewLeaderEpoch)) writeLeaderEvents(entry, changed, why);
   return { partitions };
 }
 

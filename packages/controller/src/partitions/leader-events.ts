@@ -1,4 +1,3 @@
-import { groupBy } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { describePartitions, formatNodeIds, partitionName, writeEvent, writePartitionEvents } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -38,7 +37,7 @@ export function writeLeaderEvents(entry: PendingEntry, changes: readonly Partiti
 
 function byLeader(changes: readonly PartitionChange[]): ReadonlyMap<number, pb.PartitionRecord[]> {
   const partitions = changes.map(({ after }) => after);
-  return groupBy(partitions, ({ leader }) => leader);
+  return Map.groupBy(partitions, ({ leader }) => leader);
 }
 
 /** Describes what the changes did to a broker's partitions, to be appended to a sentence about the broker. */

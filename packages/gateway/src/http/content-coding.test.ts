@@ -3,7 +3,7 @@ import { brotliCompressSync, deflateSync, gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { createDecoder } from "./content-coding.ts";
 
-test.each(["20.20.2", "21.7.3", "22.9.0", "22.23.3", "23.11.1", "24.22.0", "25.9.0", "26.12.0"])(
+test.each(["26.0.0", "26.9.0", "26.12.0"])(
   "Node %s, whose Brotli decoder is vulnerable, rejects br and still decodes gzip and deflate",
   async (version) => {
     for (const coding of ["br", "BR"])
@@ -13,6 +13,6 @@ test.each(["20.20.2", "21.7.3", "22.9.0", "22.23.3", "23.11.1", "24.22.0", "25.9
   },
 );
 
-test.each(["22.23.4", "22.100.0", "24.22.1", "26.12.1", "27.0.0"])("Node %s decodes br", async (version) => {
+test.each(["26.12.1", "26.100.0", "27.0.0"])("Node %s decodes br", async (version) => {
   expect(await text(createDecoder("br", version).end(brotliCompressSync("Bob")))).toBe("Bob");
 });

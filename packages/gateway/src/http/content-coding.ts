@@ -1,6 +1,6 @@
 import { PassThrough, type Transform } from "node:stream";
 import { createBrotliDecompress, createGunzip, createInflate } from "node:zlib";
-import { releaseNeededForFix } from "@ottla/host";
+import { isEarlierRelease } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 
 /** The decompressor for each content coding of RFC 9110. */
@@ -14,11 +14,11 @@ const decoders: Readonly<Record<string, () => Transform>> = {
 };
 
 /**
- * Before these releases of Node, malformed input makes the Brotli decoder write outside its buffer, which can let the sender run code
+ * Before this release of Node, malformed input makes the Brotli decoder write outside its buffer, which can let the sender run code
  * (CVE-2026-111497).
  * @see https://nodejs.org/en/blog/vulnerability/october-2026-security-releases
  */
-const BROTLI_FIXED_RELEASES = ["22.23.4", "24.22.1", "26.12.1"];
+const BROTLI_FIXED_RELEASE = "26.12.1";
 
 /** Creates the decompressor for a request's content-encoding header.
  * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE */
@@ -26,10 +26,10 @@ export function createDecoder(contentEncoding: string, nodeVersion = process.ver
   const coding = contentEncoding.toLowerCase();
   const create = Object.hasOwn(decoders, coding) ? decoders[coding] : undefined;
   if (create !== undefined && coding !== "br") return create();
-  const neededForBrotli = releaseNeededForFix(nodeVersion, BROTLI_FIXED_RELEASES);
-  if (create !== undefined && neededForBrotli === null) return create();
-  const accepted = neededForBrotli === null ? "gzip, deflate, br" : "gzip, deflate";
-  const reason = coding === "br" ? `, which is only safe to decode if the node runs on Node.js ${neededForBrotli} or later` : "";
+  const isBrotliSafe = !isEarlierRelease(nodeVersion, BROTLI_FIXED_RELEASE);
+  if (create !== undefined && isBrotliSafe) return create();
+  const accepted = isBrotliSafe ? "gzip, deflate, br" : "gzip, deflate";
+  const reason = coding === "br" ? `, which is only safe to decode if the node runs on Node.js ${BROTLI_FIXED_RELEASE} or later` : "";
   throw new ProtocolError(
     "UNSUPPORTED_COMPRESSION_TYPE",
     `The request has content-encoding: ${coding}${reason}; this API accepts ${accepted}, or a body that is not compressed`,

@@ -11,16 +11,14 @@ const BUSY_DIVISOR = 16;
 /** V8 collects by itself after this much. */
 const V8_LIMIT_BYTES = 64 << 20;
 
-type Collect = (options?: { readonly type: "minor" }) => void;
+type Collect = (options: { readonly type: "minor" | "major" }) => void;
 
 let collect: Collect | undefined;
 
 /** A minor collection takes about a millisecond, and frees only what was allocated recently. */
 export function collectGarbage(type: "minor" | "major"): void {
   collect ??= exposeCollector();
-  // Node.js 20 takes any argument for a minor collection.
-  if (type === "minor") collect({ type });
-  else collect();
+  collect({ type });
 }
 
 export function limitGarbage(limitBytes: number): Disposable {

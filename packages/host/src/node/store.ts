@@ -88,8 +88,7 @@ async function holdsData(directory: string): Promise<boolean> {
 
 /**
  * The options for `batch.del` and `batch.put`, passed only for speed. The package `level` copies the options of each operation, then sets
- * these properties on the copy. On Node 20 that takes microseconds for each property that the copy does not have yet, so all are there from
- * the start.
+ * these properties on the copy. That is slower for a property that the copy does not have yet, so all are there from the start.
  */
 const DELETE = { type: "del", key: null, keyEncoding: "view" } as const;
 const PUT = { type: "put", key: null, value: null, keyEncoding: "view", valueEncoding: "view" } as const;

@@ -1,5 +1,4 @@
 import type { Producer, SendOptions } from "@ottla/client";
-import { groupBy } from "@ottla/runtime";
 import type { ProducerBatch, ProducerConfig, RecordMetadata, Sender, TopicMessages } from "../api/producer.ts";
 import { invalid, listOf, nameOf, numberOption, orDefault } from "../session/options.ts";
 import type { Connection, Session } from "../session/session.ts";
@@ -76,7 +75,7 @@ export class ConnectedProducer {
     if (first?.messages.length && parts.length === 1) return this.#senderOf(first.topic).send(call, first.messages);
     const filled = parts.filter(({ messages }) => messages.length > 0);
     const merged = Array.from(
-      groupBy(filled, ({ topic }) => topic),
+      Map.groupBy(filled, ({ topic }) => topic),
       ([topic, some]) => [topic, some.flatMap(({ messages }) => messages)] as const,
     );
     // If one topic is missing, nothing is sent: each retry of the program would duplicate the messages of the others.

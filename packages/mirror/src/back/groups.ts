@@ -2,7 +2,7 @@
 // offset is translated with the offset map (offset-map.ts).
 import type { GroupListing } from "@ottla/client";
 import { ownerOfStreamTopic, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { groupBy, messageOf } from "@ottla/runtime";
+import { messageOf } from "@ottla/runtime";
 import { assessEmptyId, type GroupStatus, hasMembers, resetAdvice } from "../groups.ts";
 import type { Route } from "../route.ts";
 import { readProgress } from "../share-groups/progress.ts";
@@ -56,7 +56,7 @@ export async function translateGroups(
       groups.push({ group, offsets, isActive: hasMembers(listing) || [...fetched.values()].some(({ pending }) => pending) });
   }
 
-  const wanted = groupBy(
+  const wanted = Map.groupBy(
     groups.flatMap(({ offsets }) => offsets),
     ({ back }) => back.key,
   );

@@ -1,6 +1,6 @@
 import { errorOfResponse } from "@ottla/client/internal";
 import { assert, type pb } from "@ottla/protocol";
-import { AdaptiveWindow, backoffMs, delay, getOrCreate, groupBy } from "@ottla/runtime";
+import { AdaptiveWindow, backoffMs, delay, getOrCreate } from "@ottla/runtime";
 import { MirrorError } from "../errors.ts";
 import { DivergedError, type Import, planImport } from "../records/plan-import.ts";
 import { batchesOf, endsInGap, fetchFrom, MAX_FETCH_BYTES, nextFetchBytes } from "../records/read.ts";
@@ -90,7 +90,7 @@ export class Copier {
   #startWork(): void {
     const { metadata } = this.#route.source.cluster;
     for (const each of this.#ready) if (!each.owner.isActive) this.#ready.delete(each);
-    const byLeader = groupBy(this.#ready, ({ state, topic, partition }) =>
+    const byLeader = Map.groupBy(this.#ready, ({ state, topic, partition }) =>
       state.kind === "unlocated" ? null : (metadata.partition(topic.id, partition)?.leader ?? -1),
     );
     for (const [node, all] of byLeader) {

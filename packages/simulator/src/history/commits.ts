@@ -1,4 +1,4 @@
-import { groupBy, lowerBound } from "@ottla/host";
+import { lowerBound } from "@ottla/host";
 import type { Anomaly, Commit } from "./history.ts";
 
 /**
@@ -6,7 +6,7 @@ import type { Anomaly, Commit } from "./history.ts";
  * unknown outcome.
  */
 export function commitAnomalies(events: readonly Commit[]): Anomaly[] {
-  const byKey = groupBy(events, ({ group, partition }) => `${group}, ${partition}@`);
+  const byKey = Map.groupBy(events, ({ group, partition }) => `${group}, ${partition}@`);
   return [...byKey].flatMap(([key, list]) => anomaliesOf(key, list));
 }
 

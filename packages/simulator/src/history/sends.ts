@@ -1,4 +1,3 @@
-import { groupBy } from "@ottla/host";
 import type { Anomaly, FinalRead, Read, Send } from "./history.ts";
 
 // These checks compare the sends and reads during a run with the "drains": all records of each partition, as read at the end of the run.
@@ -107,7 +106,7 @@ export function findReordered(sends: readonly Send[]): Anomaly[] {
   }
   // Second rule, across producers: go through the sends in the order in which they began. Each must be above all offsets acknowledged
   // before it began.
-  for (const [partition, partitionSends] of groupBy(ok, (send) => send.partition)) {
+  for (const [partition, partitionSends] of Map.groupBy(ok, (send) => send.partition)) {
     const completed = [...partitionSends].sort((a, b) => a.completedMs - b.completedMs);
     let at = 0;
     let highestAcked = -1;

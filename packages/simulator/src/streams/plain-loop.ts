@@ -1,5 +1,5 @@
 // Computes the expected results of streams programs with plain loops over the whole input, without the engine of `@ottla/streams`.
-import { groupBy, pushTo } from "@ottla/host";
+import { pushTo } from "@ottla/host";
 import type { TimeWindows } from "@ottla/streams";
 import type { Event, Row } from "./input.ts";
 
@@ -13,7 +13,7 @@ export function valuesOf(entries: Iterable<readonly [key: string, value: unknown
 }
 
 export function byKey(rows: readonly Row<Event>[]): ReadonlyMap<string, readonly Row<Event>[]> {
-  return groupBy(rows, (row) => row.key);
+  return Map.groupBy(rows, (row) => row.key);
 }
 
 export interface Window {

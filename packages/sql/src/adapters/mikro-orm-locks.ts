@@ -4,7 +4,7 @@
 //
 // Flushing instead would harm the application: a flush fails in a lifecycle hook and for an entity that is not complete yet, and it forgets
 // the entities that are persisted while it runs.
-import { groupBy, splitBySize } from "@ottla/runtime";
+import { splitBySize } from "@ottla/runtime";
 import type { Dialect, Row, Value } from "../sql/adapter.ts";
 
 const ROWS_PER_STATEMENT = 500;
@@ -68,10 +68,10 @@ export async function lockRows(em: EntityTracker, dialect: Dialect, entities: En
   const lock = dialect === "postgres" ? "for no key update of changed" : "for update";
   // A flush writes the tables in a fixed order. The locks need a fixed order too, or two transactions that have loaded their entities in
   // different orders could deadlock.
-  const types = [...groupBy(entities, (entity) => entity.constructor)].toSorted(([a], [b]) => a.name.localeCompare(b.name, "en"));
+  const types = [...Map.groupBy(entities, (entity) => entity.constructor)].toSorted(([a], [b]) => a.name.localeCompare(b.name, "en"));
   for (const [type, ofType] of types) {
     const { primaryKeys } = em.getMetadata(type);
-    for (const [schema, ofTable] of groupBy(ofType, (entity) => entity["__helper"].getSchema()))
+    for (const [schema, ofTable] of Map.groupBy(ofType, (entity) => entity["__helper"].getSchema()))
       for (const part of splitBySize(ofTable, ROWS_PER_STATEMENT, () => 1)) {
         const keys = part.map((entity) => Object.fromEntries(primaryKeys.map((property) => [property, entity[property]])));
         const query = em.createQueryBuilder(type, "changed").withSchema(schema).select(primaryKeys).where({ $or: keys });

@@ -1,7 +1,7 @@
 import { OptionError, type Ottla, ProduceError, type Producer, type ProducerOptions } from "@ottla/client";
 import { OpenTransaction } from "@ottla/client/internal";
 import { assert, type ErrorName, uuidFromBytes } from "@ottla/protocol";
-import { abortable, type Clock, groupBy, messageOf } from "@ottla/runtime";
+import { abortable, type Clock, messageOf } from "@ottla/runtime";
 import { noEffectError } from "../errors.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { PollTimer } from "./poll-timer.ts";
@@ -122,7 +122,7 @@ export class Relay<Tx> {
           // have sent these rows while this process was paused. So this relay ends, and the next relay learns from the last receipt which
           // rows were sent.
           if (tx.followsExpiry) throw new Error(`the transactional id "${this.#name}" has expired since the last batch`);
-          for (const [topic, ofTopic] of groupBy(rows, (row) => row.topic)) void tx.sendAll(topic, ofTopic.map(recordOf));
+          for (const [topic, ofTopic] of Map.groupBy(rows, (row) => row.topic)) void tx.sendAll(topic, ofTopic.map(recordOf));
           // The error of this send is dropped, because the transaction rejects anyway with the first error of any send, which names the
           // topic at fault.
           const { offset } = await tx.send(this.#name, receiptRecord(receipt)).catch(() => ({ offset: Infinity }));

@@ -16,15 +16,12 @@ const unrepeatable: readonly (readonly [object: object, names: readonly string[]
   [fs.promises, ["open", "readFile", "writeFile", "appendFile", "readdir"], "uses a file"],
 ];
 
-let installations = 0;
-
 /**
  * Replaces the global clock, timers and random numbers with those of the calling simulated process, and makes real files and connections
  * throw there. Code outside of simulated processes is not affected.
  * @returns a disposable that restores the originals
  */
 export function installVirtualGlobals(): Disposable {
-  installations++;
   const restorers: (() => void)[] = [];
   const set = (object: object, name: string, value: unknown): void => {
     const before = Object.getOwnPropertyDescriptor(object, name);
@@ -73,8 +70,6 @@ export function installVirtualGlobals(): Disposable {
     [Symbol.dispose]() {
       for (const restore of restorers.reverse()) restore();
       syncBuiltinESMExports();
-      // Before Node 24, an enabled AsyncLocalStorage slows down every promise of the later tests. Its next use enables it again.
-      if (--installations === 0) currentProcess.disable();
     },
   };
 }

@@ -33,14 +33,13 @@ export class GroupCallbacks {
     return this.#followed.getStore()?.isRunning === true;
   }
 
-  /** Makes {@link isCaller} work during `run`. Before Node 24, that slows down every promise of the process meanwhile. */
+  /** Makes {@link isCaller} work during `run`. */
   async follow(run: () => Promise<void>): Promise<void> {
     const call = { isRunning: true };
     try {
       await this.#followed.run(call, run);
     } finally {
       call.isRunning = false;
-      this.#followed.disable();
     }
   }
 

@@ -19,9 +19,4 @@ export class CallingTask {
       attempt.task = undefined;
     }
   }
-
-  /** Before Node 24, AsyncLocalStorage slows down every promise of the process while it is enabled. */
-  close(): void {
-    this.#attempts.disable();
-  }
 }

@@ -30,13 +30,8 @@ function isAttribute(name: string): boolean {
 }
 
 export function encodeText(text: string): string {
-  // Matches the percent sign and every character that is not printable ASCII.
-  return replaceLoneSurrogates(text).replaceAll(/[^ -$&-~]/gu, encodeURIComponent);
-}
-
-/** Replaces lone surrogates, which have no UTF-8 encoding. */
-export function replaceLoneSurrogates(text: string): string {
-  return text.replaceAll(/\p{Surrogate}/gu, "\ufffd");
+  // Lone surrogates have no UTF-8 encoding. The pattern matches the percent sign and every character that is not printable ASCII.
+  return text.toWellFormed().replaceAll(/[^ -$&-~]/gu, encodeURIComponent);
 }
 
 export function decodeText(text: string): string {

@@ -189,7 +189,7 @@ export class GrpcListener implements Listener {
   }
 
   /**
-   * Waits for all streams and then closes the connections. `tryShutdown` of grpc-js cannot be used: since Node 24 it does not wait for
+   * Waits for all streams and then closes the connections. `tryShutdown` of grpc-js cannot be used: it does not wait for
    * streams, and the keepalive pings mistake a closing connection for a broken one.
    */
   async #drain(): Promise<void> {

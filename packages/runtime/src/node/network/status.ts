@@ -1,7 +1,7 @@
 import type { StatusObject } from "@grpc/grpc-js";
 import { dialFailureTexts, type Reason } from "../../network.ts";
 import type { Grpc } from "./grpc.ts";
-import { decodeText, encodeText, replaceLoneSurrogates } from "./attributes.ts";
+import { decodeText, encodeText } from "./attributes.ts";
 
 /** The trailing metadata with the error code of Ottla, which is more precise than the status code of gRPC. */
 const CODE_TRAILER = "ottla-code";
@@ -13,7 +13,7 @@ export function statusOf(grpc: Grpc, reason: { code: string; message: string }):
   metadata.set(CODE_TRAILER, encodeText(reason.code));
   return {
     code: grpc.status[statusName(grpc, reason.code)],
-    details: replaceLoneSurrogates(reason.message),
+    details: reason.message.toWellFormed(),
     metadata,
   };
 }

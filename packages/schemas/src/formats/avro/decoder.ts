@@ -1,4 +1,4 @@
-import { asBuffer, groupBy } from "@ottla/runtime";
+import { asBuffer } from "@ottla/runtime";
 import type { PayloadReader } from "../../codecs/value-format.ts";
 import { Misfit } from "../misfit.ts";
 import { branchChooser, type ChooseBranch, isScalar } from "./branch-choice.ts";
@@ -155,7 +155,7 @@ class Compiler {
 
   #record(reader: RecordType, writer: RecordType): Read {
     const sources = this.#shared.resolution.sources(reader, writer);
-    const targets = groupBy(reader.fields, (_, at) => sources[at]);
+    const targets = Map.groupBy(reader.fields, (_, at) => sources[at]);
     const steps: { name: string; target: Field | null; compile: () => Read }[] = [];
     for (const written of writer.fields) {
       const fields = targets.get(written) ?? [];

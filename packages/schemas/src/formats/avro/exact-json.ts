@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import { ValueError } from "../errors.ts";
 
 /** A JSON number that a double might round. */
@@ -25,20 +24,14 @@ export function isJsonObject(value: unknown): value is JsonObject {
 
 const mayRound = /[\d.]{16}|\d[eE][+-]?\d{3}/;
 const wholeFloat = /\d\.0+(?![\d.eE])/;
-const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
 /** @throws SyntaxError, or RangeError if it is nested too deeply */
 export function parseExactJson(text: string, { wholeFloats = false } = {}): Json {
   const isSpecial = (part: string): boolean => mayRound.test(part) || (wholeFloats && wholeFloat.test(part));
-  const plain: Json = JSON.parse(text);
-  if (!isSpecial(text)) return plain;
-  // Before Node.js 22 a reviver does not see a number's digits, so they travel in strings with a prefix that no input can know.
-  const mark = randomUUID();
-  const marked = text.replace(stringOrNumber, (token) => (token[0] !== '"' && isSpecial(token) ? `"${mark}${token}"` : token));
-  return JSON.parse(marked, (_, value: unknown) => {
-    if (typeof value !== "string" || !value.startsWith(mark)) return value;
-    const digits = value.slice(mark.length);
-    const isWhole = wholeFloats && wholeFloat.test(digits) && Number.isSafeInteger(Number(digits));
+  if (!isSpecial(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value: unknown, { source: digits = "" }) => {
+    if (typeof value !== "number" || !isSpecial(digits)) return value;
+    const isWhole = wholeFloats && wholeFloat.test(digits) && Number.isSafeInteger(value);
     return isWhole ? new WholeFloat(digits) : new ExactNumber(digits);
   });
 }

@@ -1,4 +1,3 @@
-import { groupBy } from "@ottla/host";
 import { kafka, ProtocolError } from "@ottla/protocol";
 import type { KafkaComponents, KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
@@ -33,7 +32,7 @@ export async function handleShareAcknowledge(
     if (body.shareSessionEpoch === FINAL_EPOCH) endSession(sessions, components, group, member);
     // Supplies the hints that tell a client which broker leads a partition now (KIP-951).
     const leaders = new CurrentLeaders(components);
-    const responses = [...groupBy(acknowledged, (each) => each.topicId)].map(([topicId, ofTopic]) => ({
+    const responses = [...Map.groupBy(acknowledged, (each) => each.topicId)].map(([topicId, ofTopic]) => ({
       topicId,
       partitions: ofTopic.map(({ partition: partitionIndex, error }) => ({
         partitionIndex,

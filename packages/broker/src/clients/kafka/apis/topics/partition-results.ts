@@ -1,4 +1,3 @@
-import { groupBy } from "@ottla/host";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { KafkaComponents } from "../../api.ts";
 import { duplicatePartitionError } from "../topic-names.ts";
@@ -56,6 +55,6 @@ export class PartitionResults {
   }
 
   byTopic(): Map<string, PartitionResult[]> {
-    return groupBy(this.#results, ({ topic }) => topic);
+    return Map.groupBy(this.#results, ({ topic }) => topic);
   }
 }
