@@ -55,6 +55,7 @@ test.each([
   '{"key":"a","level":3}',
   '{"partition":"/dev/sda1","value":93}',
   '{"headers":"accept: */*","value":1}',
+  '{"headers":["id","name"],"value":1}',
   '{"offset":3,"value":1}',
   '{"timestamp":1700000000000,"message":"started"}',
 ])("the row %s of a plain file is stored whole", async (text) => {

@@ -1,5 +1,5 @@
 // Tells a whole record from a row of a plain file, whose fields may have the same names by chance.
-import { jsonString, jsonTypeOf } from "./json-parts.ts";
+import { jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
 import { fieldsOf, isExported, isLikelySeconds } from "./json-record.ts";
 
 export type JsonShape =
@@ -38,7 +38,8 @@ export function shapeOf(json: Buffer): JsonShape {
 function fitsRecord(name: string, field: Buffer): boolean {
   const type = jsonTypeOf(field);
   if (name === "partition") return type === "number";
-  if (name === "headers") return type === "object" || type === "list";
+  if (name === "headers")
+    return type === "object" || (type === "list" && jsonParts(field).every(({ json }) => jsonTypeOf(json) === "list"));
   if (name !== "timestamp") return name !== "offset" && name !== "leaderEpoch";
   const time = type === "number" ? Number(field.toString()) : Number.NaN;
   return Number.isInteger(time) && time < LIKELY_MILLISECONDS.until && !isLikelySeconds(time);
