@@ -52,6 +52,18 @@ test.each([
   expect(await post(path, type, "{}")).toMatchObject({ status: 400, message: expect.stringContaining(message) });
 });
 
+test.each([
+  ["deleteTopics", '[["kept"],{"dryRun":true}]', "dryRun"],
+  ["deleteTopics", '[["kept"],{},{"validateOnly":true}]', "cannot use these arguments"],
+  ["createTopic", '{"name":"misspelt","partitons":3}', "did you mean partitions?"],
+  ["createTopics", '[[{"name":"misspelt","config":{}}]]', "did you mean configs?"],
+])("POST /api/admin/%s with %s is rejected, and changes nothing", async (method, body, message) => {
+  await ottla.admin().createTopic({ name: "kept" }, { ifNotExists: true });
+  const before = await ottla.admin().listTopics();
+  expect(await post(`admin/${method}`, "application/json", body)).toMatchObject({ status: 400, message: expect.stringContaining(message) });
+  expect(await ottla.admin().listTopics()).toEqual(before);
+});
+
 test("a parameter in the body of a request for a page is rejected", async () => {
   const answer = await post("topics/keyed/page?page=newer", "application/json", '{"cursor":"o0","limit":1}');
   expect(answer).toMatchObject({ status: 400, message: expect.stringContaining("in the URL") });

@@ -1,9 +1,7 @@
-import { Admin } from "@ottla/client";
+import type { Admin } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
+import { adminMethods, rejectUnknownFields } from "./argument-fields.ts";
 import { limitArguments } from "./argument-limits.ts";
-
-/** The methods of `Admin`. */
-export const adminMethods = Object.getOwnPropertyNames(Admin.prototype).filter((name) => name !== "constructor");
 
 /**
  * Serves `POST /api/admin/METHOD` by calling that method of the `Admin` class of `@ottla/client`. Unlike the raw calls of client.proto,
@@ -20,6 +18,7 @@ export async function callAdminMethod(admin: Admin, method: string, args: unknow
   const call = admin[method as keyof Admin] as (...args: readonly unknown[]) => Promise<unknown>;
   try {
     limitArguments(method, list);
+    rejectUnknownFields(method, list);
     return await call.apply(admin, list);
   } catch (error) {
     // `Admin` relies on TypeScript to check its arguments, but those of a request may be of any type.

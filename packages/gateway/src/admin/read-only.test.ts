@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { callNames } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { adminMethods } from "./administer.ts";
+import { adminMethods } from "./argument-fields.ts";
 import { isReadingCall, isReadingMethod } from "./read-only.ts";
 
 test("a read-only gateway allows every method and call whose name says that it reads", () => {
@@ -14,8 +14,8 @@ test.each(["consumerHeartbeat", "shareFetch", "commitOffsets", "initProducerId"]
   expect(isReadingCall(name, {})).toBe(false);
 });
 
-test("the HTTP API exposes no internal method of Admin, except for four that earlier releases already exposed", () => {
+test("the HTTP API exposes no internal method of Admin", () => {
   const report = readFileSync(new URL("../../../../api/client.api.md", import.meta.url), "utf8");
   const internal = adminMethods.filter((name) => !report.includes(`\n    ${name}(`));
-  expect(internal).toEqual(["knownClusterId", "knownLeaderEpoch", "hasHistory", "batchLimitsOf"]);
+  expect(internal).toEqual([]);
 });
