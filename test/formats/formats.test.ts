@@ -140,7 +140,9 @@ function startNode(directory: string): Promise<Node> {
       "node.listeners": "127.0.0.1:0",
       "http.api.enable": "local",
       "http.listeners": "127.0.0.1:0",
-      // The directory was written long ago; by default its producers and committed offsets would be forgotten by now.
+      // The directory was written long ago; by default its producers and committed offsets would be forgotten by now, and its
+      // compacted topic would be compacted again.
+      "log.cleaner.max.compaction.lag.ms": Number.MAX_SAFE_INTEGER,
       "producer.id.expiration.ms": Number.MAX_SAFE_INTEGER,
       "offsets.retention.minutes": 2 ** 31 - 1,
     },
