@@ -168,8 +168,8 @@ function translateForever(settings: Map<string, string>): void {
 }
 
 /**
- * Before Kafka 4, `message.timestamp.difference.max.ms` applies where the "before" or "after" limit is not set. Ottla ignores that setting,
- * so its value is moved into the other two.
+ * Before Kafka 4, `message.timestamp.difference.max.ms` applies where the "before" or "after" limit is not set. On Ottla it only lowers
+ * those limits, so its value is moved into them.
  */
 function translateTimestampLimit(settings: Map<string, string>): void {
   const both = settings.get(TIMESTAMP_LIMITS.both);
