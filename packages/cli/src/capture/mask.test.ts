@@ -1,6 +1,7 @@
 import type { ConsumerRecord } from "@ottla/client";
 import { expect, test } from "vitest";
 import { Mask } from "./mask.ts";
+import { MaskedTexts } from "./masked-texts.ts";
 
 function recordOf(value: string, key: string | null = null): ConsumerRecord {
   return {
@@ -100,4 +101,29 @@ test("a masked text in the name of a topic is an error", () => {
   const mask = new Mask(["tenant"], false);
   mask.learn({ ...recordOf('{"tenant":"acme"}'), topic: "acme-orders" });
   expect(() => mask.check()).toThrow('topic "acme-orders"');
+});
+
+test("a named field is masked in a key and as a header, also in a tombstone", () => {
+  const mask = new Mask(["email"], false);
+  const headers = [{ key: "email", value: Buffer.from("bo@example.org") }];
+  const tombstone = { ...recordOf("", '{"email":"ann@example.org","shop":"tea"}'), value: null, headers };
+  for (const record of [recordOf('{"email":"cy@example.org"}'), tombstone]) mask.learn(record);
+  const masked = mask.apply(tombstone);
+  expect(textOf(masked.key)).toMatch(/^{"email":"masked-\w+","shop":"tea"}$/);
+  expect(textOf(masked.headers[0]?.value ?? null)).toMatch(/^masked-\w+$/);
+});
+
+test("JSON that is nested too deeply is an error that names the record", () => {
+  const nested = (depth: number): ConsumerRecord => recordOf(`${"[".repeat(depth)}{"email":"ann@example.org"}${"]".repeat(depth)}`);
+  expect(textOf(new Mask(["email"], false).apply(nested(400)).value)).not.toContain("ann@");
+  expect(() => new Mask(["email"], false).learn(nested(100_000))).toThrow(/value at offset 1 of orders\/0.*more than 500 levels/);
+});
+
+test("more texts than fit into the heap are an error, not a crash", () => {
+  const texts = new MaskedTexts(1_000_000);
+  const add = (count: number): void => {
+    for (let at = 0; at < count; at++) texts.add(`user${at}@example.org`, "masked");
+  };
+  add(100);
+  expect(() => add(10_000)).toThrow("Capture a shorter range");
 });

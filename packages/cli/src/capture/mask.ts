@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { type Node, type ParseError, parseTree } from "jsonc-parser";
+import { createScanner, type Node, type ParseError, parseTree } from "jsonc-parser";
 import type { ConsumerRecord } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { type DecodedRecord, type RecordPart, type SchemaLabel, seemsEncoded } from "@ottla/records";
@@ -10,6 +10,8 @@ import { DATE_OR_TIME, Pseudonyms, UUID, WHOLE_NUMBER } from "./pseudonyms.ts";
 
 /** In decoded JSON these members name the type of their object, without which it could not be encoded again. */
 const TYPE_MEMBERS: ReadonlySet<unknown> = new Set(["$type", "@type"]);
+/** The parser and the search recurse into each level of JSON. */
+const MAX_DEPTH = 500;
 const NO_MEMBERS: ReadonlySet<unknown> = new Set();
 /** Text has no control characters besides tabs and line ends. */
 // oxlint-disable-next-line no-control-regex
@@ -62,9 +64,18 @@ export class Mask {
    * @throws InputError for a value that names a schema and cannot be decoded */
   learn(record: ConsumerRecord, decoded?: DecodedRecord["decoded"]): void {
     this.#topics.add(record.topic);
-    const key = this.#masksKeys ? contentOf(record, "key", decoded) : null;
-    if (key?.schema !== undefined) this.#learnLeaves(key, allLeaves(key));
-    else if (key !== null && !BINARY.test(key.text)) this.#texts.add(key.text, this.#pseudonyms.ofText(Buffer.from(key.encode(key.text))));
+    const key = contentOf(record, "key", decoded);
+    if (key !== null) {
+      // The value may lack a field that the key or a header has, as a tombstone does.
+      this.#learnPaths(key);
+      if (this.#masksKeys && key.schema !== undefined) this.#learnLeaves(key, allLeaves(key));
+      else if (this.#masksKeys) this.#learnWhole(key);
+    }
+    for (const header of record.headers)
+      if (header.value !== null && this.#paths.includes(header.key)) {
+        this.#unused.delete(header.key);
+        this.#learnWhole(plainContent(header.value, placeOf(record, "header")));
+      }
     const value = this.#paths.length > 0 ? contentOf(record, "value", decoded) : null;
     if (value === null || value.text === "") return;
     const found = decoded?.value;
@@ -74,11 +85,7 @@ export class Mask {
       this.#unsearched++;
       if (value.schema === undefined && seemsEncoded(record)) this.#encoded++;
     }
-    for (const path of this.#paths) {
-      const leaves = leavesOf(value, path);
-      if (leaves.length > 0) this.#unused.delete(path);
-      this.#learnLeaves(value, leaves);
-    }
+    this.#learnPaths(value);
   }
 
   /** Called after {@link learn} has seen all records.
@@ -117,9 +124,21 @@ export class Mask {
       value: (value && this.#masked(value, named, "words", placeOf(record, "value"))) ?? record.value,
       headers: record.headers.map(({ key, value: bytes }) => ({
         key: this.#texts.replace(key, "words"),
-        value: (bytes && this.#masked(plainContent(bytes), [], "ids", placeOf(record, "header"))) ?? bytes,
+        value: (bytes && this.#masked(plainContent(bytes, placeOf(record, "header")), [], "ids", placeOf(record, "header"))) ?? bytes,
       })),
     };
+  }
+
+  #learnPaths(content: Content): void {
+    for (const path of this.#paths) {
+      const leaves = leavesOf(content, path);
+      if (leaves.length > 0) this.#unused.delete(path);
+      this.#learnLeaves(content, leaves);
+    }
+  }
+
+  #learnWhole(content: Content): void {
+    if (!BINARY.test(content.text)) this.#texts.add(content.text, this.#pseudonyms.ofText(Buffer.from(content.encode(content.text))));
   }
 
   #learnLeaves({ text }: Content, leaves: readonly Node[]): void {
@@ -202,22 +221,38 @@ export class Mask {
 function contentOf(record: ConsumerRecord, part: RecordPart, decoded: DecodedRecord["decoded"]): Content | null {
   const bytes = record[part];
   const found = decoded?.[part];
-  if (found?.json === undefined) return bytes && plainContent(bytes);
-  return { ...parsed(found.json.toString()), schema: found.schema, encode: found.encode };
+  if (found?.json === undefined) return bytes && plainContent(bytes, placeOf(record, part));
+  return { ...parsed(found.json.toString(), placeOf(record, part)), schema: found.schema, encode: found.encode };
 }
 
-function plainContent(bytes: Uint8Array): Content {
+function plainContent(bytes: Uint8Array, place: string): Content {
   // Latin-1 has a character for each byte, so bytes of any encoding come back unchanged.
   const encoding = isUtf8(bytes) ? "utf8" : "latin1";
   const text = Buffer.from(bytes).toString(encoding);
-  const json = /^\s*[{[]/.test(text) ? parsed(text) : { text, root: undefined, isValid: false };
+  const json = /^\s*[{[]/.test(text) ? parsed(text, place) : { text, root: undefined, isValid: false };
   return { ...json, schema: undefined, encode: (masked) => Buffer.from(masked, encoding) };
 }
 
-function parsed(text: string): Pick<Content, "text" | "root" | "isValid"> {
+function parsed(text: string, place: string): Pick<Content, "text" | "root" | "isValid"> {
+  if (isTooDeep(text))
+    throw new InputError(`Cannot mask ${place}: its JSON has more than ${MAX_DEPTH} levels. Leave it out with --from or --until`);
   const errors: ParseError[] = [];
   const root = parseTree(text, errors, { disallowComments: true });
   return { text, root, isValid: root !== undefined && errors.length === 0 };
+}
+
+function isTooDeep(json: string): boolean {
+  if (json.length <= MAX_DEPTH) return false;
+  const scanner = createScanner(json, true);
+  // The parser skips a closing bracket of the wrong kind, so that bracket does not end a level.
+  const closers: string[] = [];
+  while (scanner.getPosition() < json.length && closers.length <= MAX_DEPTH) {
+    scanner.scan();
+    const first = json[scanner.getTokenOffset()];
+    if (first === "[" || first === "{") closers.push(first === "[" ? "]" : "}");
+    else if (first === closers.at(-1)) closers.pop();
+  }
+  return closers.length > MAX_DEPTH;
 }
 
 function sourceOf(text: string, { offset, length }: Node): string {

@@ -1,3 +1,4 @@
+import { getHeapStatistics } from "node:v8";
 import { InputError } from "../exit-codes.ts";
 import { formatCount } from "../output/size.ts";
 
@@ -6,8 +7,10 @@ const MIN_DISTINCT_LENGTH = 4;
 /** A shorter number occurs inside other numbers by chance. */
 const MIN_DISTINCT_DIGITS = 7;
 const SHORT_LENGTHS = [3, 2, 1];
-const MAX_TEXTS = 5_000_000;
-const MAX_CHARACTERS = 500_000_000;
+/** A Map holds at most 2^24 entries, and this limit of memory keeps it below that. */
+const MAX_BYTES = 2 ** 31;
+/** The memory of a text besides its characters: its entries in the maps, and its pseudonym. */
+const BYTES_PER_TEXT = 250;
 const NUMBER = /^-?[\d.]+$/;
 const DIGIT = /\d/;
 const LETTER_OR_DIGIT = /[\p{L}\p{N}]/u;
@@ -27,16 +30,22 @@ export class MaskedTexts {
   readonly #pseudonyms = new Map<string, string>();
   /** For the first characters of a text, the lengths of the texts that begin so, longest first. */
   readonly #lengths = new Map<string, number[]>();
-  #characters = 0;
+  readonly #maxBytes: number;
+  #bytes = 0;
+
+  constructor(maxBytes = Math.min(MAX_BYTES, getHeapStatistics().heap_size_limit / 3)) {
+    this.#maxBytes = maxBytes;
+  }
 
   /** @throws InputError if the texts would take too much memory */
   add(text: string, pseudonym: string): void {
     if (text === "" || this.#pseudonyms.get(text) === pseudonym) return;
-    this.#set(text, pseudonym);
+    // A copy, because V8 keeps the whole record in memory for as long as a slice of it lives.
+    this.#set(structuredClone(text), pseudonym);
     for (const spelling of spellingsOf(text)) if (!this.#pseudonyms.has(spelling)) this.#set(spelling, pseudonym);
-    if (this.#pseudonyms.size > MAX_TEXTS || this.#characters > MAX_CHARACTERS)
+    if (this.#bytes > this.#maxBytes)
       throw new InputError(
-        `Cannot mask more than ${formatCount(MAX_TEXTS)} different texts, or ${formatCount(MAX_CHARACTERS)} characters. Capture a shorter range with --from and --until`,
+        `Nothing was captured: the texts to mask need more than ${formatCount(Math.floor(this.#maxBytes / 1e6))} MB of memory. Capture a shorter range with --from and --until`,
       );
   }
 
@@ -71,7 +80,7 @@ export class MaskedTexts {
 
   #set(text: string, pseudonym: string): void {
     this.#pseudonyms.set(text, pseudonym);
-    this.#characters += text.length;
+    this.#bytes += BYTES_PER_TEXT + 2 * text.length;
     if (text.length < MIN_DISTINCT_LENGTH) return;
     const start = text.slice(0, MIN_DISTINCT_LENGTH);
     const lengths = this.#lengths.get(start) ?? [];
