@@ -1,5 +1,6 @@
 // The files with certificates, passwords and tokens. A command reads them again for each connection, because they may be renewed.
 import { readFileSync, statSync } from "node:fs";
+import { messageOf } from "@ottla/host";
 
 /** The last content of each file that a command has named, by path. */
 const lastRead = new Map<string, Buffer>();
@@ -21,4 +22,9 @@ export function readCredentialFile(path: string): Buffer {
     if (previous === undefined) throw error;
     return previous;
   }
+}
+
+/** The message of a failed read without the path, because somebody may have written the secret in place of its file. */
+export function whyUnreadable(error: unknown): string {
+  return messageOf(error).replace(/, \w+ '.*/s, "");
 }

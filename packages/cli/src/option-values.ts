@@ -1,3 +1,4 @@
+import { onlyName } from "@ottla/protocol";
 import { UsageError } from "./exit-codes.ts";
 
 /** Parses the value of a command-line option as an integer from `min` to `max`.
@@ -19,9 +20,7 @@ export function parseKeyValues(option: string, texts: readonly string[]): Map<st
   const entries = new Map<string, string>();
   for (const text of texts) {
     const equals = text.indexOf("=");
-    // Whatever follows the name may be a secret.
-    if (equals < 1)
-      throw new UsageError(`${option} is "${text.replace(/[^\w.-].*/s, "…")}"; expected name=value, such as retention.ms=3600000`);
+    if (equals < 1) throw new UsageError(`${option} is "${onlyName(text)}"; expected name=value, such as retention.ms=3600000`);
     entries.set(text.slice(0, equals), text.slice(equals + 1));
   }
   return entries;

@@ -94,8 +94,8 @@ export function createProgram(context: CommandContext): Command {
       // A closed pipe, as with `| head`, is not an error.
       writeOut: (text) => void context.terminal.write(text).catch(() => {}),
       writeErr: (text) => context.terminal.error(text),
-      // An unknown option may be a guess such as --password=SECRET.
-      outputError: (text, write) => write(text.replace(/^(error: unknown option '[^=\n]*)=.*'/s, "$1'")),
+      // An unknown option may be a guess such as --password=SECRET or -pSECRET.
+      outputError: (text, write) => write(text.replace(/^(error: unknown option '(?:--[\w.-]*|-.)).*'/s, "$1'")),
     })
     .addHelpText(
       "after",

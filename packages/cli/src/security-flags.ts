@@ -1,8 +1,8 @@
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
 import { messageOf } from "@ottla/host";
 import { type Command, Option } from "commander";
-import { withoutCredentials } from "@ottla/protocol";
-import { readCredentialFile } from "./credential-files.ts";
+import { onlyName, withoutCredentials } from "@ottla/protocol";
+import { readCredentialFile, whyUnreadable } from "./credential-files.ts";
 import { UsageError } from "./exit-codes.ts";
 import type { CommandContext } from "./invocation.ts";
 import { decodeValue } from "./text-files.ts";
@@ -128,7 +128,7 @@ function credentialsOf(flags: SecurityFlags, env: Environment): SecurityOptions 
   if (user !== undefined) {
     const password = fileReaderOf("--password-file", flags.passwordFile, "OTTLA_PASSWORD_FILE", env)?.() ?? env.OTTLA_PASSWORD;
     if (password === undefined)
-      throw new UsageError(`User "${user}" needs a password: name its file with --password-file, or set OTTLA_PASSWORD`);
+      throw new UsageError(`User "${onlyName(user)}" needs a password: name its file with --password-file, or set OTTLA_PASSWORD`);
     return { user, password };
   }
   if (flags.passwordFile !== undefined) throw new UsageError("--password-file needs the name of the user: --user NAME, or OTTLA_USER");
@@ -160,8 +160,7 @@ export function fileReaderOf(flag: string, path: string | undefined, variable: s
     try {
       return decodeValue(readCredentialFile(file)).replace(/[\r\n]+$/, "");
     } catch (error) {
-      // Somebody may have written the secret in place of its file.
-      const why = /password|token|key/.test(flag) ? messageOf(error).replace(/, \w+ '.*/s, "") : withoutCredentials(messageOf(error));
+      const why = /password|token|key/.test(flag) ? whyUnreadable(error) : withoutCredentials(messageOf(error));
       throw new UsageError(`Cannot read the file of ${path === undefined ? variable : flag}: ${why}`);
     }
   };

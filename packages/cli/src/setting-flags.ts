@@ -1,4 +1,4 @@
-import { withoutCredentials } from "@ottla/protocol";
+import { onlyName, withoutCredentials } from "@ottla/protocol";
 import { nodeSettingRows } from "@ottla/settings";
 import { UsageError } from "./exit-codes.ts";
 
@@ -18,7 +18,9 @@ export function parseSettingFlags(args: readonly string[]): Record<string, strin
       throw new UsageError(`${what} is not a setting; settings are flags, such as --data-dir ./data`);
     }
     const equals = arg.indexOf("=");
-    const name = (equals < 0 ? arg : arg.slice(0, equals)).slice(2).replaceAll("-", ".");
+    const name = onlyName(equals < 0 ? arg : arg.slice(0, equals))
+      .slice(2)
+      .replaceAll("-", ".");
     let value = equals < 0 ? undefined : arg.slice(equals + 1);
     const next = args[at + 1];
     if (value === undefined && next !== undefined && !next.startsWith("--")) {

@@ -49,7 +49,7 @@ export { errors, type ErrorName, type ErrorRow } from "./error-table.ts";
 export { errorName, ProtocolError, type ProtocolErrorOptions, errorFields, type ErrorDetails, type ErrorFields } from "./errors.ts";
 
 export { formatAddress, isLoopback } from "./address.ts";
-export { withoutCredentials } from "./credentials-in-text.ts";
+export { onlyName, withoutCredentials } from "./credentials-in-text.ts";
 export { didYouMean, editDistance, nearestName } from "./nearest.ts";
 
 export {

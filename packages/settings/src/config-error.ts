@@ -29,7 +29,7 @@ export class ConfigError extends Error {
 }
 
 /** Any setting may get a value with credentials by mistake, and the text of the problem may quote parts of that value. */
-function hideCredentials(problem: ConfigProblem): ConfigProblem {
+export function hideCredentials(problem: ConfigProblem): ConfigProblem {
   const value = withoutCredentials(problem.value);
   if (value === problem.value) return problem;
   const words = /[\p{L}\d]+/gu;

@@ -1,3 +1,4 @@
+import { onlyName } from "@ottla/protocol";
 import { ValueNotFound, valueOfFile } from "./external-values.ts";
 import { ignoredKafkaSetting } from "./kafka-names.ts";
 import {
@@ -18,7 +19,8 @@ export function addEnvironment(
   { env = {}, readFile }: ConfigSources,
   collected: CollectedSettings,
 ): void {
-  for (const [variable, text] of Object.entries(env)) {
+  for (const [whole, text] of Object.entries(env)) {
+    const variable = onlyName(whole);
     if (text === undefined || !variable.startsWith(prefix)) continue;
     if (prefix === "KAFKA_" && variable.startsWith("KAFKA_CFG_")) continue;
     if (isServiceVariable(variable.slice(prefix.length), text)) continue;

@@ -1,4 +1,4 @@
-import { ConfigError } from "./config-error.ts";
+import { ConfigError, type ConfigProblem, hideCredentials } from "./config-error.ts";
 import { checkCombinations } from "./cross-checks.ts";
 import { withDerivedDefaults } from "./derived-defaults.ts";
 import { withDerivedSecurity } from "./derived-security.ts";
@@ -120,11 +120,16 @@ function parseEntry(
   { problems, warnings }: CollectedSettings,
   set: (value: unknown) => void,
 ): void {
+  const problemOf = (text: string): ConfigProblem => ({ name: entry.name, value: shownValue(entry), source: entry.where, text });
+  const warn = (warning: string): void => {
+    const { name, value, source, text } = hideCredentials(problemOf(warning));
+    warnings.add(`${name}=${value} (${source}): ${text}`);
+  };
   try {
-    set(parseValue((text) => warnings.add(`${entry.name}=${shownValue(entry)} (${entry.where}): ${text}`)));
+    set(parseValue(warn));
   } catch (error) {
     if (!(error instanceof InvalidValue)) throw error;
-    problems.push({ name: entry.name, value: shownValue(entry), source: entry.where, text: error.message });
+    problems.push(problemOf(error.message));
   }
 }
 

@@ -111,7 +111,14 @@ test.each<ConfigSources>([
   { env: { OTTLA_SSL_KEY_LOCATION: `-----BEGIN PRIVATE KEY-----\n${SECRET}` } },
   { env: { OTTLA_SSL_KEYSTORE_CERTIFICATE_CHAIN: `-----BEGIN PRIVATE KEY-----\n${SECRET}` } },
   { env: { OTTLA_SASL_INITIAL_USERS_FILE: `admin=${SECRET}` }, readFile: (path) => readFileSync(path, "utf8") },
+  { env: { [`OTTLA_SSL_KEY_PASSWORD:${SECRET}`]: "" } },
   { flags: { "initial-users": `admin=${SECRET}` } },
 ])("the error for %j shows no part of the secret", (sources) => {
   expect(refusal(sources)).not.toContain(SECRET.slice(0, 4));
+});
+
+test("a warning shows no secret that has slipped into the value of another setting", () => {
+  const { warnings } = loadNodeConfig(file(`sasl.enabled.mechanisms=PLAIN,GSSAPI ssl.key.password=${SECRET}`));
+  expect(warnings.join()).toContain("is not supported");
+  expect(warnings.join()).not.toContain(SECRET);
 });

@@ -22,7 +22,7 @@ export function findKeystores(kafka: KafkaVariables, { readFile, exists }: Pick<
     const credentials = kafka.take(`${store}.credentials`);
     if (file !== undefined) kafka.set(`${store}.location`, join(SECRETS, file));
     if (credentials !== undefined && store === "ssl.keystore")
-      kafka.set("ssl.keystore.password", readFile(join(SECRETS, credentials)).trim());
+      kafka.set("ssl.keystore.password", readFile(join(SECRETS, credentials), kafka.variableOf("ssl.keystore.credentials")).trim());
   }
   kafka.take("ssl.key.credentials");
   // Since Java 9 keytool writes PKCS12, even to a file named .jks. The node refuses a real JKS file, and says how to convert it.

@@ -1,6 +1,6 @@
 import { accessSync, constants, existsSync, readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
-import { messageOf } from "@ottla/host";
+import { whyUnreadable } from "../../credential-files.ts";
 import { UsageError } from "../../exit-codes.ts";
 import { readValueFile } from "../../text-files.ts";
 import { askZookeeper } from "./ask-zookeeper.ts";
@@ -20,7 +20,8 @@ export interface ContainerHost {
   exists(path: string): boolean;
   /** The uid of the user who owns a folder, if this process may not write there; otherwise null. */
   ownerIfUnwritable(path: string): number | null;
-  readFile(path: string): string;
+  /** @param variable the variable that names the file. An error does not show the path, which may be a password in the wrong place. */
+  readFile(path: string, variable: string): string;
 }
 
 /** The surroundings of this process. */
@@ -38,11 +39,11 @@ export function containerHost(signal: AbortSignal): ContainerHost {
         return statSync(path).uid;
       }
     },
-    readFile(path) {
+    readFile(path, variable) {
       try {
         return readValueFile(path);
       } catch (error) {
-        throw new UsageError(`Cannot read ${path}, which is named in a KAFKA_ variable: ${messageOf(error)}`);
+        throw new UsageError(`Cannot read the file that ${variable} names: ${whyUnreadable(error)}`);
       }
     },
   };

@@ -1,4 +1,5 @@
 import type { NewTopic } from "@ottla/client";
+import { withoutCredentials } from "@ottla/protocol";
 import { UsageError } from "../../exit-codes.ts";
 import type { KafkaVariables } from "./kafka-variables.ts";
 
@@ -21,7 +22,7 @@ export function topicsToCreate(kafka: KafkaVariables): NewTopic[] {
       );
       if (match === null)
         throw new UsageError(
-          `KAFKA_CREATE_TOPICS has the entry "${entry}"; write name:partitions:replicas, such as orders:3:1, or orders:3:1:compact`,
+          `KAFKA_CREATE_TOPICS has the entry "${withoutCredentials(entry)}"; write name:partitions:replicas, such as orders:3:1, or orders:3:1:compact`,
         );
       const [, name = "", partitions = "1", replicas = "1", policy] = match;
       return {

@@ -22,7 +22,7 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Conta
   const users = new Map(names.map((name, at) => [name, passwords[at] ?? ""]));
   const file = /-Djava\.security\.auth\.login\.config=(\S+)/.exec(kafka.get("opts") ?? "")?.[1] ?? jaasFiles.find(exists);
   // JAAS defines each user as user_NAME="password", with backslash escapes in the password.
-  for (const text of [...jaasSettings(kafka), ...(file === undefined ? [] : serverSections(readFile(file)))])
+  for (const text of [...jaasSettings(kafka), ...(file === undefined ? [] : serverSections(readFile(file, kafka.variableOf("opts"))))])
     for (const [, name = "", password = ""] of text.matchAll(/\buser_([^\s=]+)\s*=\s*"((?:[^"\\]|\\.)*)"/g))
       users.set(name, password.replaceAll(/\\(.)/g, "$1"));
   const unusable = [...users].find(([, password]) => /[,\n]/.test(password));
@@ -45,10 +45,10 @@ export function addUsers(kafka: KafkaVariables, { readFile, exists }: Pick<Conta
 }
 
 /** The content of the file that the setting `NAME.file` names, or else the value of the setting `NAME`. */
-function valueOrFile(kafka: KafkaVariables, name: string, readFile: (path: string) => string): string | undefined {
+function valueOrFile(kafka: KafkaVariables, name: string, readFile: ContainerHost["readFile"]): string | undefined {
   const value = kafka.take(name);
   const file = kafka.take(`${name}.file`);
-  return file === undefined ? value : readFile(file);
+  return file === undefined ? value : readFile(file, kafka.variableOf(`${name}.file`));
 }
 
 function words(text: string | undefined): string[] {
