@@ -43,10 +43,11 @@ describe.skipIf(process.platform === "win32")("only the owner can read", () => {
     expect(await modesOf(dataDir, names)).toEqual(["700", "700", "700"]);
 
     // A directory with other people's files keeps its mode.
-    await writeFile(join(dataDir, "notes.txt"), "");
+    const damaged = "damaged-1700000000-orders-0-00000000000000000000.log"; // as `ottla recover` advises to keep it
+    for (const name of ["notes.txt", damaged]) await writeFile(join(dataDir, name), "");
     for (const name of names) await chmod(join(dataDir, name), 0o755);
     await runNode(dataDir);
-    expect(await modesOf(dataDir, names)).toEqual(["755", "700", "700"]);
+    expect(await modesOf(dataDir, [...names, "notes.txt", damaged])).toEqual(["755", "700", "700", "644", "600"]);
   });
 
   test("a capture, also one that replaces an open file", { tags: "slow" }, async () => {
