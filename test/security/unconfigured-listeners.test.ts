@@ -38,17 +38,23 @@ test("a node that requires a password says how to create the first user if the c
   await host.clock.run(node.close());
 });
 
-test("a node with an authorizer warns that it is open only once an ACL admits anonymous clients", async () => {
+test.each([
+  [{ operation: "read", resourceType: "topic", resource: "orders" }, "read records"],
+  [{ operation: "create", resourceType: "topic", resource: "orders", prefixed: true }, "create topics"],
+  [{ operation: "alter", resourceType: "topic", resource: "orders" }, "add partitions"],
+  [{ operation: "write", resourceType: "transactionalId", resource: "billing" }, "abort transactions"],
+] as const)("a node with an authorizer warns that it is open only once anonymous clients have the ACL %j", async (acl, risk) => {
   const [host, other] = machines();
   const { clock } = host;
   const warnings: string[] = [];
   const config = { "authorizer.class.name": "acl", "super.users": "User:admin", "sasl.initial.users": "admin=pencil" };
   const node = await clock.run(start(host, { ...addresses, ...config }, loggerInto(warnings)));
   const ottla = new Ottla({ host: other, bootstrap: "node-1:9093", logger: false, ...admin });
-  const acl = { operation: "read", resourceType: "topic", resource: "orders" } as const;
   await clock.run(ottla.admin().createAcls([{ ...acl, principal: "User:ann" }]));
   expect(warnings.join()).not.toContain("whoever reaches it");
   await clock.run(ottla.admin().createAcls([{ ...acl, principal: "User:*" }]));
-  expect(warnings.join()).toMatch(/grpc\.listeners opens node-1:9093 to the network WITHOUT ENCRYPTION OR AUTHENTICATION.*can read/);
+  expect(warnings.join()).toContain(
+    `grpc.listeners opens node-1:9093 to the network WITHOUT ENCRYPTION OR AUTHENTICATION: whoever reaches it can ${risk}`,
+  );
   await clock.run(ottla.close().then(() => node.close()));
 });

@@ -13,6 +13,13 @@ const RISKS = [
   ["alterConfigs", "topic", "change the settings of topics"],
   ["read", "group", "move the offsets of groups"],
   ["delete", "group", "delete groups"],
+  ["delete", "cluster", "delete topics"],
+  ["alterConfigs", "group", "change the settings of groups"],
+  ["write", "transactionalId", "abort transactions"],
+  ["clusterAction", "cluster", "abort transactions"],
+  ["alter", "topic", "add partitions"],
+  ["create", "topic", "create topics"],
+  ["create", "cluster", "create topics"],
 ] as const;
 
 /** On a node with an authorizer, warns when the permissions of anonymous clients let them do harm from the network. */
