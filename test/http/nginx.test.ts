@@ -3,11 +3,13 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { get, type IncomingMessage } from "node:http";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { Ottla } from "@ottla/client";
+import { LocalProxies, nodeHost } from "@ottla/host";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { NodeProcess } from "../rigs/node-process.ts";
 import { freePorts } from "../rigs/ports.ts";
@@ -94,6 +96,18 @@ describe.skipIf(nginx === undefined)("behind nginx, if it is installed", () => {
     const response = await request(url, "/api/");
     expect([response.statusCode, await text(response)]).toEqual([403, expect.stringContaining("nginx")]);
     expect([await statusOf(url, "/readyz"), await statusOf(`http://${node.http}`, "/api/")]).toEqual([200, 200]);
+  });
+
+  test.skipIf(process.platform !== "linux")("a connection that its peer has closed already counts as that of the proxy", async () => {
+    await proxy(BARE);
+    await using server = createServer({ allowHalfOpen: true }).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
+    const [socket] = (await once(server, "connection")) as [Socket];
+    await once(client.destroy(), "close");
+    const name = await new LocalProxies(nodeHost().clock).nameAt(socket);
+    socket.destroy();
+    expect(name).toBe("nginx");
   });
 
   test("with api.conf, an EventSource outlasts a restart", async () => {

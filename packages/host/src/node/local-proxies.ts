@@ -11,6 +11,8 @@ export const FORWARDING_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-
 const PROXY_NAME = /^(nginx|openresty|haproxy)/;
 /** How long the name of a process is remembered. It changes when the process executes another program, or its id is reused. */
 const NAMES_MAX_AGE_MS = 10_000;
+/** The inode of a socket that no process holds. */
+const CLOSED_INODE = "0";
 
 /** Finds out whether a proxy on this machine has opened a connection. */
 export class LocalProxies {
@@ -31,12 +33,14 @@ export class LocalProxies {
     return name;
   }
 
-  async #find({ remotePort = 0, localPort = 0 }: Socket): Promise<string | null> {
+  async #find(socket: Socket): Promise<string | null> {
     const proxies = process.platform === "linux" ? this.#runningProxies() : [];
-    const peer = proxies.length === 0 ? undefined : await findSocket(remotePort, localPort);
-    if (peer === undefined) return null;
-    for (const [pid, name] of proxies) if (await hasSocket(pid, peer)) return name;
-    return null;
+    const [first] = proxies;
+    if (first === undefined) return null;
+    const peer = await findSocket(socket);
+    if (peer !== undefined) for (const [pid, name] of proxies) if (await hasSocket(pid, peer)) return name;
+    // A proxy closes its socket as soon as its own client does, and then nothing tells who has sent the request.
+    return peer?.inode === CLOSED_INODE || !socket.readable ? first[1] : null;
   }
 
   /** Reads synchronously, because these files are in memory and the thread pool belongs to the logs. */
@@ -58,11 +62,11 @@ interface PeerSocket {
   readonly inode: string;
 }
 
-/** The socket of this machine that is connected from one port to another. */
-async function findSocket(fromPort: number, toPort: number): Promise<PeerSocket | undefined> {
+/** The socket at the other end of a loopback connection. */
+async function findSocket({ remotePort: fromPort = 0, localPort: toPort = 0 }: Socket): Promise<PeerSocket | undefined> {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
-  // The columns are: slot, local address, remote address, four more, uid, timeout, inode. A socket that no process holds has the inode 0.
-  const row = new RegExp(`^ *\\d+: \\w+:${hex(fromPort)} \\w+:${hex(toPort)}(?: +\\S+){4} +(\\d+) +\\S+ +([1-9]\\d*)`, "m");
+  // The columns are: slot, local address, remote address, four more, uid, timeout, inode.
+  const row = new RegExp(`^ *\\d+: \\w+:${hex(fromPort)} \\w+:${hex(toPort)}(?: +\\S+){4} +(\\d+) +\\S+ +(\\d+)`, "m");
   for (const table of ["/proc/net/tcp", "/proc/net/tcp6"]) {
     const [, uid, inode] = row.exec(await readFile(table, "utf8").catch(() => "")) ?? [];
     if (uid !== undefined && inode !== undefined) return { uid, inode };
