@@ -53,13 +53,24 @@ test("a cluster under load is secured by two rolling restarts, without an error 
     await ottla.admin().createTopic({ name: "orders", partitions: 1, replicationFactor: 3 });
   }
 
-  settings = certificates;
+  settings = (nodeId) => ({
+    ...certificates(nodeId),
+    listeners: "PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:0",
+    "grpc.security.protocol": "PLAINTEXT",
+    "http.security.protocol": "PLAINTEXT",
+    "node.security.protocol": "PLAINTEXT",
+  });
   const written = await writeDuring(open, 0, () => restartAll(open));
   {
     await using ottla = new Ottla(open);
     await ottla.admin().setPasswords([{ name: user, password }]);
   }
-  settings = (nodeId) => ({ ...certificates(nodeId), "node.security.protocol": "SSL", "grpc.security.protocol": "SSL" });
+  settings = (nodeId) => ({
+    ...certificates(nodeId),
+    listeners: "SASL_SSL://127.0.0.1:0",
+    "grpc.security.protocol": "SASL_SSL",
+    "node.security.protocol": "SSL",
+  });
   const total = await writeDuring(secured, written, () => restartAll(secured));
 
   await using ottla = new Ottla(secured);
