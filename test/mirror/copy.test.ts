@@ -201,6 +201,8 @@ test("quotas are copied, and users are listed", () =>
     expect(await target.admin.listQuotas()).toEqual(await source.admin.listQuotas());
   }));
 
+/** Long enough for the mirror to compare the ACLs and users once. */
+const ACCESS_ROUND_MS = 12_000;
 const READ = { operation: "read", resourceType: "topic", resource: "shop.", prefixed: true } as const;
 
 test("an ACL or user that the source removes is removed in the standby, but not what its operator and the mirror need", () =>
@@ -226,6 +228,28 @@ test("an ACL or user that the source removes is removed in the standby, but not 
     expect(await principals()).toEqual(["User:ANONYMOUS", "User:auditor", "User:operator"]);
     await untilStatus(both, { notes: [expect.stringMatching(/Only the target.*User:auditor/)] });
   }));
+
+test("a password that changes only in the source does not stay valid in the standby, except that of its super user", () => {
+  const withAdmin = { settings: { ...SECURED.settings, "super.users": "User:ANONYMOUS;User:admin" } };
+  return withOrders({ source: SECURED, target: withAdmin }, async (both, source, target) => {
+    const passwords = (password: string, ...names: string[]) => names.map((name) => ({ name, password }));
+    const users = async () => (await target.admin.listUsers()).map(({ name }) => name);
+    for (const { admin } of [source, target]) await admin.setPasswords(passwords("the old one", "admin", "ann", "bo", "cy"));
+    await startAndCatchUp(both);
+    await both.pause(ACCESS_ROUND_MS);
+    // The operator changes the password of bo in the standby first.
+    await target.admin.setPasswords(passwords("the new one", "bo"));
+    await both.pause(ACCESS_ROUND_MS);
+    await source.admin.setPasswords(passwords("the new one", "admin", "ann", "bo"));
+    await both.pause(ACCESS_ROUND_MS);
+    expect(await users()).toEqual(["admin", "bo", "cy"]);
+    await untilNotice(both, 'so change them in the target with `ottla user set`: "admin"');
+
+    await target.admin.setPasswords(passwords("the new one", "ann"));
+    await both.pause(ACCESS_ROUND_MS);
+    expect(await users()).toEqual(["admin", "ann", "bo", "cy"]);
+  });
+});
 
 test("once a topic has moved to the target, an ACL that the source removes stays there", () =>
   withOrders({ source: SECURED, target: SECURED }, async (both, source, target) => {

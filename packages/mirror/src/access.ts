@@ -3,7 +3,7 @@ import type { Acl, Quota } from "@ottla/client";
 import { aclToWire, errorOfResponse } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
-import { Revocations } from "./revocations.ts";
+import { Revocations, type Users } from "./revocations.ts";
 import type { Route } from "./route.ts";
 import type { Pair } from "./topics/pairs.ts";
 
@@ -95,16 +95,23 @@ async function followQuotas({ source, target }: Route, mode: Mode): Promise<stri
 
 async function followUsers({ source, target }: Route, _: Mode, readRevocations: ReadRevocations): Promise<string[]> {
   const revocations = await readRevocations();
-  const namesIn = async ({ admin, limits }: Route["target"]): Promise<string[]> => (await admin.listUsers(limits)).map(({ name }) => name);
-  const [original, copy] = [await namesIn(source), await namesIn(target)];
-  const deleted = (await revocations?.followUsers(original, copy)) ?? [];
-  const missing = without(original, copy, (name) => name);
-  const note = (text: string, names: readonly string[]): string[] =>
+  const [original, copy] = [await usersOf(source), await usersOf(target)];
+  const outdated = await revocations?.revokePasswords(original, copy);
+  const deleted = (await revocations?.revokeUsers(original, copy)) ?? [];
+  const missing = [...original.keys()].filter((name) => !copy.has(name));
+  const note = (text: string, names: readonly string[] = []): string[] =>
     names.length === 0 ? [] : [`${text}: ${names.map((name) => JSON.stringify(name)).join(", ")}`];
   return [
     ...note("Passwords cannot be read, so create these users in the target with `ottla user set`", missing),
     ...note("Deleted these users in the target, because the source has deleted them", deleted),
+    ...note("Deleted these users in the target, because the source has changed their passwords", outdated?.deleted),
+    ...note("The source has changed the passwords of these users, so change them in the target with `ottla user set`", outdated?.kept),
   ];
+}
+
+async function usersOf({ cluster, limits }: Route["target"]): Promise<Users> {
+  const { users } = await cluster.call("describeUsers", { case: "describeUsers", value: { users: [] } }, limits);
+  return new Map(users.map(({ name, passwordId }) => [name, passwordId]));
 }
 
 function aclText({ deny, principal, operation, resourceType, resource, prefixed, host }: Required<Acl>): string {

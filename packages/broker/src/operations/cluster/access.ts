@@ -1,3 +1,4 @@
+import { hashOf } from "@ottla/host";
 import { patternTypes, type pb } from "@ottla/protocol";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -40,17 +41,12 @@ export function describeUsers(
   const names = users.length === 0 ? [...credentials.users()].sort() : [...new Set(users)];
   return {
     users: names.flatMap((name) => {
-      const userCredentials = [...(credentials.of(name)?.values() ?? [])];
-      return userCredentials.length === 0
-        ? []
-        : [
-            {
-              name,
-              credentials: userCredentials
-                .map(({ mechanism, iterations }) => ({ mechanism, iterations }))
-                .sort((a, b) => a.mechanism - b.mechanism),
-            },
-          ];
+      const stored = [...(credentials.of(name)?.values() ?? [])].sort((a, b) => a.mechanism - b.mechanism);
+      if (stored.length === 0) return [];
+      // Each new password has a random salt, which SCRAM tells every client that tries to log in.
+      const salts = hashOf("sha256", Buffer.concat(stored.map(({ salt }) => salt)));
+      const passwordId = Buffer.from(salts).toString("hex", 0, 8);
+      return { name, credentials: stored.map(({ mechanism, iterations }) => ({ mechanism, iterations })), passwordId };
     }),
   };
 }

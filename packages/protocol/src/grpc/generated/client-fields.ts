@@ -176,7 +176,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   AlterUsersAnswer: { outcomes: "Outcome[]" },
   DescribeUsersCall: { users: "string[]" },
   DescribeUsersAnswer: { users: "UserDescription[]" },
-  UserDescription: { name: "string", credentials: "UserCredential[]" },
+  UserDescription: { name: "string", credentials: "UserCredential[]", passwordId: "string" },
   UserCredential: { mechanism: "uint32", iterations: "uint32" },
   QuotaEntity: { type: "string", name: "string?" },
   QuotaValue: { key: "string", value: "string" },

@@ -6997,9 +6997,11 @@ export const DescribeUsersAnswer: MessageType<DescribeUsersAnswer> = messageType
 export interface UserDescription {
   name: string;
   credentials: UserCredential[];
+  /** Changes each time that the password is set, and tells nothing about the password. Empty from an older broker. */
+  passwordId: string;
 }
 export const UserDescription: MessageType<UserDescription> = messageType<UserDescription>({
-  empty: () => ({ name: "", credentials: [] }),
+  empty: () => ({ name: "", credentials: [], passwordId: "" }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("UserDescription");
@@ -7010,12 +7012,16 @@ export const UserDescription: MessageType<UserDescription> = messageType<UserDes
         case 18:
           r.push(m.credentials, r.message(UserCredential, "UserDescription.credentials"), "UserDescription.credentials");
           break;
+        case 26:
+          m.passwordId = r.string("UserDescription.passwordId");
+          break;
         default:
           r.skip(tag, "UserDescription");
       }
     }
   },
   write: (w, m) => {
+    if (m.passwordId !== "") w.string(m.passwordId).tag(26);
     w.messages(m.credentials, UserCredential, 18, "UserDescription.credentials");
     if (m.name !== "") w.string(m.name).tag(10);
   },

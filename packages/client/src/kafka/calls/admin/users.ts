@@ -15,6 +15,7 @@ export async function describeUsers(attempt: KafkaAttempt, call: pb.DescribeUser
       .map(({ user, credentialInfos }) => ({
         name: user,
         credentials: credentialInfos.toSorted((one, other) => one.mechanism - other.mechanism),
+        passwordId: "",
       }))
       .sort((one, other) => (one.name < other.name ? -1 : 1)),
   };
