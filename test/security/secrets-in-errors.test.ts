@@ -19,6 +19,7 @@ test.each([
   ["topic", "list", `--password=${SECRET}`],
   ["topic", "list", `-p${SECRET}`],
   ["topic", "list", "--user", `ann:${SECRET}`],
+  ["schema", "list", "--registry", "http://registry.invalid", "--registry-user", `ann:${SECRET}`],
   ["topic", "list", "--user", "ann", "--password-file", SECRET],
   ["topic", "list", "--tls-key", `-----BEGIN PRIVATE KEY-----${SECRET}`],
   ["topic", "list", "-b", `sasl_ssl://ann:${SECRET}@127.0.0.1:1`],

@@ -1,5 +1,5 @@
 import type { SchemaRegistryOptions, SecurityOptions } from "@ottla/client";
-import { isLoopback } from "@ottla/protocol";
+import { isLoopback, onlyName } from "@ottla/protocol";
 import { rejectWithoutEffect } from "@ottla/records";
 import type { SchemaRegistry } from "@ottla/schemas";
 import { type Command, Option } from "commander";
@@ -153,7 +153,7 @@ function loginOf(flags: RegistryFlags, env: CommandContext["env"]): Login | null
       env.OTTLA_SCHEMA_REGISTRY_PASSWORD;
     if (password !== undefined) return { username, password };
     throw new UsageError(
-      `The registry's user "${username}" needs a password: name its file with --registry-password-file, or set OTTLA_SCHEMA_REGISTRY_PASSWORD`,
+      `The registry's user "${onlyName(username)}" needs a password: name its file with --registry-password-file, or set OTTLA_SCHEMA_REGISTRY_PASSWORD`,
     );
   }
   if (flags.registryPasswordFile !== undefined)
