@@ -88,7 +88,7 @@ test("an operator sees who reads what, how far behind the group is and why it re
   expect((await group(["list"])).out).toMatch(/\nbilling Stable 2 1 3 \d{4}-/);
   const { out } = await group(["describe", "billing"]);
   expect(out).toMatch(/^billing Stable, generation 2, assignor RoundRobinAssigner, 2 members, 3 offsets behind\n/);
-  expect(out).toMatch(/\norders 0 1 4 3 1 h 3\d min billing-[12] 127\.0\.0\.1\norders 1 - 0 - - billing-[12] 127\.0\.0\.1\n/);
+  expect(out).toMatch(/\norders 0 1 4 3 1 h 3\d min billing-[12] 127\.0\.0\.1\norders 1 - 0 0 0 billing-[12] 127\.0\.0\.1\n/);
   expect((await group(["members", "billing"])).out).toMatch(/billing-1-\S+ billing-1 127\.0\.0\.1 orders orders:[01]\n/);
   expect(await group(["reset-offsets", "billing", "--topic", "orders", "--to-latest", "--execute"])).toMatchObject({
     code: 1,
@@ -149,7 +149,7 @@ test.each([
   ["--topic orders", "Say where the group should continue: --to-earliest"],
   ["--topic orders --to-latest --shift-by 1", "--to-latest and --shift-by exclude each other"],
   ["--topic orders --all-topics --to-latest", "--topic, --all-topics and --from-file exclude each other"],
-  ["--topic orders --shift-by ten", '--shift-by is "ten"; it takes a number of records'],
+  ["--topic orders --shift-by ten", '--shift-by is "ten"; it takes a number of offsets'],
 ])("a reset with %s says what is missing or too much", async (args, message) => {
   expect(await group(["reset-offsets", "audit", ...args.split(" ")])).toMatchObject({ code: 2, notes: expect.stringContaining(message) });
 });

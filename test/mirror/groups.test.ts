@@ -146,7 +146,7 @@ test.each(["other", "orders", null])("a group waits for its offset in an open tr
     for (const name of ["orders", "other"]) await send(source, numbered(2), name);
     if (topic !== null) await source.admin.commitGroupOffsets("billing", [{ topic, partition: 0, offset: 2 }]);
     await startAndCatchUp(both);
-    await using consumer = source.ottla.consumer({ group: "billing", assign: ["orders"], autoCommit: false });
+    await using consumer = source.ottla.consumer({ group: "billing", assign: [{ ...ORDERS, offset: 2 }], autoCommit: false });
     await source.ottla.producer({ transactionalId: "slow" }).transaction(async (transaction) => {
       await transaction.commitOffsets(consumer, [{ ...ORDERS, offset: 1 }]);
       expect((await status(both.route())).groups).toMatchObject([{ state: "waiting" }]);
