@@ -96,3 +96,15 @@ test.concurrent("a paused backlog holds up no other partition, and is complete a
   });
   expect(result).toEqual([0, -1, ...Array.from({ length: 399 }, (_, at) => at + 1)]);
 });
+
+test.concurrent("a dead letter that was sent back to another group is skipped, and the offset moves past it", async () => {
+  const result = await onOttla(async (scene) => {
+    const topic = await scene.topic("t", { records: 1 });
+    const seen = await collect(await subscriber(scene, topic));
+    const copies = [scene.group, "other"].map((group) => ({ value: group, headers: { "ottla-only-for": `${topic} ${group}` } }));
+    await scene.native.producer().sendAll(topic, copies);
+    await untilCommitted(scene, { "t-0": 3 });
+    return seen.map((value) => value.replace(scene.group, "own"));
+  });
+  expect(result).toEqual(["0:0", "own"]);
+});

@@ -54,20 +54,36 @@ export class Routes {
       risks.push(`Topic "${topic}" ${fact}, so a dead letter would replace any newer value of its key, for every group.`);
     }
     // A record for a group that was deleted or renamed would reach nobody.
-    const onlyFor = risks.length === 0 && group !== null && readers.groups.has(group) ? group : null;
+    const isListed = group !== null && readers.groups.has(group);
+    const isHidden = group !== null && !isListed && (await this.#isHidden(group));
+    const onlyFor = risks.length === 0 && (isListed || isHidden) ? group : null;
     const repeating = others.filter(({ skips }) => onlyFor === null || !skips).map((reader) => `"${reader.group}"`);
     if (repeating.length > 0) {
       const more = repeating.length > MAX_NAMED_GROUPS ? ` and ${repeating.length - MAX_NAMED_GROUPS} more` : "";
       const names = repeating.slice(0, MAX_NAMED_GROUPS).join(", ") + more;
       const why =
         onlyFor !== null
-          ? " They are not known to skip a record that is sent back to another group. A consumer group shows that by committing with a current Ottla client; a share group needs Ottla's brokers, upgraded and reached over gRPC."
+          ? " They are not known to skip a record that is sent back to another group. A consumer group shows that once a current Ottla client has committed in each of its partitions; a share group needs Ottla's brokers, upgraded and reached over gRPC."
           : risks.length > 0
             ? ""
             : ` The dead letters name ${group === null ? "no group" : `group "${group}", which does not exist`}, so they would go to every group.`;
       risks.push(`These other groups may process the records of "${topic}" a second time: ${names}.${why}`);
     }
+    // Only an ACL for all groups covers the name "*".
+    if (isHidden || (await this.#isHidden("*")))
+      risks.push("Groups that you cannot see may process the records a second time: you lack the permission Describe on all groups.");
     return { onlyFor, partitionCount, risks };
+  }
+
+  /** Whether the user may not describe a group, so that the list of groups leaves it out without an error. */
+  async #isHidden(group: string): Promise<boolean> {
+    try {
+      await this.#ottla.admin().fetchGroupOffsets(group, [], { signal: this.#signal });
+      return false;
+    } catch (error) {
+      if (error instanceof ProtocolError && error.error === "GROUP_AUTHORIZATION_FAILED") return true;
+      throw error;
+    }
   }
 }
 

@@ -1,6 +1,6 @@
 // Sends dead letters back to their topics, for `ottla topic send-back` and the console (ADR 0033).
 import type { Ottla, OutgoingRecord, Producer, ReceivedRecord } from "@ottla/client";
-import { limits, ONLY_FOR, onlyForValue, ottlaCommand } from "@ottla/protocol";
+import { limits, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError } from "@ottla/protocol";
 import { advice, option } from "../advice.ts";
 import { InputError, UsageError } from "../errors.ts";
 import { type DeadLetter, deadLetterOf, type HeaderPair, originalOf } from "./dead-letter.ts";
@@ -53,12 +53,18 @@ export interface SentBack {
 }
 
 /** Sends dead letters back to the topics that they came from, each once and only to the group that failed.
- * @throws InputError before anything is sent, if that cannot be promised; UsageError */
+ * @throws InputError before anything is sent, if that cannot be promised, and when another sender takes over; UsageError */
 export async function sendBack(ottla: Ottla, topic: string, options: SendBackOptions): Promise<SentBack> {
   const chosen = options.records === undefined ? null : parsePlaces(options.records);
   if (options.again && chosen === null) throw new UsageError(advice`${option("again")} needs ${option("record", "PARTITION/OFFSET")}`);
   if (options.edited !== undefined && options.records?.length !== 1) throw new UsageError("Only one dead letter at a time can be edited");
-  return await new Sending(ottla, await describeTopic(ottla, topic, options.signal), chosen, options).run();
+  try {
+    return await new Sending(ottla, await describeTopic(ottla, topic, options.signal), chosen, options).run();
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError && cause.error === "PRODUCER_FENCED")) throw cause;
+    const what = `Somebody else has begun to send back the dead letters of "${topic}"`;
+    throw new InputError(`${what}. Try again when they have finished: no dead letter is sent twice`, { cause });
+  }
 }
 
 /** For each partition, the offsets. */

@@ -1,0 +1,84 @@
+import type { Ottla } from "@ottla/client";
+import type { Settings } from "@ottla/node";
+import { sendBack } from "@ottla/records";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+
+const SECURED = {
+  listeners: "SASL_PLAINTEXT://node-1:9092",
+  "grpc.security.protocol": "SASL_PLAINTEXT",
+  "sasl.initial.users": "admin=pencil, support=crayon",
+  "authorizer.class.name": "acl",
+  "super.users": "User:admin",
+};
+
+/** Those of docs/reference/groups.md, except for the groups. */
+const PERMISSIONS = [
+  ["topic", "ottla-send-back", ["create", "read", "write"]],
+  ["topic", "failed", ["read"]],
+  ["topic", "orders", ["write", "describeConfigs"]],
+  ["transactionalId", "ottla-send-back.failed", ["write"]],
+] as const;
+
+/** The group `billing` has processed all orders, and the group `mail` has put them all into the topic `failed`. */
+async function shop(values: readonly string[], settings?: Settings) {
+  const nodes = new SimulatedNodes();
+  onTestFinished(() => nodes[Symbol.asyncDispose]());
+  await nodes.start([1], [1], settings);
+  const ottla = nodes.client("node-1:9093", settings && { user: "admin", password: "pencil" });
+  const run = <T>(promise: Promise<T>): Promise<T> => nodes.clock.run(promise);
+  const drain = async (group: string, { isBroken = false } = {}): Promise<string[]> => {
+    const found: string[] = [];
+    const eachRecord = ({ value }: { value: unknown }): void => {
+      if (isBroken) throw new Error("on purpose");
+      found.push(String(value));
+    };
+    const consumer = ottla.consumer({ group, topics: ["orders"], until: "end" });
+    await run(consumer.run({ deadLetterTopic: "failed", eachRecord }).then(() => consumer.close()));
+    return found;
+  };
+  await run(ottla.admin().createTopics(["orders", "failed"].map((name) => ({ name, partitions: 1 }))));
+  const records = values.map((value) => ({ value }));
+  await run(ottla.producer().sendAll("orders", records));
+  await drain("billing");
+  await drain("mail", { isBroken: true });
+  return { nodes, ottla, run, drain };
+}
+
+const send = (ottla: Ottla, { force = false } = {}) =>
+  sendBack(ottla, "failed", { again: false, force, signal: new AbortController().signal });
+
+describe.each([
+  ["gRPC", "node-1:9093"],
+  ["Kafka's protocol", "node-1:9092"],
+])("over %s", (_, bootstrap) => {
+  async function securedShop(visibleGroup: string) {
+    const { nodes, ottla, run, drain } = await shop(["tea"], SECURED);
+    const acls = [...PERMISSIONS, ["group", visibleGroup, ["describe"]] as const].flatMap(([resourceType, resource, operations]) =>
+      operations.map((operation) => ({ principal: "User:support", resourceType, resource, operation })),
+    );
+    await run(ottla.admin().createAcls(acls));
+    return { run, drain, support: nodes.client(bootstrap, { user: "support", password: "crayon" }) };
+  }
+
+  test("a user with the documented permissions sends a dead letter back to its group", { tags: "slow" }, async () => {
+    const { run, drain, support } = await securedShop("*");
+    await run(send(support));
+    expect([await drain("mail"), await drain("billing")]).toEqual([["tea"], []]);
+  });
+
+  test("a user who cannot see the groups needs force, and still reaches only the group that failed", { tags: "slow" }, async () => {
+    const { run, drain, support } = await securedShop("ottla-send-back.failed");
+    await expect(run(send(support))).rejects.toThrow(/^Nothing was sent back.*Describe on all groups/);
+    await run(send(support, { force: true }));
+    expect([await drain("mail"), await drain("billing")]).toEqual([["tea"], []]);
+  });
+
+  test("of two senders at once, one is told of the other, and each dead letter goes back once", { tags: "slow" }, async () => {
+    const { nodes, run, drain } = await shop(["tea", "jam"]);
+    const outcomes = await run(Promise.allSettled([send(nodes.client(bootstrap)), send(nodes.client(bootstrap))]));
+    const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [String(each.reason)] : []));
+    expect(errors).toEqual([expect.stringMatching(/Somebody else has begun to send back the dead letters of "failed"/)]);
+    expect(await drain("mail")).toEqual(["tea", "jam"]);
+  });
+});
