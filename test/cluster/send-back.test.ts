@@ -16,7 +16,7 @@ const SECURED = {
 const PERMISSIONS = [
   ["topic", "ottla-send-back", ["create", "read", "write"]],
   ["topic", "failed", ["read"]],
-  ["topic", "orders", ["write", "describeConfigs"]],
+  ["topic", "orders", ["read", "write", "describeConfigs"]],
   ["transactionalId", "ottla-send-back.failed", ["write"]],
 ] as const;
 
@@ -25,7 +25,7 @@ async function shop(values: readonly string[], settings?: Settings) {
   const nodes = new SimulatedNodes();
   onTestFinished(() => nodes[Symbol.asyncDispose]());
   await nodes.start([1], [1], settings);
-  const ottla = nodes.client("node-1:9093", settings && { user: "admin", password: "pencil" });
+  const ottla = nodes.client("node-1:9093", settings === SECURED ? { user: "admin", password: "pencil" } : {});
   const run = <T>(promise: Promise<T>): Promise<T> => nodes.clock.run(promise);
   const drain = async (group: string, { isBroken = false } = {}): Promise<string[]> => {
     const found: string[] = [];
@@ -47,6 +47,31 @@ async function shop(values: readonly string[], settings?: Settings) {
 
 const send = (ottla: Ottla, { force = false } = {}) =>
   sendBack(ottla, "failed", { again: false, force, signal: new AbortController().signal });
+
+test("a group that was reset is still known to skip the dead letters of others", { tags: "slow" }, async () => {
+  const { ottla, run, drain } = await shop(["tea"]);
+  await run(ottla.admin().resetGroupOffsets("billing", ["orders"], "beginning"));
+  await run(send(ottla));
+  expect(await drain("billing")).toEqual(["tea"]);
+});
+
+test("what the first format of the memory topic lists is not sent again", { tags: "slow" }, async () => {
+  const { ottla, run, drain } = await shop(["a", "b", "c", "d"]);
+  const [failed] = await run(ottla.admin().describeTopics(["failed"]));
+  await run(ottla.admin().createTopic({ name: "ottla-send-back", partitions: 1, configs: { "cleanup.policy": "compact" } }));
+  const stored = [
+    { key: "barrier", value: "" },
+    { key: `${failed!.id}/0`, value: '{"topic":"failed","sent":[[0,1],[2,3]]}' },
+  ];
+  await run(ottla.producer().sendAll("ottla-send-back", stored));
+  await run(send(ottla));
+  expect(await drain("mail")).toEqual(["b", "d"]);
+});
+
+test("a consumer commits although the cluster allows no metadata in offsets", { tags: "slow" }, async () => {
+  const { drain } = await shop(["tea"], { "offset.metadata.max.bytes": 0 });
+  expect(await drain("billing")).toEqual([]);
+});
 
 describe.each([
   ["gRPC", "node-1:9093"],

@@ -22,9 +22,11 @@ test("a reset of a group whose offsets are in a database is refused, and the err
   const fetched = await w.run(admin.fetchGroupOffsets("g"));
   const changed = fetched.map((each) => ({ ...each, offset: 0 }));
   await expect(w.run(admin.commitGroupOffsets("g", changed))).rejects.toThrow("database.rewind(");
-  // As Kafka's tools commit. Here it is the cluster that refuses.
+  // As Kafka's tools commit. Here it is the cluster that refuses, over Kafka's protocol with another error code.
   const asOtherTool = admin.commitGroupOffsets("g", [{ ...ORDERS, offset: 0, metadata: "" }], { force: true });
-  await expect(w.run(asOtherTool)).rejects.toMatchObject({ error: "POLICY_VIOLATION" });
+  await expect(w.run(asOtherTool)).rejects.toMatchObject({
+    error: expect.stringMatching(/^(POLICY_VIOLATION|INVALID_COMMIT_OFFSET_SIZE)$/),
+  });
   expect(await w.run(admin.fetchGroupOffsets("g"))).toMatchObject([{ offset: 1 }]);
 });
 
@@ -67,6 +69,22 @@ test("rewind refuses a group that has no offsets in this database", async () => 
   await consume();
   await expect(w.run(w.database.rewind(w.ottla, "misspelt", ["orders"], "beginning"))).rejects.toThrow('no offsets of group "misspelt"');
   expect(await w.column("select group_id from ottla_offsets")).toEqual(["g"]);
+});
+
+test("rewind refuses another database than that of the group's consumers", async () => {
+  await w.produce("a");
+  await consume();
+  await w.pglite.exec("delete from ottla_offsets");
+  await expect(w.run(w.database.rewind(w.ottla, "g", ["orders"], "beginning"))).rejects.toThrow('no offsets of group "g"');
+});
+
+test("a consumer reports a reset that nothing could refuse, because the group had been deleted", async () => {
+  await w.produce("a");
+  await consume();
+  await w.run(w.ottla.admin().deleteGroups(["g"]));
+  await w.run(w.ottla.admin().resetGroupOffsets("g", ["orders"], "beginning"));
+  await w.run(w.ottla.consumer({ ...GROUP, until: "end" }).runExactlyOnce({ database: w.database, eachRecord: insert }));
+  expect(w.logged).toEqual([expect.stringMatching(/reset to offset 0.*replays nothing.*database\.rewind\(/)]);
 });
 
 test("another group's dead letter is not applied to the database", async () => {

@@ -86,16 +86,55 @@ describe.each([
     expect(await totals("sales", 4)).toEqual([1, 2, 1, 2]);
   });
 
-  test("an application notices that another tool has rewound its group", { tags: "slow" }, async () => {
+  test(
+    "a rewind with another tool is an error: Ottla refuses it, and on Kafka the application does not start",
+    { tags: "slow" },
+    async () => {
+      const { admin, order, start, totals } = await shop();
+      await order();
+      await totals("sales", 1);
+      // As Kafka's tools commit. The node that imitates Kafka accepts the rewind only with a leader epoch.
+      const offset = { topic: orders.name, partition: 0, offset: 0, metadata: "", leaderEpoch: imitation === undefined ? -1 : 0 };
+      const rewind = admin.commitGroupOffsets("sales", [offset], { force: true });
+      if (imitation === undefined) await expect(rewind).rejects.toThrow("ottla streams reset sales");
+      else await expect(rewind.then(() => start("sales"))).rejects.toThrow(/^Cannot continue.*moved back from 1 to 0/);
+    },
+  );
+
+  test("after records were skipped, a rewind is still refused, and force undoes the skip", { tags: "slow" }, async () => {
+    const { admin, cli, order, totals } = await shop();
+    await order();
+    await totals("sales", 1);
+    await order();
+    const reset = (...flags: string[]) => cli("group", "reset-offsets", "sales", "--topic", orders.name, ...flags, "--execute");
+    expect((await reset("--to-latest")).code).toBe(0);
+    expect(await reset("--to-earliest")).toEqual({ code: 1, text: expect.stringContaining("ottla streams reset sales") });
+    await expect(admin.commitGroupOffsets("sales", [{ topic: orders.name, partition: 0, offset: 0 }])).rejects.toThrow("twice");
+    expect((await reset("--to-offset", "1", "--force")).code).toBe(0);
+    expect(await totals("sales", 2)).toEqual([1, 2]);
+  });
+
+  test("an application warns of no skip that an operator has made with Ottla's tools", { tags: "slow" }, async () => {
     const { admin, order, start, totals, warnings } = await shop();
     await order();
     await totals("sales", 1);
-    await admin.commitGroupOffsets("sales", [{ topic: orders.name, partition: 0, offset: 0 }]);
-    const outcome = await start("sales").then(
-      (app) => app.close().then(() => warnings.join()),
-      (error: Error) => error.message,
-    );
-    expect(outcome).toMatch(imitation === undefined ? /another tool.*twice/ : /^Cannot continue.*moved back from 1 to 0/);
+    await order();
+    await admin.resetGroupOffsets("sales", [orders.name], "end");
+    await using _ = await start("sales");
+    expect(warnings).toEqual([]);
+  });
+
+  test("an application continues without its lost changelog after the steps that its error names", { tags: "slow" }, async () => {
+    const { admin, cli, order, start, totals } = await shop();
+    await order();
+    await totals("sales", 1);
+    await admin.deleteTopics(["sales-count-sales-orders-changelog"]);
+    const message = await start("sales").then(String, String);
+    const [, list = "", reset = ""] = /delete "(.*)", run ottla (.*), and restart/.exec(message) ?? [];
+    await admin.deleteTopics([list]);
+    expect((await cli(...reset.split(" "), "--execute")).code).toBe(0);
+    await order();
+    expect(await totals("sales", 2)).toEqual([1, 1]);
   });
 
   test("an application that has lost all its topics does not start until it is reset", { tags: "slow" }, async () => {

@@ -12,7 +12,7 @@ export {
   withUnreadyLeader,
 } from "./admin/cluster/partition-trouble.ts";
 export { describeSegments } from "./admin/cluster/segments.ts";
-export { DATABASE_RESET_MARK, findDatabaseAdvice } from "./admin/groups/group-offsets.ts";
+export { DATABASE_RESET_MARK, findDatabaseAdvice } from "./admin/groups/reset-rules.ts";
 export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
 export { openTransactionNotice, waitForStableEnds } from "./consumer/stable-ends.ts";

@@ -4,7 +4,15 @@ export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./bin
 export { describeHold, holdNeedsAttention } from "./share-holds.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
-export { OWN_TOPIC_PREFIX, ownerOfStreamTopic, type StreamState, streamStateOf, streamTopic, withStreamState } from "./stream-topics.ts";
+export {
+  OWN_TOPIC_PREFIX,
+  ownerOfStreamTopic,
+  type StreamState,
+  streamRewindAdvice,
+  streamStateOf,
+  streamTopic,
+  withStreamState,
+} from "./stream-topics.ts";
 export { ONLY_FOR } from "./batch/only-for.ts";
 export { defaultDeadLetterTopic } from "./dead-letter-topic.ts";
 export { withoutManyUnused } from "./unused-groups.ts";

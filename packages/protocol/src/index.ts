@@ -80,6 +80,7 @@ export {
   shellQuote,
   OWN_TOPIC_PREFIX,
   type StreamState,
+  streamRewindAdvice,
   streamStateOf,
   streamTopic,
   withStreamState,

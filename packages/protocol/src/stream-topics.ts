@@ -1,4 +1,5 @@
 // The names of the topics that an application of @ottla/streams creates for itself, and what tools read of it (docs/internals/formats/streams.md).
+import { ottlaCommand } from "./shell.ts";
 
 const SUFFIXES = { program: "-program", times: "-task-times", offsets: "-task-offsets", changelog: "-changelog" } as const;
 
@@ -33,4 +34,9 @@ export function withStreamState(metadata: string, state: StreamState | null): st
 export function streamStateOf(metadata: string): StreamState | null {
   const fields = metadata.split(";");
   return (["tables", "results"] as const).find((state) => fields.includes(`streams-state=${state}`)) ?? null;
+}
+
+/** Tells an operator why the offsets of an application with `results` are not moved back, and what to do instead. */
+export function streamRewindAdvice(id: string): string {
+  return `Group "${id}" is a stream application, whose state would count the records twice. To delete that state and compute everything again, run ${ottlaCommand("streams reset", [id])}`;
 }

@@ -37,8 +37,8 @@ export class LostTopicError extends Error {
   /** @param evidence `shortened` if only the topic's offsets show the loss */
   constructor(topic: string, id: string, evidence: "deleted" | "shortened" = "deleted") {
     const recompute = `recompute its results under a new id, or after ${ottlaCommand("streams reset", [id])}`;
-    // Offsets that a tool has committed do not say that they belong to state.
-    const forget = `delete "${streamTopic(id, "program")}", run ${ottlaCommand("group reset-offsets", [id], ["--all-topics", "--to-current"])}`;
+    // After a forced reset, the offsets do not say any more that they belong to state.
+    const forget = `delete "${streamTopic(id, "program")}", run ${ottlaCommand("group reset-offsets", [id], ["--all-topics", "--to-current", "--force"])}`;
     super(
       evidence === "shortened"
         ? `The topic "${topic}" of program "${id}" has lost records: it was deleted and created again, or truncated by an unclean election or a restore. After a restore of the whole cluster, restart the program. Otherwise ${recompute}; a restart continues without the lost data`

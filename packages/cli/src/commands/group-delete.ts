@@ -1,7 +1,7 @@
 import type { Admin, GroupListing } from "@ottla/client";
 import { Command } from "commander";
 import { deleteCommittedOffsets } from "../groups/committed-offsets.ts";
-import { withDatabaseNotice } from "../groups/database-offsets.ts";
+import { DATABASE_FORCE_HELP, requireNoDatabase } from "../groups/database-offsets.ts";
 import { commitTime } from "../groups/listed-groups.ts";
 import { parseDuration } from "../groups/times.ts";
 import { parseTopics } from "../groups/topic-partitions.ts";
@@ -18,6 +18,7 @@ interface Options extends ClusterFlags {
   topic: string[];
   idleFor?: string;
   execute: boolean;
+  force: boolean;
 }
 
 export function deleteCommand(context: CommandContext): Command {
@@ -27,10 +28,11 @@ export function deleteCommand(context: CommandContext): Command {
     .option("--topic <topic>", "only this topic, or some partitions of it (orders:0,1); may be repeated", collectRepeated, [])
     .option("--idle-for <duration>", "in place of names: list the consumer groups without members whose last commit is older, such as 2d")
     .option("--execute", "with --idle-for: delete the listed groups", false)
+    .option("--force", DATABASE_FORCE_HELP, false)
     .action(async (groups: string[], options: Options) => {
       if (options.idleFor === undefined) return await deleteNamed(groups, options, context);
-      if (groups.length > 0 || options.topic.length > 0)
-        throw new UsageError("--idle-for chooses whole groups itself; leave out the names of groups and --topic");
+      if (groups.length > 0 || options.topic.length > 0 || options.force)
+        throw new UsageError("--idle-for chooses whole groups itself; leave out the names of groups, --topic and --force");
       return await deleteIdle(parseDuration("--idle-for", options.idleFor), options, context);
     });
 }
@@ -41,10 +43,9 @@ async function deleteNamed(groups: readonly string[], options: Options, context:
   const topics = parseTopics("--topic", options.topic);
   await withClient(cluster, async (ottla) => {
     const admin = ottla.admin();
-    await withDatabaseNotice(admin, groups, context, async () => {
-      if (topics.length === 0) await deleteGroups(admin, groups, context);
-      else for (const group of groups) await deleteCommittedOffsets(admin, group, topics, context.signal);
-    });
+    if (!options.force) await requireNoDatabase(admin, groups, context.signal);
+    if (topics.length === 0) await deleteGroups(admin, groups, context);
+    else for (const group of groups) await deleteCommittedOffsets(admin, group, topics, context.signal);
     const rows = groups.map((group) => ({ group, topics: options.topic, deleted: true }));
     await printItems(context.terminal, cluster.json, rows, {
       columns: [{ title: "GROUP" }, { title: "TOPICS" }, { title: "" }],

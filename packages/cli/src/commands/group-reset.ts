@@ -4,7 +4,7 @@ import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { offsetsCsv, readOffsetsFile } from "../groups/offsets-file.ts";
 import { parseDuration, parseTime } from "../groups/times.ts";
-import { withDatabaseNotice } from "../groups/database-offsets.ts";
+import { databaseAdviceFor } from "../groups/database-offsets.ts";
 import { parseTopics } from "../groups/topic-partitions.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { collectRepeated, parseWholeNumber } from "../option-values.ts";
@@ -56,7 +56,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
     .option("--from-file <path>", "the offsets in a CSV file with topic,partition,offset")
     .option("--execute", "apply the new offsets without asking", false)
     .addOption(new Option("--dry-run", "only show the new offsets, and do not ask").default(false))
-    .option("--force", "also for a group whose offsets are in a database of @ottla/sql, where it replays nothing", false)
+    .option("--force", "also where it replays nothing (@ottla/sql), or may count records twice (@ottla/streams)", false)
     .option("--export", "print the new offsets as CSV, as --from-file reads them", false)
     .option("--to-file <path>", "write the new offsets to a CSV file")
     .addHelpText("after", `\n${examples}`)
@@ -84,18 +84,16 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         else if (!cluster.json) await showTable(plan, context);
         const executed = options.execute || (shouldPrompt(options) && (await isConfirmed(group, obstacle, context)));
         if (executed && isShareGroup) await admin.resetShareGroup(group, plan, { signal: context.signal });
-        else if (executed)
-          await withDatabaseNotice(admin, options.force ? [group] : [], context, () => admin.commitGroupOffsets(group, plan, reset));
+        else if (executed) await admin.commitGroupOffsets(group, plan, reset);
         // The JSON says whether the offsets were set, so unlike the table it comes last.
         if (cluster.json && !options.export)
           await showJson(
             context.terminal,
             plan.map((each) => ({ ...rowOf(each), executed })),
           );
-        if (executed)
-          context.terminal.error(
-            options.force ? `The offsets of group ${group} are set\n` : `Group ${group} continues at the new offsets\n`,
-          );
+        if (!executed) return;
+        const advice = options.force ? await databaseAdviceFor(admin, group, context.signal) : null;
+        context.terminal.error(`${advice ?? `Group ${group} continues at the new offsets`}\n`);
       });
     });
 }

@@ -3,7 +3,7 @@ import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { UsageError } from "../exit-codes.ts";
 import { deleteCommittedOffsets, showCommittedOffsets } from "../groups/committed-offsets.ts";
-import { withDatabaseNotice } from "../groups/database-offsets.ts";
+import { DATABASE_FORCE_HELP, requireNoDatabase } from "../groups/database-offsets.ts";
 import { commitTime, listGroups } from "../groups/listed-groups.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { collectRepeated, parseWholeNumber } from "../option-values.ts";
@@ -118,14 +118,14 @@ function deleteCommand(context: CommandContext): Command {
     .description("delete a group, or its committed offsets for a topic")
     .argument("<group>")
     .option("--topic <name>", "only this topic")
-    .action(async (group: string, options: ClusterFlags & { topic?: string }) => {
+    .option("--force", DATABASE_FORCE_HELP, false)
+    .action(async (group: string, options: ClusterFlags & { topic?: string; force: boolean }) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
-        await withDatabaseNotice(admin, [group], context, async () => {
-          if (options.topic === undefined) await admin.deleteGroups([group], { signal: context.signal });
-          else await deleteCommittedOffsets(admin, group, [options.topic], context.signal);
-        });
+        if (!options.force) await requireNoDatabase(admin, [group], context.signal);
+        if (options.topic === undefined) await admin.deleteGroups([group], { signal: context.signal });
+        else await deleteCommittedOffsets(admin, group, [options.topic], context.signal);
         await printItems(context.terminal, cluster.json, [{ group, topic: options.topic ?? null, deleted: true }], {
           columns: [{ title: "GROUP" }, { title: "TOPIC" }, { title: "" }],
           row: (one) => [one.group, one.topic ?? "all", "deleted"],

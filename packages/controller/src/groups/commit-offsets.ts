@@ -1,5 +1,17 @@
 import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_MIRRORS, type Topic } from "@ottla/metadata";
-import { DATABASE_MARK, databaseOffsetsAdvice, kafka, NO_OFFSET, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import {
+  DATABASE_MARK,
+  databaseOffsetsAdvice,
+  kafka,
+  NO_OFFSET,
+  ONLY_FOR,
+  pb,
+  ProtocolError,
+  streamRewindAdvice,
+  streamStateOf,
+  type Uuid,
+  uuidFromBytes,
+} from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
 import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
@@ -94,8 +106,9 @@ class Commit {
     requirePartition(this.#topicOf(topicId), partition);
     checkEpoch(this.#context, group, { topicId, partition });
     if (this.#call.renewal) return this.#renew(uuidFromBytes(topicId), partition, offset);
-    if (metadata === "" && leaderEpoch < 0 && !this.#context.member) this.#requireNotInDatabase(topicId, partition);
-    const bytes = metadata === "" ? 0 : Buffer.byteLength(metadata);
+    if (metadata === "" && leaderEpoch < 0 && !this.#context.member) this.#checkReset(topicId, partition, offset);
+    // Our consumers send that mark in place of empty metadata, so no limit of metadata may refuse it.
+    const bytes = metadata === "" || metadata === ONLY_FOR ? 0 : Buffer.byteLength(metadata);
     if (bytes > config.offsetMetadataMaxBytes)
       throw new ProtocolError(
         "OFFSET_METADATA_TOO_LARGE",
@@ -141,14 +154,16 @@ class Commit {
 
   /**
    * Kafka's tools reset a group as a non-member, without metadata or leader epoch. They would report a replay that does not happen if the
-   * consumers continue at the offsets in their database.
+   * consumers continue at the offsets in their database, and would make a stream application count records twice.
    * @throws ProtocolError POLICY_VIOLATION
    */
-  #requireNotInDatabase(topicId: Uint8Array, partition: number): void {
+  #checkReset(topicId: Uint8Array, partition: number, offset: number): void {
     const { group, copy, transaction } = this.#call;
     const stored = this.#context.entry.state.offsets.get(group, uuidFromBytes(topicId), partition);
-    if (copy || transaction || stored?.metadata.startsWith(`${DATABASE_MARK} `) !== true) return;
-    throw new ProtocolError("POLICY_VIOLATION", `Cannot reset the offset. ${databaseOffsetsAdvice(group, [this.#topicOf(topicId).name])}`);
+    if (copy || transaction || stored === undefined) return;
+    const refusal = (advice: string): ProtocolError => new ProtocolError("POLICY_VIOLATION", `Cannot reset the offset. ${advice}`);
+    if (stored.metadata.startsWith(`${DATABASE_MARK} `)) throw refusal(databaseOffsetsAdvice(group, [this.#topicOf(topicId).name]));
+    if (offset < stored.offset && streamStateOf(stored.metadata) === "results") throw refusal(streamRewindAdvice(group));
   }
 
   #topicOf(topicId: Uint8Array): Topic {

@@ -1,6 +1,6 @@
 import { Admin } from "@ottla/client";
 import { type ConsumerParts, isSameTopicId, type Partition } from "@ottla/client/internal";
-import { assert, ottlaCommand, ProtocolError, uuidToText } from "@ottla/protocol";
+import { assert, databaseOffsetsAdvice, ottlaCommand, ProtocolError, uuidToText } from "@ottla/protocol";
 import { deadline, forEachConcurrently, Limiter, messageOf } from "@ottla/runtime";
 import { AFTER_A_WIPE, noEffectError, SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
@@ -183,6 +183,11 @@ export class Positions<Tx> {
       const why = `the cluster lacks records that the database has, as after a restore from a backup, and now ends at offset ${end}`;
       const fix = `In ${table}, set next_offset to the first record that the database lacks, and last_record to null`;
       throw new SqlError("CLUSTER_BEHIND", `${cannot}: ${why}. ${fix}`);
+    }
+    // Nothing refuses a reset of a group that was deleted before, or a reset with Kafka's tools on Kafka.
+    if (committed?.by === "unknown" && committed.offset < row.nextOffset) {
+      const reset = `the group was reset to offset ${committed.offset} of ${label}, which replays nothing`;
+      client.cluster.logger.error({ group }, `${reset}. ${databaseOffsetsAdvice(group, [topic.name])}`);
     }
     // A commit by an unknown client needs an operator's decision only if it is above the log's start. The records below the start are gone,
     // so there is nothing to decide, and no reset could go back to them.

@@ -1,7 +1,6 @@
 // Implements `Database.rewind`. A running consumer needs no notice: each of its transactions locks the row and compares the offset, so it
 // either commits before the rewind or finds the new offset (see transaction.ts).
 import type { CallOptions, Ottla, PartitionToReset, PlannedOffset, SeekTarget, TopicPartitionOffset } from "@ottla/client";
-import { findDatabaseAdvice } from "@ottla/client/internal";
 import { assert, ProtocolError } from "@ottla/protocol";
 import { noEffectError, SqlError } from "../errors.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
@@ -28,11 +27,10 @@ export async function rewind<Tx>(
     assert(id !== undefined, "each topic is described");
     return id;
   };
-  const hasHadRows = findDatabaseAdvice(group, await admin.fetchGroupOffsets(group, [], options)) !== null;
   const rows = new OffsetRows(sql, group);
   const table = sql.tables.offsets;
   const marked = await sql.locking(ottla.context.cluster.host.clock, options.timeoutMs ?? DEFAULT_TIMEOUT_MS, async (tx) => {
-    if (!hasHadRows && (await rows.all(tx)).size === 0)
+    if ((await rows.all(tx)).size === 0)
       throw new SqlError("INVALID_STATE", `Cannot rewind: ${table} has no offsets of group "${group}". Check its name, and the database`);
     // In a fixed order, so that two rewinds cannot deadlock.
     const sorted = plan.toSorted((one, other) => one.topic.localeCompare(other.topic, "en") || one.partition - other.partition);

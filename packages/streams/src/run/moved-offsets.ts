@@ -7,8 +7,8 @@ import { SavedOffsets } from "./saved-offsets.ts";
 import { warnUser } from "./warnings.ts";
 
 /**
- * Looks for offsets that another tool has committed for a program whose state would count records twice. Ottla's tools refuse to move such
- * offsets back, but Kafka's do not. Only a saved copy of the offsets tells in which direction they were moved.
+ * Looks for offsets that another tool has committed for a program whose state would count records twice. Ottla refuses to move such
+ * offsets back, but Kafka's tools on Kafka do not. Only a saved copy of the offsets tells in which direction they were moved.
  * @param committed the offsets of the group
  * @throws OptionError if an offset was moved back
  */

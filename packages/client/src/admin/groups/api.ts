@@ -155,7 +155,7 @@ export type PartitionToReset = string | (TopicPartition & { readonly offset?: nu
 export interface ResetOptions extends CallOptions {
   /**
    * Changes the committed offsets even if they are only a copy of those in a database of `@ottla/sql`. That replays nothing: use
-   * `Database.rewind` for that.
+   * `Database.rewind` for that. Also moves the offsets of a stream application back, although its state may then count records twice.
    */
   readonly force?: boolean;
 }

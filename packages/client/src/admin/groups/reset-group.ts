@@ -1,4 +1,3 @@
-import { ottlaCommand, streamStateOf } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
@@ -9,8 +8,9 @@ import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps
 import { requireResponses, throwFailures } from "../results.ts";
 import { resolvedTopic, withTopics } from "../topics/resolve.ts";
 import type { PartitionToReset, PlannedOffset, ResetTarget } from "./api.ts";
-import { offsetsBeforeReset } from "./group-offsets.ts";
+import { fetchStoredOffsets } from "./group-offsets.ts";
 import { listGroups } from "./groups.ts";
+import { Reset } from "./reset-rules.ts";
 import { fetchShareProgress } from "./share-progress.ts";
 
 interface SelectedPartition {
@@ -20,8 +20,6 @@ interface SelectedPartition {
   readonly offset: number | undefined;
 }
 
-type CurrentOffset = TopicPartitionOffset & { readonly metadata?: string };
-
 /** The offsets of a partition before a reset. */
 interface PartitionOffsets {
   readonly start: number;
@@ -29,13 +27,11 @@ interface PartitionOffsets {
   readonly committed: number | null;
   /** The first record at or after the target's time; null if there is none. */
   readonly atTime: number | null;
-  /** The metadata of the committed offset. */
-  readonly metadata: string;
 }
 
 /** Finds the offsets at which the group would resume, and commits nothing.
- * @throws AdminError also for a partition that has no committed offset to shift, or no offset for the target `given`, and for an offset of a
- * stream application that would move back */
+ * @throws AdminError also for a partition that has no committed offset to shift, or no offset for the target `given`; ProtocolError as
+ *   {@link Reset.check} does */
 export function planGroupReset(
   cluster: Cluster,
   group: string,
@@ -56,27 +52,23 @@ export function planGroupReset(
         if (partition === null || partition === each.partition)
           chosen.set(`${name}-${each.partition}`, { topic, partition: each.partition, offset });
     }
-    const current = await offsetsBeforeReset(cluster, group, wanted, options, limits);
+    const current = await fetchStoredOffsets(cluster, group, [], limits);
     const offsetsOf = await findOffsets(cluster, await orShareOffsets(cluster, group, current, limits), [...chosen.values()], to, limits);
     const failures: Failure[] = [];
     const planned = [...chosen].flatMap(([item, one]) => {
-      const { start, end, committed, atTime, metadata } = offsetsOf(one);
-      const offset = to === "given" ? one.offset : offsetFor(to, { start, end, committed, atTime, metadata });
+      const { start, end, committed, atTime } = offsetsOf(one);
+      const offset = to === "given" ? one.offset : offsetFor(to, { start, end, committed, atTime });
       if (offset === undefined || offset === null) {
         const message = to === "given" ? "no offset is given" : "the group has committed no offset there that could be shifted";
         failures.push({ item, error: "INVALID_REQUEST", message });
         return [];
       }
       const clamped = Math.min(Math.max(offset, start), end);
-      // An offset beyond the end is that of a log that has lost records, and has to be moved back.
-      if (committed !== null && clamped < Math.min(committed, end) && streamStateOf(metadata) === "results") {
-        const message = `the group is a stream application, whose state would count the records twice. To delete that state and compute everything again, run ${ottlaCommand("streams reset", [group])}`;
-        throwFailures(action, [{ item, error: "INVALID_REQUEST", message }]);
-      }
       const topicPartition = { topic: one.topic.name, partition: one.partition };
       return { ...topicPartition, offset: clamped, committed, outside: clamped === offset ? null : offset };
     });
     throwFailures(action, failures);
+    new Reset(group, current, wanted, options).check(planned);
     return planned;
   });
 }
@@ -84,7 +76,7 @@ export function planGroupReset(
 /** Finds the start, end and committed offset of each partition, and the offset at the target's time. */
 async function findOffsets(
   cluster: Cluster,
-  offsets: readonly CurrentOffset[],
+  offsets: readonly TopicPartitionOffset[],
   chosen: readonly SelectedPartition[],
   to: ResetTarget,
   limits: CallLimits,
@@ -110,13 +102,11 @@ async function findOffsets(
   const committed = new Map(offsets.map((each) => [`${each.topic}-${each.partition}`, each]));
   return (one) => {
     const atTime = times.get(one) ?? -1;
-    const current = committed.get(`${one.topic.name}-${one.partition}`);
     return {
       start: starts.get(one) ?? 0,
       // The record at the target's time may have been written after the end was listed, and must not be clamped to that end.
       end: Math.max(ends.get(one) ?? 0, atTime),
-      committed: current?.offset ?? null,
-      metadata: current?.metadata ?? "",
+      committed: committed.get(`${one.topic.name}-${one.partition}`)?.offset ?? null,
       atTime: atTime < 0 ? null : atTime,
     };
   };
@@ -126,7 +116,12 @@ async function findOffsets(
  * Returns the group's committed offsets. A share group commits none, so its start offsets (the first unfinished records) are returned
  * instead.
  */
-async function orShareOffsets(cluster: Cluster, group: string, committed: CurrentOffset[], limits: CallLimits): Promise<CurrentOffset[]> {
+async function orShareOffsets(
+  cluster: Cluster,
+  group: string,
+  committed: TopicPartitionOffset[],
+  limits: CallLimits,
+): Promise<TopicPartitionOffset[]> {
   const isShareGroup =
     committed.length === 0 &&
     cluster.traits.hasExtensions &&
