@@ -62,6 +62,7 @@ test("a topic uses the settings of its node unless it has its own", () => {
     mirrorSyncedMs: -1,
     mirrorFirstEpoch: -1,
     mirrorError: "",
+    mirrorDefaultRetentionMs: -1,
     mirrorEndOffsets: "",
     leaderReplicationThrottledReplicas: [],
     followerReplicationThrottledReplicas: [],

@@ -178,6 +178,8 @@ describe("a follower with a damaged log truncates it only after its leader has c
 
   test("when the leader's disk is full at first", async () => {
     const rig = await damaged([[7], [2]]);
+    // The leader first saves its new epoch, so that the write that fails is the record's.
+    await rig.cluster.clock.advance(100);
     rig.cluster.node(1).host.disk.failNext("write", "ENOSPC");
     produce(rig.cluster.partition(1), "lost", { acks: 1 });
     await rig.cluster.until(() => rig.cluster.partition(1).log.failure !== null);

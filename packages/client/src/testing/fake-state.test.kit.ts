@@ -54,10 +54,6 @@ export class FakeState {
     if (call.case === "describeGroups")
       return { case: call.case, value: { groups: call.value.groups.map((id) => this.membership.describe(id)) } };
     if (call.case === "describeConfigs") return { case: call.case, value: { resources: [] } };
-    if (call.case === "createTopics") {
-      const topics = call.value.topics.map(({ name }) => pb.CreatedTopic.create({ name, errorCode: errors.POLICY_VIOLATION.code }));
-      return { case: call.case, value: { topics } };
-    }
     if (call.case === "describeTransactions") {
       const transactions = call.value.transactionalIds.flatMap((transactionalId) => {
         const { producerId, producerEpoch, offsets = [] } = this.transactions.byId.get(transactionalId) ?? {};

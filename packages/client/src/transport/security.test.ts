@@ -33,7 +33,7 @@ test("a function gives each session a new token", async () => {
 test.each<[object, string]>([
   [{ user: "a" }, 'The option password is missing for user "a"'],
   [{ password: "secret" }, "Cannot use user: undefined: it must be the name of a user"],
-  [{ user: "a:b", password: "secret" }, 'Cannot use user: "a:b": it must be the name of a user, without a colon'],
+  [{ user: "a:secret", password: "secret" }, 'Cannot use user: "a:[hidden]": it must be the name of a user, without a colon'],
   [{ user: "a", password: "secret", token: "secret" }, "Cannot use token together with user and password"],
   [{ token: "secret\n" }, "Cannot use token: it must be one line of visible ASCII characters"],
   [{ tls: "yes" }, 'Cannot use tls: "yes": it must be true, or an object such as { ca: readFileSync("ca.pem") }'],

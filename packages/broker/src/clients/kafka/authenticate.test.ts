@@ -1,4 +1,5 @@
 import { errors, kafka } from "@ottla/protocol";
+import { Secret } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { type BrokerRig, type BrokerRigOptions, startBroker } from "../../broker.test.kit.ts";
 import { credentialsOf, ScramClient } from "../../authentication/authentication.test.kit.ts";
@@ -12,7 +13,8 @@ const everything = { topics: null, allowAutoTopicCreation: false };
 /** A broker whose clients must authenticate, with the user alice, whose password is "pencil". */
 async function securedBroker(options: BrokerRigOptions = {}): Promise<BrokerRig> {
   const listeners = [{ name: "SASL_PLAINTEXT", host: "localhost", port: 0 }];
-  const rig = await startBroker({ ...options, config: { listeners, ...options.config } });
+  const saslInitialUsers = new Secret("alice=pencil");
+  const rig = await startBroker({ ...options, config: { listeners, saslInitialUsers, ...options.config } });
   for (const value of await credentialsOf("alice", "pencil")) rig.controller.commit({ case: "credential", value });
   await rig.host.clock.advance(50);
   return rig;

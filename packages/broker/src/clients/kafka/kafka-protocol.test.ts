@@ -1,4 +1,5 @@
 import { kafka } from "@ottla/protocol";
+import { Secret } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { type BrokerRig, startBroker } from "../../broker.test.kit.ts";
 import { recordingLogger, requestFrame, Wire, withSize } from "./wire.test.kit.ts";
@@ -21,7 +22,8 @@ test.each(["PLAINTEXT", "SASL_PLAINTEXT"])(
   "on a %s listener, an unsupported request is logged with its API, version and client id",
   async (name) => {
     const { logger, logged } = recordingLogger();
-    const rig = await startBroker({ logger, config: { listeners: [{ name, host: "localhost", port: 0 }] } });
+    const config = { listeners: [{ name, host: "localhost", port: 0 }], saslInitialUsers: new Secret("alice=pencil") };
+    const rig = await startBroker({ logger, config });
     await sendHeader(rig, metadata, 99);
     await rig.host.clock.advance(1000);
     await sendHeader(rig, pushTelemetry, 0);

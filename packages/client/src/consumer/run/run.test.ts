@@ -93,6 +93,7 @@ describe("a callback that fails", () => {
     const eachRecord = (): void => {
       throw new Error("broken");
     };
+    cluster.onCall = (name) => (name === "createTopics" ? "POLICY_VIOLATION" : undefined);
     const error = await failure(cluster, consumer.run({ deadLetterTopic: "missing", eachRecord }));
     expect(error.message).toMatch(
       /^Cannot put the record of t-0 at offset 0 into the dead-letter topic "missing": .*there is no topic "missing".*; processing it failed with: broken$/,
