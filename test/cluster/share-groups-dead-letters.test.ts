@@ -195,9 +195,7 @@ test.each([
 ])("a consumer group creates a dead-letter topic whose records do not expire, for a record that %s", async (_, consumer, options) => {
   await using jobs = await queue({ "auto.create.topics.enable": true });
   await jobs.clock.run(
-    jobs.ottla
-      .consumer({ group: "readers", topics: ["emails"], until: "end", ...(consumer as object) })
-      .run({ ...options, eachRecord: fail }),
+    jobs.ottla.consumer({ group: "readers", topics: ["emails"], until: "end", ...consumer }).run({ ...options, eachRecord: fail }),
   );
   expect(await jobs.deadLetters("failed")).toEqual(["mail"]);
   expect(await jobs.retentionOf("failed")).toContain("retention.ms=-1");
