@@ -217,6 +217,18 @@ describe("one broker", () => {
     expect(await cluster.received("orders")).toMatchObject([{ value: "new" }]);
   });
 
+  test("passTime keeps the jobs of a share group that has subscribed and never fetched", async () => {
+    await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
+    const initialConfigs = [{ name: "share.auto.offset.reset", value: "earliest" }];
+    for (const memberEpoch of [0, -1]) {
+      const value = { group: "subscribers", memberId: "member", memberEpoch, rack: "", topics: ["orders"], initialConfigs };
+      await ottla.context.cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, {});
+    }
+    await cluster.send("orders", { value: "job" });
+    await cluster.passTime("8d");
+    expect(await cluster.received("orders")).toMatchObject([{ value: "job" }]);
+  });
+
   test("passTime keeps the jobs that a share group has not finished", async () => {
     await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
     const [topic] = await ottla.admin().describeTopics(["orders"]);

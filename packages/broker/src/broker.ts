@@ -53,6 +53,7 @@ export interface BrokerInspection {
   readonly image: ClusterImage;
   readonly replicas: readonly Partition[];
   readonly shareGroups: Pick<ShareGroups, "all" | "observeLocks">;
+  readonly retentionHolds: Pick<RetentionHolds, "beginCheck" | "heldFrom">;
   readonly markers: Pick<MarkerWriter, "delayMs">;
   readonly schemaValidation: Pick<BatchPreparation["schemaValidation"], "wasRegistered">;
 }
@@ -326,6 +327,7 @@ export class Broker implements AsyncDisposable {
       image: this.#image,
       replicas: this.#partitions.all(),
       shareGroups: this.#shareGroups,
+      retentionHolds: this.#retentionHolds,
       markers: this.#membership.markers,
       schemaValidation: this.#batchPreparation.schemaValidation,
     };

@@ -44,6 +44,7 @@ interface Process {
   readonly brokers: MessageFlow;
   node: Node | null;
   registry: BrokerRegistry | null;
+  broker: Parameters<NonNullable<NodeInspector["broker"]>>[0] | null;
 }
 
 /** The real clock and other services of the operating system. */
@@ -83,6 +84,16 @@ export class Broker {
     return this.#brokersGate.isOpen;
   }
 
+  /** The offsets from which retention keeps this broker's partitions for share groups, by "topic partition". */
+  async heldOffsets(): Promise<(readonly [string, number])[]> {
+    const inspected = this.#process?.broker?.inspect();
+    if (inspected === undefined) return [];
+    const { replicas, retentionHolds } = inspected;
+    retentionHolds.beginCheck();
+    const led = replicas.flatMap(({ topicName, index, leader }) => (leader === null ? [] : { key: `${topicName} ${index}`, leader }));
+    return await Promise.all(led.map(async ({ key, leader }) => [key, await retentionHolds.heldFrom(leader, 0)] as const));
+  }
+
   /** Starts its process. Resolves when the broker accepts requests. */
   async start(): Promise<void> {
     if (this.#process !== null) return;
@@ -104,6 +115,7 @@ export class Broker {
           broker.inspect().markers.delayMs = this.#options.markerDelayMs;
           broker.inspect().schemaValidation.wasRegistered = this.#options.wasRegistered;
           store = broker.schemas;
+          process.broker = broker;
         },
         registry: (registry) => void (process.registry = { ...registry, store }),
       };
@@ -184,7 +196,7 @@ export class Broker {
     const brokers = new MessageFlow(machine.clock, gate, this.#brokersGate);
     const { ports, clientConnections } = this.#options;
     const network = new ProcessNetwork({ ...clientConnections, clients, brokers, nodePort: ports.node });
-    return { gate, clock, network, disk: this.#disk, clients, brokers, node: null, registry: null };
+    return { gate, clock, network, disk: this.#disk, clients, brokers, node: null, registry: null, broker: null };
   }
 
   #settings(): Settings {

@@ -59,9 +59,10 @@ export class TimeSkipper {
     const limitsMs = new Map(topics.map(({ name }, at) => [name, retentionMs(described[at]?.configs ?? [])]));
     const expiring = topics.filter(({ name }) => Number.isFinite(limitsMs.get(name)));
     if (expiring.length === 0) return;
-    const hasDefault = (at: number): boolean =>
-      described[at]?.configs.some(({ name, source }) => name === "retention.ms" && source === "default") === true;
-    const heldFrom = await this.#firstUnfinishedJobs(topics.filter((_, at) => hasDefault(at)).map(({ name }) => name));
+    // A frozen broker would never answer, so only the leaders are asked.
+    const leaders = new Set(expiring.flatMap(({ partitions }) => partitions.map(({ leader }) => leader)));
+    const held = this.#cluster.brokers.flatMap((broker) => (leaders.has(broker.nodeId) ? broker.heldOffsets() : []));
+    const heldFrom = new Map((await Promise.all(held)).flat());
     await using consumer = this.#cluster.ottla.consumer({
       assign: expiring.map(({ name }) => name),
       until: "end",
@@ -82,18 +83,6 @@ export class TimeSkipper {
     }
     const partitions = [...deletions.values()].map(({ topic, partition, before }) => ({ topic, partition, before }));
     if (partitions.length > 0) await admin.deleteRecords(partitions);
-  }
-
-  /** The first offset that a share group has not finished, by "topic partition". The default retention keeps it and all later ones. */
-  async #firstUnfinishedJobs(topics: readonly string[]): Promise<Map<string, number>> {
-    const admin = this.#cluster.ottla.admin();
-    const groups = (await admin.listGroups()).flatMap(({ group, type }) => (type === "share" ? group : []));
-    const first = new Map<string, number>();
-    for (const { topic, partition, start } of groups.length === 0 ? [] : await admin.shareProgress(groups)) {
-      const key = `${topic} ${partition}`;
-      if (topics.includes(topic)) first.set(key, Math.min(start, first.get(key) ?? Infinity));
-    }
-    return first;
   }
 
   /** An imitated Kafka removes the offsets of consumer groups without members after `offsets.retention.minutes`. Ottla keeps them. */
