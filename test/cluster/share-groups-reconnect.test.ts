@@ -65,3 +65,27 @@ test("the jobs of a killed worker go to another worker long before their locks w
   await group.clock.advance(6_000);
   expect(group.started()).toBe("abcabc");
 });
+
+test("a job whose fetch response is lost in a reset is delivered again immediately, and uses up no attempt", async () => {
+  await using nodes = new SimulatedNodes();
+  const { clock } = nodes;
+  await nodes.start([1]);
+  const ottla = nodes.client(["node-1:9093"]);
+  await clock.run(ottla.admin().createTopic({ name: "jobs", partitions: 1 }));
+  const host = nodes.machine("worker");
+  const runs: string[] = [];
+  void new Ottla({ bootstrap: "node-1:9093", host, logger: false }).consumer({ shareGroup: "workers", topics: ["jobs"] }).run({
+    concurrency: 2,
+    eachRecord: ({ value }, { attempt }) => new Promise(() => void runs.push(`${String(value)} ${attempt}`)),
+  });
+  await clock.run(ottla.producer().send("jobs", { value: "running" }));
+  await clock.advance(1_000);
+  nodes.host(1).network.setFault({ stalled: true }, "worker");
+  await clock.run(ottla.producer().send("jobs", { value: "lost" }));
+  await clock.advance(50);
+  host.network.reset();
+  nodes.host(1).network.setFault({}, "worker");
+  expect(runs).toEqual(["running 1"]);
+  await clock.advance(2_000);
+  expect(runs).toEqual(["running 1", "lost 1"]);
+});

@@ -103,7 +103,7 @@ export { OFFSETS_PER_SHARE_BLOCK, SHARE_BACKLOG_MARK_MS } from "./share-blocks.t
 export { describeHold, distinctHolds, holdLine, holdNeedsAttention, type ShareHold, shareHoldReasons } from "./share-holds.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, defaultDeadLetterTopic } from "./dead-letter-topic.ts";
-export { RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
+export { MAX_LOST_FETCHES, RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
 export { shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";
 export { readsWholeTopics } from "./group-lag.ts";
 export { withoutManyUnused } from "./unused-groups.ts";

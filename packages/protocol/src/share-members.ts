@@ -8,3 +8,6 @@ export const RECLAIMING_MEMBER_PREFIX = "ottla.";
 
 /** The id of a lock that a member has reclaimed from a new leader. A lock that a fetch has taken never has this id. */
 export const RECLAIMED_LOCK_ID = 0;
+
+/** Limit on the lost fetches that one share fetch reports. */
+export const MAX_LOST_FETCHES = 16;

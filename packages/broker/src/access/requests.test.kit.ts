@@ -387,7 +387,17 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     ],
     shareHeartbeat: [{ group: GROUP, memberId: "one", memberEpoch: 0, rack: "", topics: [name], initialConfigs: [] }],
     shareFetch: [
-      { group: GROUP, memberId: "one", maxWaitMs: 0, deliveryLimit: undefined, maxRecords: 1, maxBytes: 0, partitions: [partition] },
+      {
+        group: GROUP,
+        memberId: "one",
+        maxWaitMs: 0,
+        deliveryLimit: undefined,
+        fetchId: 0,
+        lostFetchIds: [],
+        maxRecords: 1,
+        maxBytes: 0,
+        partitions: [partition],
+      },
     ],
     shareAcknowledge: [
       {

@@ -20,6 +20,10 @@ interface Unfinished {
    * delivery is not counted, and the next lock has the same count.
    */
   lockId: number;
+  /** The id that the member has given to the fetch that took the current lock; 0 if there is none. */
+  fetchId: number;
+  /** How many deliveries in a row to workers of `@ottla/client` have ended without an acknowledgement. It is not stored. */
+  crashes: number;
   /** When the lock expires, on the monotonic clock. */
   lockedUntilMs: number;
   /** The earliest time of delivery that its producer has set, on the wall clock; 0 if there is none or it has passed. */
@@ -71,6 +75,8 @@ export interface DeliveryLimits {
 export interface AcquiredRecord {
   readonly offset: number;
   readonly deliveries: number;
+  /** See `Unfinished.crashes`; undefined for none. */
+  readonly crashes?: number | undefined;
 }
 
 export interface DroppedRecords {
@@ -258,7 +264,7 @@ export class Deliveries {
 
   /** Acquires available records for a member and locks them, starting with those that have been available longest.
    * @param fetchedBefore how many records of other partitions the same fetch has acquired */
-  acquire(member: string, max: number, lockedUntilMs: number, limits: DeliveryLimits, fetchedBefore = 0): AcquiredRecord[] {
+  acquire(member: string, max: number, lockedUntilMs: number, limits: DeliveryLimits, fetchedBefore = 0, fetchId = 0): AcquiredRecord[] {
     const usualCount = Math.min(max, limits.taken - this.#locked.size, this.#available.size);
     let count = usualCount;
     const chosen: Unfinished[] = [];
@@ -273,10 +279,11 @@ export class Deliveries {
       this.#locked.add(record);
       record.member = member;
       record.lockId = lockId;
+      record.fetchId = fetchId;
       record.lockedUntilMs = lockedUntilMs;
       record.deliveries++;
       if (record.deliveries > 1) this.redeliveryCount++;
-      return { offset: record.offset, deliveries: record.deliveries };
+      return { offset: record.offset, deliveries: record.deliveries, crashes: record.crashes || undefined };
     });
     return taken.sort((one, other) => one.offset - other.offset);
   }
@@ -312,7 +319,7 @@ export class Deliveries {
       this.#available.delete(record);
       this.#setAside.delete(record);
       this.#locked.add(record);
-      Object.assign(record, { member, deliveries, lockedUntilMs, lockId: RECLAIMED_LOCK_ID, pause: null, notBeforeMs: 0 });
+      Object.assign(record, { member, deliveries, lockedUntilMs, lockId: RECLAIMED_LOCK_ID, fetchId: 0, pause: null, notBeforeMs: 0 });
       return true;
     });
     if (hasEndedWait) for (const schedule of [this.#scheduled, this.#paused]) schedule.remove((record) => record.member !== null);
@@ -426,6 +433,7 @@ export class Deliveries {
   release(first: number, last: number, limits: DeliveryLimits, pause: Pause | null = null, isUntouched = false): void {
     for (const record of this.#lockedIn(first, last)) {
       if (isUntouched) record.deliveries--;
+      else record.crashes = 0;
       this.#releaseRecord(record, limits, pause);
     }
   }
@@ -438,6 +446,11 @@ export class Deliveries {
   /** As {@link releaseUntouched}, for all records that the member holds. */
   releaseAllUntouched(member: string, except?: ReadonlySet<number>): void {
     for (const record of [...this.#locked]) if (record.member === member && !except?.has(record.offset)) this.#releaseUntouched(record);
+  }
+
+  /** The offsets whose locks a member has got with one of these fetches. */
+  lockedByFetches(member: string, fetchIds: readonly number[]): number[] {
+    return [...this.#locked].flatMap((record) => (record.member === member && fetchIds.includes(record.fetchId) ? record.offset : []));
   }
 
   /** Extends the locks of records. */
@@ -457,6 +470,7 @@ export class Deliveries {
     for (const record of [...this.#locked]) {
       const { member, lockedUntilMs } = record;
       if (member === null || !hasLost({ member, lockedUntilMs })) continue;
+      if (appliesLimitItself(member)) record.crashes++;
       this.#releaseRecord(record, limits, null);
       count++;
     }
@@ -563,7 +577,18 @@ export class Deliveries {
       const pauseLeftMs = Math.min(run.pausedUntilMs - now.wallMs, run.pauseMs);
       const pause = pauseLeftMs > 0 ? { pausedUntilMs: Math.ceil(now.wallMs + pauseLeftMs), pauseMs: run.pauseMs } : null;
       for (let offset = run.offset; offset < run.offset + run.length; offset++) {
-        const record = { offset, key: keyOf(offset), notBeforeMs, deliveries, pause, member: null, lockId: 0, lockedUntilMs: 0 };
+        const record = {
+          offset,
+          key: keyOf(offset),
+          notBeforeMs,
+          deliveries,
+          pause,
+          member: null,
+          lockId: 0,
+          fetchId: 0,
+          crashes: 0,
+          lockedUntilMs: 0,
+        };
         if (reason !== null) this.#dead.set(record, reason);
         if (pause !== null) this.#paused.add(record, now.monotonicMs + pauseLeftMs);
         this.#add(record);
@@ -572,7 +597,7 @@ export class Deliveries {
   }
 
   #addNew(offset: number, key: number | null, notBeforeMs: number): void {
-    this.#add({ offset, key, notBeforeMs, deliveries: 0, pause: null, member: null, lockId: 0, lockedUntilMs: 0 });
+    this.#add({ offset, key, notBeforeMs, deliveries: 0, pause: null, member: null, lockId: 0, fetchId: 0, crashes: 0, lockedUntilMs: 0 });
   }
 
   #add(record: Unfinished): void {

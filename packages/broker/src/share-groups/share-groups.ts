@@ -144,6 +144,11 @@ export class ShareGroups {
     for (const share of this.#open.values()) if (share.group === group) share.renewLocks(member);
   }
 
+  /** Releases the records of fetches whose response has not reached the member. */
+  releaseLost(group: string, member: string, fetchIds: readonly number[]): void {
+    for (const share of this.#open.values()) if (share.group === group) share.releaseLost(member, fetchIds);
+  }
+
   /** Ends the waiting fetches of a member whose program is blocked, and releases the records that it has not started. */
   releaseUnstarted(group: string, member: string, started: readonly pb.StartedRecord[]): void {
     const fetching = this.#members.get(memberKey(group, member));

@@ -65,7 +65,16 @@ test("a request that releases a record and accepts it too is rejected, and the m
   const client = rig.client();
   const member = { group: "workers", memberId: "one" };
   const place = { topicId: uuidToBytes(rig.topicId), partition: 0 };
-  await client.call("shareFetch", { ...member, maxWaitMs: 0, deliveryLimit: undefined, maxRecords: 1, maxBytes: 0, partitions: [place] });
+  await client.call("shareFetch", {
+    ...member,
+    maxWaitMs: 0,
+    deliveryLimit: undefined,
+    fetchId: 0,
+    lostFetchIds: [],
+    maxRecords: 1,
+    maxBytes: 0,
+    partitions: [place],
+  });
   const acknowledge = async (...kinds: pb.ShareOutcome_Kind[]): Promise<unknown> => {
     const outcomes = kinds.map((kind) => pb.ShareOutcome.create({ firstOffset: 0, lastOffset: 0, kind }));
     const { answer } = await client.call(

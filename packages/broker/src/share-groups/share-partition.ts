@@ -42,6 +42,8 @@ export interface FetchRoom {
   readonly fetchedBefore: number;
   /** The member's own delivery limit, if it has one. The fetch shrinks as a record approaches it. */
   readonly deliveryLimit?: number | undefined;
+  /** The id with which the member reports this fetch if its response is lost. */
+  readonly fetchId?: number;
 }
 
 /** The numbers by which the controllers recognize a write that is late or comes from a previous leader. */
@@ -360,12 +362,12 @@ export class SharePartition implements WaitingFetch {
 
   async #acquireAvailable(
     member: string,
-    { maxRecords, maxBytes, maxSentBytes, fetchedBefore, deliveryLimit = this.deliveryLimit }: FetchRoom,
+    { maxRecords, maxBytes, maxSentBytes, fetchedBefore, fetchId, deliveryLimit = this.deliveryLimit }: FetchRoom,
     isAbandoned: () => boolean,
   ): Promise<TakenRecords | null> {
     if (this.#handover !== null) this.#deliveries.setAsideBelow(this.#handover.endOffset);
     const lockEndMs = this.#lockEndMs();
-    const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits(deliveryLimit), fetchedBefore);
+    const taken = this.#deliveries.acquire(member, maxRecords, lockEndMs, this.#limits(deliveryLimit), fetchedBefore, fetchId);
     if (taken.length === 0) return null;
     const lock = { lockId: this.#deliveries.lastLockId };
     // The number of acquired records that go into the response. The `finally` block releases the others without counting their delivery.
@@ -550,6 +552,16 @@ export class SharePartition implements WaitingFetch {
     this.wakeNext();
   }
 
+  /** Releases the records of fetches whose response has not reached the member. These deliveries are not counted. */
+  releaseLost(member: string, fetchIds: readonly number[]): void {
+    const outcomes = this.#deliveries
+      .lockedByFetches(member, fetchIds)
+      .map((offset) =>
+        pb.ShareOutcome.create({ firstOffset: offset, lastOffset: offset, kind: pb.ShareOutcome_Kind.RELEASE, untouched: true }),
+      );
+    if (outcomes.length > 0 && this.isOpen) this.acknowledge(member, outcomes);
+  }
+
   /** Releases the records of a member except those at the offsets in `started`. These deliveries are not counted. */
   releaseUnstarted(member: string, started: ReadonlySet<number>): void {
     this.observer?.onMemberLeft(member);
@@ -695,10 +707,10 @@ function firstRepeatedOffset(outcomes: readonly pb.ShareOutcome[]): number | nul
 
 function runsOfTaken(taken: readonly AcquiredRecord[]): pb.TakenRecords[] {
   const runs: pb.TakenRecords[] = [];
-  for (const { offset, deliveries } of taken) {
+  for (const { offset, deliveries, crashes } of taken) {
     const last = runs.at(-1);
-    if (last && last.lastOffset + 1 === offset && last.deliveries === deliveries) last.lastOffset = offset;
-    else runs.push({ firstOffset: offset, lastOffset: offset, deliveries });
+    if (last && last.lastOffset + 1 === offset && last.deliveries === deliveries && last.crashes === crashes) last.lastOffset = offset;
+    else runs.push({ firstOffset: offset, lastOffset: offset, deliveries, crashes });
   }
   return runs;
 }

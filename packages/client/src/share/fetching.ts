@@ -1,5 +1,5 @@
 import { AdaptiveWindow, delay, getOrCreate, messageOf, type Timer } from "@ottla/runtime";
-import { errorName, errors, type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { errorName, errors, MAX_LOST_FETCHES, type pb, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import type { TopicInfo } from "../connection/topics.ts";
 import type { HeldRecord, NamedPartition } from "./held-record.ts";
@@ -63,6 +63,12 @@ export class ShareFetcher {
   readonly #windows = new Map<number, AdaptiveWindow>();
   /** The brokers whose last records all found no room, in the order of their turns. */
   readonly #passedOver = new Set<number>();
+  /**
+   * By node id, the fetches that have failed since the broker last responded. The broker may have locked records for them, so the next
+   * fetch reports them.
+   */
+  readonly #lostFetchIds = new Map<number, number[]>();
+  #lastFetchId = 0;
   /** Ends the current turn; null if no broker has one. */
   #turn: Timer | null = null;
   #assigned: readonly pb.TopicPartitions[] = [];
@@ -158,7 +164,10 @@ export class ShareFetcher {
       maxBytes: window.limitBytes,
       partitions: requested,
       deliveryLimit: this.#options.deliveryLimit,
+      fetchId: ++this.#lastFetchId,
+      lostFetchIds: this.#lostFetchIds.get(node) ?? [],
     };
+    this.#lostFetchIds.delete(node);
     this.#options.nodes.add(node);
     const epoch = onFetch();
     const failuresBefore = await acknowledger.unnamedReleases.failuresWhenSettled(node);
@@ -168,7 +177,12 @@ export class ShareFetcher {
       // A single attempt on this broker. The broker may stay silent for the whole long poll without being suspected to be down.
       const limits = { ...untilSilentFor(silenceMs), node, attemptMs: silenceMs, suspectAfterMs: silenceMs, once: true };
       const sentMs = cluster.host.clock.monotonicMs();
-      const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits);
+      const answer = await cluster.call("shareFetch", { case: "shareFetch", value }, limits).catch((error: unknown) => {
+        // The first failures matter most: the later fetches of an outage do not reach the broker.
+        const lost = [...value.lostFetchIds, value.fetchId, ...(this.#lostFetchIds.get(node) ?? [])];
+        this.#lostFetchIds.set(node, lost.slice(0, MAX_LOST_FETCHES));
+        throw error;
+      });
       const answeredMs = cluster.host.clock.monotonicMs();
       const { records, isRefused } = await this.#decode(node, partitions, answer);
       const bytes = limitedBytes(answer, records);

@@ -36,6 +36,8 @@ export class HeldRecord implements Startable {
   readonly record: RawRecord;
   /** The delivery count, including this delivery. */
   readonly attempt: number;
+  /** How many of the last deliveries in a row have ended without an acknowledgement, as far as the partition's leader knows. */
+  readonly crashes: number;
   /** Whether the delivery count has reached this worker's limit, or the group's limit if an older broker has delivered the record. */
   readonly isLast: boolean;
   /** When it was received, on the monotonic clock. */
@@ -48,7 +50,11 @@ export class HeldRecord implements Startable {
   #abortReason: unknown = null;
   #controller: AbortController | null = null;
 
-  constructor(id: HeldRecordId, record: RawRecord, { attempt, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "isLast" | "sinceMs">) {
+  constructor(
+    id: HeldRecordId,
+    record: RawRecord,
+    { attempt, crashes, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "crashes" | "isLast" | "sinceMs">,
+  ) {
     this.at = id.at;
     this.offset = id.offset;
     this.node = id.node;
@@ -56,6 +62,7 @@ export class HeldRecord implements Startable {
     this.lockId = id.lockId;
     this.record = record;
     this.attempt = attempt;
+    this.crashes = crashes;
     this.isLast = isLast;
     this.sinceMs = sinceMs;
   }

@@ -9,9 +9,11 @@ import { checkedName, topicName, type Topic } from "../topic/topic.ts";
 import { type RateLimit, rateLimitSetting } from "./rate-limit.ts";
 
 /** The extra deliveries that a record gets on top of `retry.attempts`, for workers that crash while they hold its lock. */
-const EXTRA_DELIVERIES_FOR_CRASHES = 5;
+export const EXTRA_DELIVERIES_FOR_CRASHES = 5;
 /** With the default backoff, these attempts span 14 minutes, which outlasts an ordinary outage of a service that the jobs call. */
 const DEFAULT_ATTEMPTS = 20;
+/** Crashes get fewer attempts by default, because each one takes a worker down and interrupts its other jobs. */
+const DEFAULT_CRASH_ATTEMPTS = 5;
 
 /** The options of a consumer in a share group (KIP-932). */
 export interface ShareConsumerOptions<T extends string | Topic<unknown, unknown> = string> {
@@ -93,6 +95,8 @@ export interface ShareRunSettings {
   readonly retry: RetrySettings;
   /** The delivery at which a record counts as failed, even if all its attempts ended in crashes. */
   readonly deliveryLimit: number;
+  /** After this many crashes in a row, a record is processed alone. */
+  readonly crashAttempts: number;
   readonly timeoutMs: number | null;
   /** null if dead jobs are dropped. */
   readonly deadLetterTopic: string | null;
@@ -161,6 +165,7 @@ export function shareRunSettings<R>(options: ShareRunOptions<R>, group: string):
     keepsOrder: enumOption<"key" | "none">("order", options.order, "none", ["key"]) === "key",
     retry,
     deliveryLimit: retry.attempts + EXTRA_DELIVERIES_FOR_CRASHES,
+    crashAttempts: options.retry?.attempts === undefined ? DEFAULT_CRASH_ATTEMPTS : retry.attempts,
     timeoutMs: timeoutSetting(options.timeoutMs),
     deadLetterTopic: deadLetterTopic === false ? null : checkedName(deadLetterTopic),
   };

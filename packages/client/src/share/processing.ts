@@ -7,12 +7,12 @@ import { BadRecords } from "../consumer/bad-records.ts";
 import { codecFailedError, decodeRecord, stepsBeforeDecoding } from "../consumer/decode.ts";
 import type { RawRecord } from "../consumer/partition.ts";
 import { backoffAfter, FAILED_WHILE_STALLED, isCausedByClose, withTimeout } from "../consumer/run/retry.ts";
-import { ConsumeError, isUnrecoverable, RecordDecodeError } from "../errors.ts";
+import { ConsumeError, isUnrecoverable, RecordDecodeError, UnrecoverableError } from "../errors.ts";
 import type { CodecStep } from "../topic/topic-codec.ts";
 import { JobDeadLetters } from "./dead-letters.ts";
 import type { HeldRecord } from "./held-record.ts";
 import type { LockRenewer } from "./locks.ts";
-import type { ShareSettings, ShareRunSettings } from "./options.ts";
+import { EXTRA_DELIVERIES_FOR_CRASHES, type ShareSettings, type ShareRunSettings } from "./options.ts";
 import type { Outcome } from "./outcomes.ts";
 
 const { ACCEPT, REJECT, RELEASE } = pb.ShareOutcome_Kind;
@@ -84,8 +84,8 @@ export class RecordProcessor {
    * higher delivery count suggests that a worker crashed while holding it. This is only a suspicion: another record of that worker may have
    * caused the crash.
    */
-  mayBePoisonPill({ attempt }: HeldRecord): boolean {
-    return attempt > this.#work.retry.attempts;
+  mayBePoisonPill({ attempt, crashes }: HeldRecord): boolean {
+    return attempt > this.#work.retry.attempts || crashes >= this.#work.crashAttempts;
   }
 
   /** Runs the application's callback, and acknowledges the record with the outcome.
@@ -102,8 +102,9 @@ export class RecordProcessor {
     try {
       // Fail a suspected poison pill on its last delivery without running the callback. If the callback crashed this worker too, the record
       // would never get its dead letter.
-      if (this.mayBePoisonPill(held) && held.isLast)
-        throw new Error(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
+      const isLast = held.isLast || held.crashes + 1 >= this.#work.crashAttempts + EXTRA_DELIVERIES_FOR_CRASHES;
+      if (this.mayBePoisonPill(held) && isLast)
+        throw new UnrecoverableError(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
       const decoded = decodeRecord({ codecs, boundCodecs }, record);
       isDecoded = true;
       const { telemetry } = this.#client;

@@ -31,8 +31,12 @@ export async function decodeAcquiredRecords(
   const makeView = settings.codecs.has(at.topic) ? view : bufferView;
   /** The delivery count of each acquired record, by offset. An entry is removed when its record is found in a batch. */
   const attempts = new Map<number, number>();
-  for (const { firstOffset, lastOffset, deliveries } of taken)
-    for (let offset = firstOffset; offset <= lastOffset; offset++) attempts.set(offset, deliveries);
+  const crashCounts = new Map<number, number>();
+  for (const { firstOffset, lastOffset, deliveries, crashes } of taken)
+    for (let offset = firstOffset; offset <= lastOffset; offset++) {
+      attempts.set(offset, deliveries);
+      if (crashes !== undefined) crashCounts.set(offset, crashes);
+    }
   const read: HeldRecord[] = [];
   const idOf = (offset: number): HeldRecordId => ({ at, node, offset, leaderEpoch: lockEpoch ?? null, lockId });
   // From this time on the consumer holds the records.
@@ -90,7 +94,7 @@ export async function decodeAcquiredRecords(
           leaderEpoch: header.leaderEpoch,
         });
         const isLast = attempt >= deliveryLimit;
-        read.push(new HeldRecord(idOf(offset), record, { attempt, isLast, sinceMs }));
+        read.push(new HeldRecord(idOf(offset), record, { attempt, crashes: crashCounts.get(offset) ?? 0, isLast, sinceMs }));
       }
     } catch (error) {
       releaseUnreadable(header.baseOffset, header.lastOffset, error);

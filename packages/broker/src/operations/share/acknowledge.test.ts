@@ -8,7 +8,16 @@ test("the retry of a release does not end the member's next delivery of the reco
   const member = { group: "workers", memberId: "one" };
   const at = { topicId: uuidToBytes(rig.topicId), partition: 0 };
   const fetch = () =>
-    client.call("shareFetch", { ...member, maxWaitMs: 0, deliveryLimit: undefined, maxRecords: 1, maxBytes: 0, partitions: [at] });
+    client.call("shareFetch", {
+      ...member,
+      maxWaitMs: 0,
+      deliveryLimit: undefined,
+      fetchId: 0,
+      lostFetchIds: [],
+      maxRecords: 1,
+      maxBytes: 0,
+      partitions: [at],
+    });
   const release = async (deliveries: number): Promise<unknown> => {
     const outcomes = [pb.ShareOutcome.create({ kind: pb.ShareOutcome_Kind.RELEASE, deliveries })];
     const { answer } = await client.call(

@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { MAX_LOST_FETCHES, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { requireRight, topicAuthorizer } from "../../access/checks.ts";
 import type { SharePartition } from "../../share-groups/share-partition.ts";
 import type { Components } from "../components.ts";
@@ -25,6 +25,12 @@ export async function shareFetch(
   if (memberId === "" || maxRecords === 0)
     throw new ProtocolError("INVALID_REQUEST", "A share fetch needs a member id, and max_records of at least 1");
   if (call.deliveryLimit === 0) throw new ProtocolError("INVALID_REQUEST", "The delivery_limit of a share fetch must be at least 1");
+  if (call.lostFetchIds.length > MAX_LOST_FETCHES || call.lostFetchIds.includes(0))
+    throw new ProtocolError(
+      "INVALID_REQUEST",
+      `A share fetch may have at most ${MAX_LOST_FETCHES} lost_fetch_ids, and none of them may be 0`,
+    );
+  if (call.lostFetchIds.length > 0) components.shareGroups.releaseLost(group, memberId, call.lostFetchIds);
   // Watches the connection, to notice if the member's process dies. The returned signal aborts when the member leaves.
   const memberLeft = components.shareGroups.noteFetch(context.signal, group, memberId);
   const maxBytes = Math.min(call.maxBytes || components.config.fetchMaxBytes, components.config.fetchMaxBytes);
@@ -62,6 +68,7 @@ export async function shareFetch(
           maxSentBytes: limitBytes - bytes,
           fetchedBefore: records,
           deliveryLimit,
+          fetchId: call.fetchId,
         };
         const acquired = await sharePartition.acquire(memberId, room, isAbandoned);
         // `acquire` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks

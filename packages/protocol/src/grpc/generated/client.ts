@@ -7359,9 +7359,14 @@ export interface ShareFetchCall {
   partitions: TopicPartition[];
   /** The delivery at which this member rejects a record at the latest. Fetches shrink as a record approaches it. Absent: the group's limit. */
   deliveryLimit: number | undefined;
+  /** Identifies this fetch among those of its member; 0 for none. */
+  fetchId: number;
+  /** At most 16 earlier fetches whose response the member has not received. The records that they have locked are released, without
+   * counting that delivery. Older brokers ignore this. */
+  lostFetchIds: number[];
 }
 export const ShareFetchCall: MessageType<ShareFetchCall> = messageType<ShareFetchCall>({
-  empty: () => ({ group: "", memberId: "", maxWaitMs: 0, maxRecords: 0, maxBytes: 0, partitions: [], deliveryLimit: undefined }),
+  empty: () => ({ group: "", memberId: "", maxWaitMs: 0, maxRecords: 0, maxBytes: 0, partitions: [], deliveryLimit: undefined, fetchId: 0, lostFetchIds: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareFetchCall");
@@ -7387,12 +7392,23 @@ export const ShareFetchCall: MessageType<ShareFetchCall> = messageType<ShareFetc
         case 56:
           m.deliveryLimit = r.uint32("ShareFetchCall.deliveryLimit");
           break;
+        case 64:
+          m.fetchId = r.uint64("ShareFetchCall.fetchId");
+          break;
+        case 72:
+          r.push(m.lostFetchIds, r.uint64("ShareFetchCall.lostFetchIds"), "ShareFetchCall.lostFetchIds");
+          break;
+        case 74:
+          r.packed(m.lostFetchIds, "ShareFetchCall.lostFetchIds", (packed, item) => packed.uint64(item));
+          break;
         default:
           r.skip(tag, "ShareFetchCall");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.lostFetchIds, (packed, value, item) => packed.uint64(value, item), 74, "ShareFetchCall.lostFetchIds");
+    if (m.fetchId !== 0) w.uint64(m.fetchId, "ShareFetchCall.fetchId").tag(64);
     if (m.deliveryLimit !== undefined) w.uint32(m.deliveryLimit, "ShareFetchCall.deliveryLimit").tag(56);
     w.messages(m.partitions, TopicPartition, 50, "ShareFetchCall.partitions");
     if (m.maxBytes !== 0) w.uint32(m.maxBytes, "ShareFetchCall.maxBytes").tag(40);
@@ -7509,9 +7525,11 @@ export interface TakenRecords {
   lastOffset: number;
   /** How often they were given out, this time included. */
   deliveries: number;
+  /** How many deliveries in a row have ended without an acknowledgement under this leader, as when the worker crashes. Absent if none has. */
+  crashes: number | undefined;
 }
 export const TakenRecords: MessageType<TakenRecords> = messageType<TakenRecords>({
-  empty: () => ({ firstOffset: 0, lastOffset: 0, deliveries: 0 }),
+  empty: () => ({ firstOffset: 0, lastOffset: 0, deliveries: 0, crashes: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("TakenRecords");
@@ -7525,12 +7543,16 @@ export const TakenRecords: MessageType<TakenRecords> = messageType<TakenRecords>
         case 24:
           m.deliveries = r.uint32("TakenRecords.deliveries");
           break;
+        case 32:
+          m.crashes = r.uint32("TakenRecords.crashes");
+          break;
         default:
           r.skip(tag, "TakenRecords");
       }
     }
   },
   write: (w, m) => {
+    if (m.crashes !== undefined) w.uint32(m.crashes, "TakenRecords.crashes").tag(32);
     if (m.deliveries !== 0) w.uint32(m.deliveries, "TakenRecords.deliveries").tag(24);
     if (m.lastOffset !== 0) w.uint64(m.lastOffset, "TakenRecords.lastOffset").tag(16);
     if (m.firstOffset !== 0) w.uint64(m.firstOffset, "TakenRecords.firstOffset").tag(8);

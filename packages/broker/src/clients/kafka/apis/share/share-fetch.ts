@@ -45,6 +45,8 @@ export async function handleShareFetch(
           memberId: member,
           maxWaitMs: Math.max(0, body.maxWaitMs),
           deliveryLimit: undefined,
+          fetchId: 0,
+          lostFetchIds: [],
           maxRecords: body.maxRecords,
           maxBytes: Math.max(1, body.maxBytes),
           partitions: session.partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition })),
