@@ -1,5 +1,5 @@
 // Clients on one node of Apache Kafka: ours, @platformatic/kafka, kafkajs and Java's take turns with the loads of the benchmark `sends`,
-// and then read a backlog in a group. Records of 100 bytes without keys, on Node.js 24. Needs a JDK and Maven.
+// and then read a backlog in a group. Records of 100 bytes without keys. Needs a JDK and Maven.
 // --rounds N  --seconds S: for each figure (1.5)  --kafka VERSION (4.4.0)  --bootstrap HOST:PORT: a Kafka that runs already
 // --clients LIST: some of ottla,platformatic,kafkajs,java
 import { execFileSync } from "node:child_process";
@@ -29,25 +29,25 @@ const packagesOf = new Map([
 const clients = options.clients.split(",");
 const unknown = clients.find((client) => !packagesOf.has(client));
 if (unknown !== undefined) throw new Error(`There is no client "${unknown}"; there are: ${defaults.clients}`);
-const node = fetchClients();
+fetchClients();
 // Compiled ahead, so that the compiler's memory does not count.
 if (clients.includes("java")) execFileSync("javac", ["-cp", jars, "-d", directory, join(import.meta.dirname, "support/ClientLoad.java")]);
 
-console.log(`${machine()}; the clients run on Node ${execFileSync(node, ["-v"], { encoding: "utf8" }).trim()}`);
+console.log(machine());
 await using broker = options.bootstrap === "" ? await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true }) : null;
 const address = broker?.bootstrap ?? options.bootstrap;
 const runs: { client: string; sending: LoadReport; sendingFixed: LoadReport; consuming: LoadReport }[] = [];
 await withTopic(address, "backlog", async (backlog) => {
   await fill(address, backlog, BACKLOG_RECORDS);
   // The broker's JVM is slow for its first tens of thousands of requests.
-  if (broker !== null) await withTopic(address, "warm-up", (topic) => runSendLoads(node, { ...target("kafkajs", topic), seconds: "4" }));
+  if (broker !== null) await withTopic(address, "warm-up", (topic) => runSendLoads({ ...target("kafkajs", topic), seconds: "4" }));
   for (let round = 0; round < rounds; round++)
     for (const client of round % 2 === 0 ? clients : clients.toReversed()) {
-      const sending = await withTopic(address, `${client}-${round}`, (topic) => runSendLoads(node, target(client, topic)));
+      const sending = await withTopic(address, `${client}-${round}`, (topic) => runSendLoads(target(client, topic)));
       const sendingFixed = await withTopic(address, `${client}-${round}-fixed`, (topic) =>
-        runFixedSendLoad(node, target(client, topic), FIXED_RECORDS),
+        runFixedSendLoad(target(client, topic), FIXED_RECORDS),
       );
-      runs.push({ client, sending, sendingFixed, consuming: await runConsumeLoad(node, target(client, backlog), BACKLOG_RECORDS) });
+      runs.push({ client, sending, sendingFixed, consuming: await runConsumeLoad(target(client, backlog), BACKLOG_RECORDS) });
     }
 });
 

@@ -1,5 +1,5 @@
 // Registry codecs: ours, @kafkajs/confluent-schema-registry and @confluentinc/schemaregistry encode and decode one order of about 150
-// bytes, in each format. Schemas are cached, so no request is timed. All three validate JSON. On Node.js 24, a process for each figure.
+// bytes, in each format. Schemas are cached, so no request is timed. All three validate JSON. Each figure gets a process of its own.
 // --rounds N  --seconds S: for each figure (0.5)
 import { join } from "node:path";
 import { parseSchema } from "@ottla/schemas/internal";
@@ -52,7 +52,7 @@ const schemas = {
 
 const { rounds, directory, own } = await benchOptions({ seconds: "0.5" });
 installNpmRegistryClients(console.error);
-const node = fetchClients();
+fetchClients();
 console.log(machine());
 await using cluster = await ClusterProcesses.start({ directory, nodes: 1, settings: { "http.api.enable": "local" } });
 const shared = {
@@ -67,7 +67,9 @@ for (const [kind, schema] of Object.entries(schemas)) {
   for (let round = 0; round < rounds; round++)
     for (const [client, results] of runs) {
       const request = JSON.stringify({ ...shared, client, kind, schema, topic: `${client}-${kind}` });
-      results.push(JSON.parse(await runTool([node, join(import.meta.dirname, "support/codec-load.mjs")], { lines: [request] })));
+      results.push(
+        JSON.parse(await runTool([process.execPath, join(import.meta.dirname, "support/codec-load.mjs")], { lines: [request] })),
+      );
     }
   for (const what of ["encode", "decode"] as const)
     for (const [client, results] of runs) {

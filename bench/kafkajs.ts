@@ -1,5 +1,5 @@
 // The drop-in beside kafkajs, through the same calls, and beside the client that it is built on. One node of Apache Kafka, records of 100
-// bytes without keys, Node.js 24. Needs a JDK and Maven.
+// bytes without keys. Needs a JDK and Maven.
 // --rounds N  --seconds S: for each figure (1.5)  --kafka VERSION (4.4.0)  --bootstrap HOST:PORT: a Kafka that runs already
 import { join } from "node:path";
 import { NEWEST_KAFKA } from "../test/any-kafka/rig/servers.ts";
@@ -16,7 +16,7 @@ const BACKLOG_RECORDS = 3_000_000;
 const FIXED_RECORDS = 300_000;
 
 const { rounds, directory, kafkaLibs = fetchKafka(NEWEST_KAFKA), own: options } = await benchOptions({ seconds: "1.5", bootstrap: "" });
-const node = fetchClients();
+fetchClients();
 console.log(machine());
 await using broker = options.bootstrap === "" ? await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true }) : null;
 const address = broker?.bootstrap ?? options.bootstrap;
@@ -25,7 +25,7 @@ const figures: { name: string; client: string; value: number }[] = [];
 await withTopic(address, "backlog", async (backlog) => {
   await fill(address, backlog, BACKLOG_RECORDS);
   // The broker's JVM is slow for its first tens of thousands of requests.
-  if (broker !== null) await withTopic(address, "warm-up", (topic) => runSendLoads(node, target("kafkajs", topic, "4")));
+  if (broker !== null) await withTopic(address, "warm-up", (topic) => runSendLoads(target("kafkajs", topic, "4")));
   for (let round = 0; round < rounds; round++)
     for (const client of round % 2 === 0 ? CLIENTS : CLIENTS.toReversed())
       await withTopic(address, `${client}-${round}`, (topic) => measureWork(client, topic, backlog));
@@ -45,16 +45,16 @@ function target(client: string, topic: string, seconds = options.seconds): LoadT
 
 async function measureWork(client: string, topic: string, backlog: string): Promise<void> {
   const add = (name: string, value = Number.NaN): number => figures.push({ name, client, value });
-  const { loads } = await runSendLoads(node, target(client, topic));
+  const { loads } = await runSendLoads(target(client, topic));
   for (const [at, { name }] of sendLoads.entries()) add(`${name}, records/s`, loads[at]?.rate);
   // Every client reads the whole backlog, however long that takes.
-  const consuming = await runConsumeLoad(node, target(client, backlog, "600"), BACKLOG_RECORDS, "async");
+  const consuming = await runConsumeLoad(target(client, backlog, "600"), BACKLOG_RECORDS, "async");
   add("eachMessage, records/s", consuming.loads[0]?.rate);
   add("consuming, peak MiB", consuming.peakBytes / 2 ** 20);
-  add("sending, peak MiB", (await runFixedSendLoad(node, target(client, topic), FIXED_RECORDS)).peakBytes / 2 ** 20);
+  add("sending, peak MiB", (await runFixedSendLoad(target(client, topic), FIXED_RECORDS)).peakBytes / 2 ** 20);
 }
 
 async function measureIdle(client: string, topic: string): Promise<void> {
-  const { loads } = await runConsumeLoad(node, target(client, topic, "20"), 0);
+  const { loads } = await runConsumeLoad(target(client, topic, "20"), 0);
   figures.push({ name: "idle consumer, µs of CPU/s", client, value: loads[0]?.cpuMicros ?? Number.NaN });
 }

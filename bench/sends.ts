@@ -1,9 +1,8 @@
 // Sends as services make them: one awaited record at a time, 200 callers that each await theirs, and awaited batches of 1 000. Records of
-// 100 bytes without keys, on Node.js 24. Our client, @platformatic/kafka and kafkajs take turns against one Ottla node, beside NATS
+// 100 bytes without keys. Our client, @platformatic/kafka and kafkajs take turns against one Ottla node, beside NATS
 // JetStream with its own client, syncing each write and with its default. The first run downloads the peers, and needs Go for NATS.
 // --rounds N  --seconds S: for each figure, after half as long to warm up (3; with 1, three rounds take 80 s)  --partitions N (6)
 // --clients LIST: some of ottla,platformatic,kafkajs,nats-always,nats-default  --build DIR: another built copy of this repository
-import { spawnSync } from "node:child_process";
 import { join, resolve } from "node:path";
 import { NodeProcess } from "../test/rigs/node-process.ts";
 import { createKafkaTopic } from "./support/kafka-topic.ts";
@@ -15,11 +14,7 @@ import { fetchClients, fetchNats, peersDirectory, startNats } from "./support/se
 const allClients = ["ottla", "platformatic", "kafkajs", "nats-always", "nats-default"];
 const repository = join(import.meta.dirname, "..");
 
-const newerNode = fetchClients();
-if (Number.parseInt(process.versions.node, 10) < 24) {
-  const { status } = spawnSync(newerNode, [...process.execArgv, import.meta.filename, ...process.argv.slice(2)], { stdio: "inherit" });
-  process.exit(status ?? 1);
-}
+fetchClients();
 
 const {
   rounds,
@@ -70,6 +65,6 @@ async function measure(client: string, round: number): Promise<number[]> {
 
 async function runLoads(client: string, packages: string, address: string, topic: string): Promise<number[]> {
   const target = { client, packages, address, topic, seconds: options.seconds };
-  const reports = [await runSendLoads(process.execPath, target), await runFirstSends(process.execPath, target)];
+  const reports = [await runSendLoads(target), await runFirstSends(target)];
   return reports.flatMap(({ loads }) => loads.map(({ rate }) => rate));
 }

@@ -1,4 +1,4 @@
-// @ottla/sql beside pg-boss and plain inserts, on one Postgres and one node with default settings. It needs Node.js 22 and Debian's Postgres.
+// @ottla/sql beside pg-boss and plain inserts, on one Postgres and one node with default settings. It needs Debian's Postgres.
 // --rounds N  --jobs N (10000)  --only PATTERN: of jobs, latency, inserts and backlog
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";

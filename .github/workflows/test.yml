@@ -30,7 +30,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: "26"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: ./.github/actions/toolchains
       # Network namespaces and loop devices need root.
       - run: sudo env "PATH=$PATH" .ci/run setup ${{ matrix.step }}
       - uses: actions/upload-artifact@v4

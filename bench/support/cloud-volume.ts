@@ -12,7 +12,7 @@ export class CloudVolume {
     this.#counts = join(directory, "syncs");
     mkdirSync(this.#counts);
     const latency = `-DLATENCY_NS=${Math.round(syncMs * 1e6)}`;
-    execFileSync("cc", ["-O2", latency, "-shared", "-fPIC", "-o", this.#library, join(import.meta.dirname, "cloud-volume.c")]);
+    execFileSync("cc", ["-std=c23", "-O2", latency, "-shared", "-fPIC", "-o", this.#library, join(import.meta.dirname, "cloud-volume.c")]);
   }
 
   /** Each process that `start` starts gets a volume of its own. */

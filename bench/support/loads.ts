@@ -26,33 +26,32 @@ export interface LoadTarget {
   readonly seconds: string;
 }
 
-/** @param node the path of Node.js */
-export function runSendLoads(node: string, target: LoadTarget): Promise<LoadReport> {
-  return run(node, "send", target, shapes);
+export function runSendLoads(target: LoadTarget): Promise<LoadReport> {
+  return run("send", target, shapes);
 }
 
 /** Sends so many records in batches, for comparing memory at the same amount of work. */
-export function runFixedSendLoad(node: string, target: LoadTarget, records: number): Promise<LoadReport> {
-  return run(node, "send", target, [`1x1000x${records}`]);
+export function runFixedSendLoad(target: LoadTarget, records: number): Promise<LoadReport> {
+  return run("send", target, [`1x1000x${records}`]);
 }
 
 /** The first 1,000 awaited sends of a process, once it is connected. */
-export function runFirstSends(node: string, target: LoadTarget): Promise<LoadReport> {
-  return run(node, "send", target, ["1x1x1000"]);
+export function runFirstSends(target: LoadTarget): Promise<LoadReport> {
+  return run("send", target, ["1x1x1000"]);
 }
 
 /** @param records how many records the topic has */
-export function runConsumeLoad(node: string, target: LoadTarget, records: number, ...style: ["async"] | []): Promise<LoadReport> {
-  return run(node, "consume", target, [`${records}`, ...style]);
+export function runConsumeLoad(target: LoadTarget, records: number, ...style: ["async"] | []): Promise<LoadReport> {
+  return run("consume", target, [`${records}`, ...style]);
 }
 
-async function run(node: string, kind: "send" | "consume", target: LoadTarget, rest: readonly string[]): Promise<LoadReport> {
+async function run(kind: "send" | "consume", target: LoadTarget, rest: readonly string[]): Promise<LoadReport> {
   const { client, packages, address, topic, seconds } = target;
   const args = [address, topic, seconds, ...rest];
   const script = join(import.meta.dirname, `${kind}-load.mjs`);
   return JSON.parse(
     await (client === "java"
       ? capture("java", ["-cp", packages, "ClientLoad", kind, ...args])
-      : capture(node, [script, client, packages, ...args])),
+      : capture(process.execPath, [script, client, packages, ...args])),
   );
 }

@@ -59,7 +59,7 @@ async function runTools(kafka: Kafka, bootstrap: string): Promise<void> {
     "--alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[iterations=4096,password=secret]",
     "--describe --entity-type users --entity-name alice",
   ])
-    await kafka.tool("kafka.admin.ConfigCommand", ["--bootstrap-server", bootstrap, ...line.split(" ")]);
+    await kafka.tool("org.apache.kafka.tools.ConfigCommand", ["--bootstrap-server", bootstrap, ...line.split(" ")]);
 }
 
 async function runKcat(bootstrap: string): Promise<void> {

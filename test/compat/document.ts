@@ -129,7 +129,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - \`max.message.bytes\` is at most 64 MiB, and a record has at most 10,000 headers.
 - A compressed batch whose offset deltas are not 0, 1, 2, … is rejected, where Kafka rewrites it. Some compressed batches are [stored unchecked](compression.md#unchecked-batches).
 - A duplicate is recognized among a producer's last five batches, as in Kafka, and usually also among its last five in each of four earlier leader epochs.
-- \`compression.lz4.level\` has no effect, because the lz4 package has only one level. \`compression.zstd.level\` works from Node.js 22.15.
+- \`compression.lz4.level\` has no effect, because the lz4 package has only one level.
 
 ### Producer state
 

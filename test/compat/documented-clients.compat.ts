@@ -7,7 +7,7 @@ import { Node } from "@ottla/node";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { run } from "../../packages/cli/src/program.ts";
 import { runTool } from "./rig/run-tool.ts";
-import { kafkaTool, newerNode, python, whyNot } from "./rig/tools.ts";
+import { kafkaTool, platformatic, python, whyNot } from "./rig/tools.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "../..");
 const [user, password] = ["billing", "correct horse"];
@@ -103,7 +103,7 @@ test("kafkajs", async () => {
   await expectRecord("from kafkajs");
 });
 
-test.skipIf(whyNot.newerNode() !== null)("@platformatic/kafka", async () => {
-  await within(await write("@platformatic/kafka", "platformatic.mjs", newerNode.directory), [newerNode.program, "platformatic.mjs"]);
+test.skipIf(whyNot.platformatic() !== null)("@platformatic/kafka", async () => {
+  await within(await write("@platformatic/kafka", "platformatic.mjs", platformatic.directory), [process.execPath, "platformatic.mjs"]);
   await expectRecord("from @platformatic/kafka");
 });

@@ -35,7 +35,7 @@ const tested: readonly Row[] = [
   [`Kafka Streams ${javaLibraries.versions.kafka}`, "`--exactly-once`, with `exactly_once_v2`"],
   [
     `Kafka Connect ${javaLibraries.versions.kafka}`,
-    "`--exactly-once`, with a file source and a file sink. A bug of its admin client (KAFKA-20673, fixed in 4.4) can stall it while a broker is down.",
+    "`--exactly-once`, with a file source and a file sink. In 4.3.0, a bug of its admin client (KAFKA-20673) can stall it while a broker is down.",
   ],
   [
     `Flink ${flinkLibraries.versions.flink}, Kafka connector ${flinkLibraries.versions.connector}`,

@@ -11,7 +11,7 @@ let installation: Installation;
 beforeAll(async () => {
   installation = await installPackedFile();
   // The minifier of 5.114.5 drops an assignment in grpc-js: see docs/guides/backend.md.
-  await npmInstall(installation.folder, "webpack@5.114.4", "webpack-cli@6.0.1");
+  await npmInstall(installation.folder, "webpack@5.114.6", "webpack-cli@8.1.2");
 });
 afterAll(() => installation[Symbol.asyncDispose]());
 

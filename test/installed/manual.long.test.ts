@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Example, examplesOf, runExample, typeErrors } from "./examples.ts";
 import { type Installation, installPackedFile, npmInstall, root, startNode, VITEST_TIMEOUTS } from "./installation.ts";
 
-const FRAMEWORKS = ["fastify@5.12.10", "@nestjs/core@12.7.0", "@nestjs/common@12.7.2", "rxjs@7.8.2", "reflect-metadata@0.2.2"];
+const FRAMEWORKS = ["fastify@5.12.10", "@nestjs/core@12.9.0", "@nestjs/common@12.9.0", "rxjs@7.8.2", "reflect-metadata@0.2.2"];
 
 const pages = await Promise.all(
   execFileSync("git", ["ls-files", "README.md", "docs/getting-started.md", "docs/guides", "packages/*/README.md"], {

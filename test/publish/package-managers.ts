@@ -19,7 +19,7 @@ export const packageManagers: readonly PackageManager[] = [
     name: "Yarn 4 with Plug'n'Play",
     add: [...tools.yarnBerry, "add"],
     exec: [...tools.yarnBerry, "run"],
-    typeScript: { needs: ["tsx@4.23.15"], run: [...tools.yarnBerry, "run", "tsx"] },
+    typeScript: { needs: ["tsx@4.23.18"], run: [...tools.yarnBerry, "run", "tsx"] },
   },
   { name: "Bun", add: [...tools.bun, "add"], exec: [...tools.bun, "run"], typeScript: { needs: [], run: tools.bun } },
 ];

@@ -190,7 +190,7 @@ describe.concurrent("from the registry", () => {
   test("a CommonJS project with module node16 compiles against the types of every package, and loads it", async () => {
     const project = await emptyProject("commonjs");
     // Without hoisting, a package finds only the dependencies that it declares.
-    await run([...tools.pnpm, "add", "--config.hoist=false", "@types/node@20.19.43", ...names], project);
+    await run([...tools.pnpm, "add", "--config.hoist=false", "@types/node@26.6.13", ...names], project);
     const source = [
       ...names.map((name, at) => `import * as package${at} from "${name}";\nObject.keys(package${at});`),
       'import { Ottla, type OttlaOptions } from "@ottla/client";',

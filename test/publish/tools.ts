@@ -11,11 +11,11 @@ const VERSIONS = {
   "@arethetypeswrong/core": "0.18.5",
   "@yarnpkg/cli-dist": "4.19.0",
   [BUN]: "1.5.0",
-  [DENO]: "2.9.6",
+  [DENO]: "2.9.10",
   pnpm: "10.34.10",
   publint: "0.3.25",
   typescript: "5.9.3",
-  verdaccio: "6.8.0",
+  verdaccio: "6.10.4",
   yarn: "1.22.22",
 };
 

@@ -5,8 +5,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 
-/** The oldest version that is promised. */
-const NODE_VERSION = "20.19.5";
+const NODE_VERSION = "26.15.0";
 const LIMIT_MS = 60_000;
 
 const isWindows = process.platform === "win32";

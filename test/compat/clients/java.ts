@@ -46,7 +46,7 @@ async function open(bootstrap: string): Promise<Session> {
   const groups = (...args: string[]): Promise<string> => ask(`${tools}.consumer.group.ConsumerGroupCommand`, ...args);
   const transactions = (...args: string[]): Promise<string> => ask(`${tools}.TransactionsCommand`, ...args);
   const configs = async (type: string, name: string): Promise<Record<string, string>> => {
-    const text = await ask("kafka.admin.ConfigCommand", "--entity-type", type, "--entity-name", name, "--describe", "--all");
+    const text = await ask("org.apache.kafka.tools.ConfigCommand", "--entity-type", type, "--entity-name", name, "--describe", "--all");
     return Object.fromEntries([...text.matchAll(/^ {2}([\w.]+)=(.*?) sensitive=/gm)].map(([, config = "", value = ""]) => [config, value]));
   };
   const offsetAt: Session["offsetAt"] = async ({ topic, partition }, at) => {
@@ -139,7 +139,7 @@ async function open(bootstrap: string): Promise<Session> {
     brokerConfigs: (nodeId) => configs("brokers", String(nodeId)),
     async setTopicConfig(topic, name, value) {
       await ask(
-        "kafka.admin.ConfigCommand",
+        "org.apache.kafka.tools.ConfigCommand",
         "--entity-type",
         "topics",
         "--entity-name",

@@ -2,16 +2,16 @@ import { fileURLToPath } from "node:url";
 import type { Client } from "../client.ts";
 import { plainKinds } from "../members/kinds.ts";
 import { Driver } from "../rig/driver.ts";
-import { newerNode, versions, whyNot } from "../rig/tools.ts";
+import { platformatic as installed, versions, whyNot } from "../rig/tools.ts";
 import { driven } from "./driven.ts";
 
 const script = fileURLToPath(new URL("../drivers/platformatic.mjs", import.meta.url));
 
 export const platformatic: Client = {
   name: "@platformatic/kafka",
-  version: `@platformatic/kafka ${versions.platformaticKafka} on Node ${versions.node}`,
-  whyNot: whyNot.newerNode,
-  open: async (bootstrap) => driven(new Driver([newerNode.program, script, bootstrap], newerNode.directory)),
+  version: `@platformatic/kafka ${versions.platformaticKafka}`,
+  whyNot: whyNot.platformatic,
+  open: async (bootstrap) => driven(new Driver([process.execPath, script, bootstrap], installed.directory)),
   member: plainKinds["@platformatic/kafka"],
   missing: {
     "open-transactions": "it lists transactions and cannot abort those of others",

@@ -1,5 +1,5 @@
-// Drives @platformatic/kafka: a JSON object per line in, one per line out (rig/driver.ts). Runs on a newer Node than the repository asks for, in the
-// directory where both are installed.
+// Drives @platformatic/kafka: a JSON object per line in, one per line out (rig/driver.ts). Runs in the directory where that
+// client is installed.
 import { createRequire } from "node:module";
 import path from "node:path";
 import { createInterface } from "node:readline";

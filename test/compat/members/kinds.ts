@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { kafkaTool, newerNode, python, whyNot } from "../rig/tools.ts";
+import { kafkaTool, platformatic as installed, python, whyNot } from "../rig/tools.ts";
 import type { MemberKind, Read } from "./member.ts";
 
 const path = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -60,9 +60,9 @@ function inPython(name: string, client: string, settings: object): MemberKind {
 function platformatic(name: string, protocol: "classic" | "consumer"): MemberKind {
   return {
     name,
-    cwd: newerNode.directory,
-    whyNot: whyNot.newerNode,
-    command: (...to) => [newerNode.program, path("platformatic.mjs"), ...to, protocol],
+    cwd: installed.directory,
+    whyNot: whyNot.platformatic,
+    command: (...to) => [process.execPath, path("platformatic.mjs"), ...to, protocol],
     parse,
   };
 }

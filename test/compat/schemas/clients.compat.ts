@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { parseSchema } from "@ottla/schemas/internal";
 import { ClusterProcesses } from "../../rigs/cluster-processes.ts";
 import { runTool } from "../rig/run-tool.ts";
-import { goRegistryClient, newerNode, npmRegistryClients, pythonSerializers, whyNot } from "../rig/tools.ts";
+import { goRegistryClient, npmRegistryClients, pythonSerializers, whyNot } from "../rig/tools.ts";
 
 const avroFields = [
   { name: "id", type: "long" },
@@ -70,12 +70,7 @@ async function recordAt<R extends { offset: number }>(offset: number, consumer: 
 
 const fromBase64 = (text: string): Buffer => Buffer.from(text, "base64");
 const toBase64 = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString("base64");
-const npm = (name: string): string[] => [
-  newerNode.program,
-  join(import.meta.dirname, "npm-driver.mjs"),
-  name,
-  npmRegistryClients.directory,
-];
+const npm = (name: string): string[] => [process.execPath, join(import.meta.dirname, "npm-driver.mjs"), name, npmRegistryClients.directory];
 const python = [pythonSerializers.program, join(import.meta.dirname, "serializers.py")];
 
 test.for([

@@ -31,11 +31,11 @@ export const MANAGERS: Readonly<Record<string, Manager>> = {
 
 /** They stay out of the project, which is installed several times with empty caches. */
 const PACKAGING_TOOLS = {
-  "@types/node": "20.19.43",
+  "@types/node": "26.6.13",
   esbuild: "0.28.2",
-  jest: "29.7.0",
+  jest: "30.5.2",
   "jest-27": "npm:jest@27.5.1",
-  "jest-environment-jsdom": "29.7.0",
+  "jest-environment-jsdom": "30.5.2",
   kafkajs: "2.2.4",
   "node-types-for-4": "npm:@types/node@18.11.18",
   "typescript-4": "npm:typescript@4.9.5",
@@ -53,7 +53,6 @@ export interface Project {
 export async function installProjects(scratch: string, managers: ReadonlySet<string>): Promise<Map<string, Project>> {
   const projects = new Map<string, Project>();
   if (managers.size === 0) return projects;
-  if (Number.parseInt(process.versions.node) < 22) throw new Error(`The tracers need Node.js 22 or later, but this is ${process.version}`);
   await installTools();
   await using registry = await startRegistry(join(scratch, "registry"));
   await publish(join(scratch, "releaser"), registry);

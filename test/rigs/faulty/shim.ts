@@ -48,7 +48,7 @@ export class Shim {
   static async make(folder: string): Promise<Shim> {
     await mkdir(folder, { recursive: true });
     const library = join(folder, "shim.so");
-    await promisify(execFile)("gcc", ["-shared", "-fPIC", "-O2", "-o", library, source, "-ldl"]);
+    await promisify(execFile)("gcc", ["-std=c23", "-shared", "-fPIC", "-O2", "-o", library, source, "-ldl"]);
     return new Shim(folder, library);
   }
 

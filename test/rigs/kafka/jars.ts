@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** The release whose client and tools the compatibility tests run. */
-export const KAFKA_VERSION = "4.3.0";
+export const KAFKA_VERSION = "4.4.0";
 const DOWNLOAD_TIMEOUT_MS = 600_000;
 
 /** Where downloaded clients and jars are kept between runs. */
@@ -29,10 +29,19 @@ export function fetchJars(pom: string, version: string, jars: string): string {
   mkdirSync(downloads, { recursive: true });
   const partial = mkdtempSync(`${jars}-partial-`);
   try {
-    const args = ["-q", "-B", "-f", pom, "dependency:copy-dependencies", `-Dkafka.version=${version}`, `-DoutputDirectory=${partial}`];
+    const args = [
+      "-q",
+      "-B",
+      "-f",
+      pom,
+      "validate",
+      "dependency:copy-dependencies",
+      `-Dkafka.version=${version}`,
+      `-DoutputDirectory=${partial}`,
+    ];
     const { status, stdout, error } = spawnSync("mvn", args, { encoding: "utf8", timeout: DOWNLOAD_TIMEOUT_MS });
     if (status !== 0)
-      throw new Error(`Cannot download Kafka ${version}, which needs Maven and Java 17: ${error?.message ?? stdout.trim()}`);
+      throw new Error(`Cannot download Kafka ${version}, which needs Maven 3.10 and Java 25: ${error?.message ?? stdout.trim()}`);
     // Another process may have been faster.
     if (!existsSync(jars)) renameSync(partial, jars);
     return jars;

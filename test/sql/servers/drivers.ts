@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Database, Row } from "@ottla/sql";
 
-/** Outside the workspaces, because they are large and several need Node.js 22. */
+/** Outside the workspaces, because they are large. */
 export const DRIVERS_FOLDER = join(import.meta.dirname, "../drivers");
 
 export const DRIVER_NAMES = [
@@ -54,7 +54,6 @@ export function execute({ database, query }: Connected, sql: string): Promise<Ro
 }
 
 export function installDrivers(): void {
-  if (Number.parseInt(process.versions.node) < 22) throw new Error(`The drivers need Node.js 22 or later, but this is ${process.version}`);
   const manifest = readFileSync(join(DRIVERS_FOLDER, "package.json"), "utf8");
   const generated = join(DRIVERS_FOLDER, "generated");
   const stamp = join(generated, "installed");

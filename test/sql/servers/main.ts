@@ -33,7 +33,6 @@ const [rounds, seed] = [wholeNumber("rounds", values.rounds, USAGE), wholeNumber
 if (values.help) console.log(USAGE);
 else if (!hasDatabaseServers)
   console.log("SKIPPED: @ottla/sql on servers: Debian's postgresql, mariadb-server-core or pgbouncer is not installed");
-else if (Number.parseInt(process.versions.node) < 22) console.log("SKIPPED: @ottla/sql on servers: the drivers need Node.js 22 or later");
 else {
   installDrivers();
   const directory = await mkdtemp(join(tmpdir(), "ottla-sql-"));

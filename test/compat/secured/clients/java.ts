@@ -33,7 +33,7 @@ function open(): SecuredSession {
     return (await driver).ask({ op: "run", tool, args: [...to, ...args], input });
   };
   const configs = (as: Access, user: string, ...args: string[]): Promise<string> =>
-    run(as, "kafka.admin.ConfigCommand", ["--entity-type", "users", "--entity-name", user, ...args]);
+    run(as, "org.apache.kafka.tools.ConfigCommand", ["--entity-type", "users", "--entity-name", user, ...args]);
   return {
     async exchange(as, topic, value) {
       await run(as, `${tools}.ConsoleProducer`, ["--topic", topic], `${value}\n`);

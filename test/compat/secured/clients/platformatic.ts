@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Driver } from "../../rig/driver.ts";
-import { newerNode, whyNot } from "../../rig/tools.ts";
+import { platformatic as installed, whyNot } from "../../rig/tools.ts";
 import type { Access, SecuredClient } from "../client.ts";
 import { driven } from "./driven.ts";
 
@@ -10,8 +10,8 @@ const script = fileURLToPath(new URL("../drivers/platformatic.mjs", import.meta.
 export const platformatic: SecuredClient = {
   name: "@platformatic/kafka",
   listener: "kafka",
-  whyNot: whyNot.newerNode,
-  open: () => driven(new Driver([newerNode.program, script], newerNode.directory), settingsOf),
+  whyNot: whyNot.platformatic,
+  open: () => driven(new Driver([process.execPath, script], installed.directory), settingsOf),
   missing: { passwords: "it has no such call" },
 };
 
