@@ -44,7 +44,9 @@ export async function whyNoEarlierBuild({ commit, given }: Revision = FIRST): Pr
 export async function earlierBuild(directory: string): Promise<EarlierBuild> {
   const folder = await builtCheckout(FIRST);
   const client = join(directory, "client.cjs");
-  await bundle({ ...bundled, entryPoints: [join(folder, "packages/client/src/index.ts")], outfile: client });
+  // The earlier client names an add-on for zstd, which it does not load on a Node.js that has zstd.
+  const external = [...bundled.external, "@mongodb-js/zstd"];
+  await bundle({ ...bundled, external, entryPoints: [join(folder, "packages/client/src/index.ts")], outfile: client });
   return { launcher: await earlierLauncher(FIRST), client: createRequire(client)(client) as EarlierBuild["client"] };
 }
 
