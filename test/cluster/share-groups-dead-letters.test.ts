@@ -40,7 +40,7 @@ async function queue(settings: Settings = {}, value: string | Uint8Array = "mail
     admin,
     errors,
     work(options: ShareRunOptions<ReceivedRecord>, consumer: Partial<Record<keyof ShareConsumerOptions, unknown>> = {}): void {
-      void ottla.consumer({ shareGroup: "senders", topics: ["emails"], ...(consumer as object) }).run(options);
+      void ottla.consumer({ shareGroup: "senders", topics: ["emails"], ...consumer }).run(options);
     },
     deadLetters: (name = DEAD_LETTERS) => clock.run(read(name)),
     retentionOf: async (name: string) =>
