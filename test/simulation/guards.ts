@@ -46,6 +46,8 @@ const CLUSTER_GUARDS = [
   "J7",
   "J8",
   "J9",
+  "J10",
+  "J11",
   "wait-for-compacted-records",
   "S1",
   "acknowledge-before-the-journal-is-synced",

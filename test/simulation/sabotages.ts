@@ -277,6 +277,10 @@ export const sabotages = {
       broken: "if (reclaimingMembers.length < 0)",
     },
   ],
+  /** A worker finishes a dead job without its dead letter. */
+  J10: [{ file: "packages/client/src/share/processing.ts", intact: "await deadLetters.add(held.record, error, attempts);", broken: "" }],
+  /** The default retention ignores share groups. */
+  J11: [{ file: "packages/broker/src/share-groups/retention-holds.ts", intact: "from = Math.min(from, start);", broken: "" }],
   /** A partition does not get the end markers of some transactions. */
   T1: [
     {
@@ -462,6 +466,8 @@ export const sabotageSharers: Partial<Record<keyof typeof sabotages, number>> = 
   J7: 3,
   J8: 3,
   J9: 3,
+  J10: 3,
+  J11: 3,
   "wait-for-compacted-records": 3,
 };
 

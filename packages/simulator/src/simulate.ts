@@ -1,5 +1,6 @@
 import { delay, memoryHost, type MemoryHost, overwriteReleasedBuffers, SeededRandom } from "@ottla/host";
 import { simulateBulk } from "./bulk/bulk.ts";
+import { defaultDeadLetterTopic } from "@ottla/protocol";
 import { Cluster } from "./cluster/cluster.ts";
 import { hasSlowLinks, limitOnLinksMs } from "./cluster/link-scenario.ts";
 import { FaultSchedule } from "./faults/fault-schedule.ts";
@@ -13,11 +14,12 @@ import { Recorder } from "./history/recorder.ts";
 import { simulateIncidents } from "./incidents/incidents.ts";
 import { WORKER_GROUP } from "./invariants/group-ownership.ts";
 import { Invariants } from "./invariants/invariants.ts";
+import { SHARE_GROUP } from "./invariants/shared-records.ts";
 import { Violation } from "./invariants/violation.ts";
 import { checkHistory, connect, readResults } from "./final-check.ts";
 import { resultAnomalies } from "./history/transactions.ts";
 import { READER_GROUP, type Program } from "./load/program.ts";
-import { JOBS_TOPIC, type JobSender, jobSettings } from "./load/job-sender.ts";
+import { JOBS_TOPIC, type JobSender, jobSettings, OLD_JOBS_TOPIC } from "./load/job-sender.ts";
 import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS, transactionTimeoutMsOf } from "./load/processor.ts";
 import { type ProducerV1, TRANSFERS_PARTITIONS, TRANSFERS_TOPIC } from "./load/producer-v1.ts";
 import {
@@ -406,7 +408,7 @@ class Simulation {
     for (const sharer of this.#sharers) sharer.endFaults();
     const { shareGroup } = this.#invariants.metadata;
     const orders = Array.from({ length: this.#scenario.partitions }, (_, partition) => `${TOPIC}-${partition}`);
-    const ends = [...orders, `${JOBS_TOPIC}-0`, `${TABLE_TOPIC}-0`].map((name) => {
+    const ends = [...orders, `${JOBS_TOPIC}-0`, `${OLD_JOBS_TOPIC}-0`, `${TABLE_TOPIC}-0`].map((name) => {
       const log = this.#invariants.logOf(name);
       const { stableOffset = 0, logStartOffset = 0, compactedTo = 0 } = this.#invariants.committedLogs.get(log) ?? {};
       return { name, log, end: stableOffset, removedTo: Math.min(stableOffset, Math.max(logStartOffset, compactedTo)) };
@@ -428,7 +430,12 @@ class Simulation {
     await ottla.admin().createTopic({ name: TOPIC, partitions });
     await ottla.admin().createTopic({ name: TABLE_TOPIC, partitions: 1, configs: tableSettings });
     await ottla.admin().alterConfigs([{ resource: { broker: "default" }, set: fastCleanerSettings }]);
-    if (this.#scenario.sharers > 0) await ottla.admin().createTopic({ name: JOBS_TOPIC, partitions: 1, configs: jobSettings });
+    if (this.#scenario.sharers > 0) {
+      await ottla.admin().createTopic({ name: JOBS_TOPIC, partitions: 1, configs: jobSettings });
+      await ottla.admin().createTopics([OLD_JOBS_TOPIC, defaultDeadLetterTopic(SHARE_GROUP)].map((name) => ({ name, partitions: 1 })));
+      // The group's limit must not apply to our workers (J10).
+      await ottla.admin().alterGroupConfigs(SHARE_GROUP, { "share.delivery.count.limit": "2" });
+    }
     if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS_TOPIC, partitions });
     if (this.#producerV1 !== null) await ottla.admin().createTopic({ name: TRANSFERS_TOPIC, partitions: TRANSFERS_PARTITIONS });
   }
@@ -448,7 +455,7 @@ class Simulation {
     if (this.#options.keepHistory === true) this.#history = history;
     this.#findings.push(...anomalies);
     await this.#checkTable();
-    if (this.#jobSender !== null) this.#checkSharers(history.drains, this.#jobSender.committedOffsets);
+    if (this.#jobSender !== null) await this.#checkSharers(history.drains, this.#jobSender);
     if (this.#processors.length === 0) return;
     const { acknowledgesUnsynced, damage } = this.#scenario;
     const mayLoseRecords = acknowledgesUnsynced || damage !== null || this.#invariants.electionLosses.length > 0;
@@ -458,21 +465,38 @@ class Simulation {
     this.#findings.push(...this.#producerV1.findings(transfers.flat(), mayLoseRecords));
   }
 
-  /** Checks J3: each record that the share group counts as finished was processed by a member, or removed from the log.
+  /**
+   * Checks that each record that the share group counts as finished was processed by a member, is in the dead-letter topic, or was removed
+   * from the log (J3, J10). The default retention must have removed none (J11).
    * @param drains the records of each partition, as read at the end of the run
-   * @param jobs the offsets of the committed records in the jobs topic */
-  #checkSharers(drains: readonly FinalRead[], jobs: readonly number[]): void {
+   */
+  async #checkSharers(drains: readonly FinalRead[], { committedOffsets, oldOffsets }: JobSender): Promise<void> {
+    const { shareGroup } = this.#invariants.metadata;
+    await using ottla = connect(this.#cluster, this.#trace, "judge-of-dead-letters");
+    for await (const letter of ottla.consumer({ assign: [{ topic: defaultDeadLetterTopic(SHARE_GROUP), offset: 0 }], until: "end" })) {
+      const [topic, partition, offset] = ["topic", "partition", "offset"].map((name) => String(letter.header(`dead-letter.${name}`)));
+      shareGroup.onProcessed(this.#invariants.logOf(`${topic}-${partition}`), Number(offset));
+    }
     const orders = drains.map(({ partition, records }) => ({
       name: this.#recorder.nameOf(partition),
       offsets: records.map(({ offset }) => offset),
     }));
-    for (const { name, offsets } of [...orders, { name: `${JOBS_TOPIC}-0`, offsets: jobs }]) {
+    const oldJobs = `${OLD_JOBS_TOPIC}-0`;
+    for (const { name, offsets } of [
+      ...orders,
+      { name: `${JOBS_TOPIC}-0`, offsets: committedOffsets },
+      { name: oldJobs, offsets: oldOffsets },
+    ]) {
       const log = this.#invariants.logOf(name);
       const startOffset = this.#invariants.committedLogs.get(log)?.logStartOffset ?? 0;
-      const kept = offsets.filter((offset) => offset >= startOffset);
-      const skipped = this.#invariants.metadata.shareGroup.firstFinishedUnprocessed(log, kept);
-      if (skipped !== null)
-        this.#findings.push({ kind: "J3", text: `J3: ${name}@${skipped} counts as finished, but no worker was done with it` });
+      const needed = offsets.filter((offset) => offset >= startOffset || name === oldJobs);
+      const skipped = shareGroup.firstFinishedUnprocessed(log, needed);
+      if (skipped === null) continue;
+      const kind = shareGroup.hasFailed(log, skipped) ? "J10" : skipped < startOffset ? "J11" : "J3";
+      this.#findings.push({
+        kind,
+        text: `${kind}: ${name}@${skipped} counts as finished, but no worker was done with it, and it has no dead letter`,
+      });
     }
   }
 

@@ -20,14 +20,16 @@ interface Progress {
 
 /**
  * Checks the simulated share group: a finished record stays finished (J1 of docs/internals/invariants.md), an acknowledgement is confirmed
- * only after the controllers have committed it (J2), no record is finished without being processed (J3), and the records of a key keep
- * their order (J7). A record is finished when the group will not deliver it again.
+ * only after the controllers have committed it (J2), no record is finished without being processed or dead-lettered (J3, J10, J11), and
+ * the records of a key keep their order (J7). A record is finished when the group will not deliver it again.
  */
 export class ShareGroupChecks {
   /** The progress that the controllers have committed, by log, which is `topicId-partition`. */
   readonly #progress = new Map<string, Progress>();
   /** By log, the offsets that a member has processed. */
   readonly #processed = new Map<string, Set<number>>();
+  /** The records that a member has failed, as `log@offset`. */
+  readonly #failed = new Set<string>();
   /** By log and key, the offsets that members have begun to process, until they are known to be finished. */
   readonly #begun = new Map<string, Set<number>>();
 
@@ -74,10 +76,22 @@ export class ShareGroupChecks {
     begun.add(offset);
   }
 
-  /** Called when a member has processed a record. */
+  /** Called when a member has processed a record, and for each record that the dead-letter topic has at the end. */
   onProcessed(log: string, offset: number): void {
     const done = getOrCreate(this.#processed, log, () => new Set());
     done.add(offset);
+  }
+
+  onFailed(log: string, offset: number): void {
+    this.#failed.add(`${log}@${offset}`);
+  }
+
+  hasFailed(log: string, offset: number): boolean {
+    return this.#failed.has(`${log}@${offset}`);
+  }
+
+  hasProgress(log: string): boolean {
+    return this.#progress.has(log);
   }
 
   /** The group's start offset: every record before it is finished. */

@@ -7,7 +7,7 @@ import type { Invariants } from "../invariants/invariants.ts";
 import type { Liveness } from "../measurements/liveness.ts";
 import type { Scenario } from "../scenario.ts";
 import type { Trace } from "../trace.ts";
-import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender } from "./job-sender.ts";
+import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender, OLD_JOBS_TOPIC } from "./job-sender.ts";
 import { Processor, transactionTimeoutMsOf } from "./processor.ts";
 import { ProducerV1 } from "./producer-v1.ts";
 import { Program } from "./program.ts";
@@ -153,6 +153,7 @@ export function createShareConsumers({ cluster, random, trace, topic, scenario, 
       onLongRun: (place, attempt, leaderEpoch) => invariants.runningJobs(logOf(place)).onBegun(place.offset, attempt, leaderEpoch),
       // The member has processed the record.
       onProcessed: (place) => invariants.metadata.shareGroup.onProcessed(logOf(place), place.offset),
+      onFailed: (place) => invariants.metadata.shareGroup.onFailed(logOf(place), place.offset),
       // The broker has confirmed the member's acknowledgement.
       onAckConfirmed: (place) => invariants.shareAcknowledgementConfirmed(logOf(place), place.offset),
       cutOff: (isCutOff) => cluster.cutOff(cluster.clientNames[firstMachine + at] ?? "", isCutOff),
@@ -163,7 +164,7 @@ export function createShareConsumers({ cluster, random, trace, topic, scenario, 
 }
 
 /** Creates the client that sends jobs for the share group, on the machine of the first program. */
-export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSender {
+export function jobSenderOf({ cluster, random, trace, invariants }: ProgramsContext): JobSender {
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot send jobs without a client machine");
   const identity = { name: "job-sender", host, random: new SeededRandom(random.below(2 ** 32)) };
@@ -171,6 +172,7 @@ export function jobSenderOf({ cluster, random, trace }: ProgramsContext): JobSen
     ...identity,
     trace,
     topic: JOBS_TOPIC,
+    readsOldJobs: () => invariants.metadata.shareGroup.hasProgress(invariants.logOf(`${OLD_JOBS_TOPIC}-0`)),
     access: cluster.access,
     roundTripMs: cluster.roundTripMs,
     cutOff: () => {},

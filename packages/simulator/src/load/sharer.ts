@@ -1,8 +1,8 @@
-import type { Delivery, Ottla } from "@ottla/client";
+import { type Delivery, type Ottla, UnrecoverableError } from "@ottla/client";
 import { delay, onAbort } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import { SHARE_GROUP } from "../invariants/shared-records.ts";
-import { JOBS_TOPIC } from "./job-sender.ts";
+import { JOBS_TOPIC, OLD_JOBS_TOPIC } from "./job-sender.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 import { TABLE_TOPIC } from "./table.ts";
 
@@ -23,13 +23,15 @@ export interface SimulatedShareConsumerOptions extends RestartingProgramOptions 
   onLongRun(place: RecordPosition, attempt: number, leaderEpoch: number): () => void;
   /** Called when the program has processed a record. */
   onProcessed(place: RecordPosition): void;
+  /** Called when the program fails a record on purpose. */
+  onFailed(place: RecordPosition): void;
   /** Called when the broker has confirmed the acknowledgement of a record. */
   onAckConfirmed(place: RecordPosition): void;
 }
 
 /**
- * A simulated share consumer that reads the main topic, `JOBS_TOPIC` and the compacted `TABLE_TOPIC`. At times it fails, takes longer than
- * its lock lasts, leaves and rejoins, or loses its connection.
+ * A simulated share consumer that reads the main topic, both topics of jobs and the compacted `TABLE_TOPIC`. At times it fails, takes longer
+ * than its lock lasts, leaves and rejoins, or loses its connection.
  */
 export class SimulatedShareConsumer extends RestartingProgram<SimulatedShareConsumerOptions> {
   constructor(options: SimulatedShareConsumerOptions) {
@@ -37,11 +39,11 @@ export class SimulatedShareConsumer extends RestartingProgram<SimulatedShareCons
   }
 
   protected async work(ottla: Ottla, _clientId: string, leavesAtMs: number): Promise<void> {
-    const { host, random, topic, keepsOrder, onJob, onProcessed, onAckConfirmed } = this.options;
+    const { host, random, topic, keepsOrder, onJob, onProcessed, onFailed, onAckConfirmed } = this.options;
     const leaving = new AbortController();
     await using consumer = ottla.consumer({
       shareGroup: SHARE_GROUP,
-      topics: [topic, JOBS_TOPIC, TABLE_TOPIC],
+      topics: [topic, JOBS_TOPIC, OLD_JOBS_TOPIC, TABLE_TOPIC],
       signal: AbortSignal.any([this.stopping, leaving.signal]),
     });
     consumer.onDone = onAckConfirmed;
@@ -53,7 +55,10 @@ export class SimulatedShareConsumer extends RestartingProgram<SimulatedShareCons
       eachRecord: async (record, delivery) => {
         if (record.topic === JOBS_TOPIC) onJob(record, String(record.key), String(record.value));
         if (!this.faultsEnded) {
-          if (random.below(30) === 0) throw new Error("the worker fails on purpose");
+          if (random.below(30) === 0) {
+            onFailed(record);
+            throw new (random.below(4) === 0 ? UnrecoverableError : Error)("the worker fails on purpose");
+          }
           if (random.below(100) === 0) await this.#runLong(record, delivery);
           if (random.below(150) === 0) await this.loseConnection(15_000);
           if (host.clock.monotonicMs() > leavesAtMs) leaving.abort();

@@ -15,7 +15,7 @@ import type { Invariants } from "../invariants/invariants.ts";
 import { logOf } from "../invariants/remote/group-offsets.ts";
 import type { StoredPoint } from "../invariants/remote/remote-checks.ts";
 import { Violation } from "../invariants/violation.ts";
-import { JOBS_TOPIC } from "../load/job-sender.ts";
+import { JOBS_TOPIC, OLD_JOBS_TOPIC } from "../load/job-sender.ts";
 import { Processor, RESULTS_TOPIC, transactionTimeoutMsOf } from "../load/processor.ts";
 import { memberOptions } from "../load/programs.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
@@ -192,7 +192,7 @@ export class RestoredCluster {
       const difference = await restoredDifference(ottla, { topic, isCompacted, cut, committed, barrierIndex: backup.barrier.index });
       if (difference !== null) this.#report(`${committed.name} ${difference}`);
       const [start] = await ottla.admin().listOffsets([{ topic, partition: cut.partition, at: "earliest" }]);
-      if (start?.offset !== cut.startOffset && topic !== JOBS_TOPIC && !isCompacted)
+      if (start?.offset !== cut.startOffset && topic !== JOBS_TOPIC && topic !== OLD_JOBS_TOPIC && !isCompacted)
         this.#report(`${committed.name} starts at ${start?.offset}, but its cut at ${cut.startOffset}`);
     });
     await Promise.all(checks);
