@@ -73,11 +73,16 @@ export class Healing {
     const { spare } = cluster;
     if (invariants.metadata.brokers.has(spare.nodeId)) await cluster.start(spare.nodeId);
     const electUnclean = (): void => {
+      // The lost node can have been the only one with some acknowledged records only if brokers acknowledge unsynced records. The
+      // controllers also wait for it while the other replicas are empty (P21).
+      const waitsWithEmptyLogs = [...invariants.metadata.partitions.values()].some(
+        ({ record: { leader, reports } }) => leader < 0 && reports.length > 0 && reports.every(({ endOffset }) => endOffset === 0),
+      );
+      if (!acknowledgesUnsynced && !waitsWithEmptyLogs) return;
       this.healedMs = clock.monotonicMs();
       void operator.electUnclean();
     };
-    // Only with both conditions can the lost node have been the only one with some acknowledged records.
-    const election = isNodeLost && acknowledgesUnsynced ? clock.after(UNCLEAN_ELECTION_AFTER_MS, electUnclean) : null;
+    const election = isNodeLost ? clock.after(UNCLEAN_ELECTION_AFTER_MS, electUnclean) : null;
     // "L11" and "healing" are for the message of a violation: the missed target, and the event that the wait follows.
     const ms = await health.until("L11", HEALED_WITHIN_MS, "healing", () => health.recovered);
     election?.cancel();

@@ -65,9 +65,8 @@ async function recover(settings: readonly string[], options: Options, { terminal
         : [
             "Next steps:",
             `  1. Start node ${nodeId}.`,
-            `  2. On each other controller node (${others.join(", ")}) that still has a data directory, remove <data.dir>/controller and nothing else, so that its records stay. Do not start these nodes yet.`,
-            "  3. If brokers have lost their records too, run `ottla partition elect-leader --all --unclean` before you start them. Otherwise an empty replica could become a leader.",
-            `  4. Start the other nodes, and make them voters again: ottla controller add ${others.join(", then ottla controller add ")}`,
+            `  2. On each other controller node (${others.join(", ")}) that still has a data directory, remove <data.dir>/controller and nothing else, so that its records stay.`,
+            `  3. Start the other nodes, and make them voters again: ottla controller add ${others.join(", then ottla controller add ")}`,
           ]),
     ];
     await terminal.write(`${lines.join("\n")}\n`);

@@ -380,3 +380,46 @@ test("a registration is split into several entries only if it is valid and the b
   const malformed = { ...replaced, damaged: [{ topicId: new Uint8Array(3), partition: 0, kind: 1, lastEpoch: 0, endOffset: 0 }] };
   expect(beforeRegistration(decisions.state, decisions.environment, 2, malformed, gone)).toEqual([]);
 });
+
+/** Broker `behind` leaves the in-sync replicas and keeps its disk. The other two then return with empty data directories. */
+function loseCandidates({ isBehindLive }: { isBehindLive: boolean }): { decisions: Decisions; behind: number; emptied: number[] } {
+  const decisions = cluster(3);
+  const [a = 0, b = 0, behind = 0] = only(decisions).replicas;
+  for (const nodeId of [behind, a, b]) fenceNode(decisions, nodeId);
+  if (isBehindLive) unfenceNode(decisions, behind);
+  for (const nodeId of [a, b]) {
+    startAgain(decisions, nodeId, 70 + nodeId, { directoryId: idOf(900 + nodeId) });
+    unfenceNode(decisions, nodeId);
+  }
+  return { decisions, behind, emptied: [a, b] };
+}
+
+test("when all candidates have lost their disks, a replica that was out of sync leads instead of an empty one (P21)", () => {
+  const { decisions, behind } = loseCandidates({ isBehindLive: true });
+  expect(only(decisions).leader).toBe(behind);
+  expect(events(decisions, "unclean")).toHaveLength(1);
+});
+
+test("empty replicas wait for a broker that is down and may have the only copy of the records (P21)", () => {
+  const { decisions, behind } = loseCandidates({ isBehindLive: false });
+  decisions.entry((entry) => void electLongestLog(entry, decisions.environment, only(decisions), { isWaitOver: true }));
+  expect(only(decisions).leader).toBe(-1);
+  unfenceNode(decisions, behind);
+  expect(only(decisions).leader).toBe(behind);
+});
+
+test("an operator can elect an empty replica while the only other one is down", () => {
+  const { decisions, emptied } = loseCandidates({ isBehindLive: false });
+  decisions.command(emptied[0] ?? 0, { case: "electLeaders", value: { partitions: [], unclean: true } });
+  expect(emptied).toContain(only(decisions).leader);
+});
+
+test("an operator's unclean election prefers a replica that was out of sync to an empty one", () => {
+  const decisions = cluster(3);
+  const [a = 0, b = 0, behind = 0] = only(decisions).replicas;
+  for (const nodeId of [behind, a, b]) fenceNode(decisions, nodeId);
+  startAgain(decisions, a, 71, { directoryId: idOf(901) });
+  for (const nodeId of [a, behind]) unfenceNode(decisions, nodeId);
+  decisions.command(a, { case: "electLeaders", value: { partitions: [], unclean: true } });
+  expect(only(decisions).leader).toBe(behind);
+});

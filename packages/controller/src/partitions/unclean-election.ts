@@ -24,7 +24,7 @@ function recoveryStage(state: State, environment: Environment, partition: pb.Par
  * Elects the replica with the longest reported log, and writes an event that acknowledged records may be lost. The other replicas then
  * truncate to the new leader's log. The longest log is the one with the latest epoch and then the highest end offset; a damaged log counts
  * up to its first damage. The winner need not be a candidate. It may have lost records earlier, but if its log is the longest, it has every
- * committed record that the others have.
+ * committed record that the others have. An empty log wins only if all replicas are empty, because the others would delete the only copies.
  * @param isWaitOver false: all candidates must have reported, and the broker with the longest log must be live. True: "enough" reports
  *   suffice, and only the logs of live brokers are compared.
  * @returns null when no replica can be elected yet
@@ -41,6 +41,11 @@ export function electLongestLog(
   const isLive = ({ nodeId }: pb.ReplicaReport): boolean => state.brokers.isActive(nodeId);
   const longest = longestLog(partition, (report) => !isWaitOver || isLive(report));
   if (!longest || !isLive(longest)) return null;
+  const holders = possibleHolders(partition);
+  if (longest.endOffset === 0 && holders.length > 0)
+    return holders.some((nodeId) => state.brokers.isActive(nodeId))
+      ? electUnclean(entry, environment, partition, "the candidates that are back have empty logs, so a replica that was out of sync leads")
+      : null;
   const change = changePartition(entry, environment, partition, { forced: longest.nodeId });
   if (change)
     writeLossEvent(
@@ -68,7 +73,8 @@ export function electAfterWait(entry: PendingEntry, environment: Environment, pa
   return electUnclean(entry, environment, partition, `no broker that was in sync came back in time, and ${UNCLEAN_ELECTION} is true`);
 }
 
-/** Elects any live replica: the one with the longest reported log, else an established replica, else one that is still being added.
+/** Elects any live replica, and an empty one last: the one with the longest reported log, else an established replica, else one that is
+ * still being added.
  * @param why the reason given in the cluster event
  * @returns null when none of the replicas is live */
 export function electUnclean(
@@ -78,8 +84,10 @@ export function electUnclean(
   why: string,
 ): PartitionChange | null {
   const live = liveReplicas(entry.state, partition);
-  const longest = longestLog(partition, ({ nodeId }) => live.includes(nodeId));
-  const elected = longest?.nodeId ?? live.find((nodeId) => !partition.adding.includes(nodeId)) ?? live[0];
+  const holders = possibleHolders(partition).filter((nodeId) => live.includes(nodeId));
+  const choices = holders.length > 0 ? holders : live;
+  const longest = longestLog(partition, ({ nodeId }) => choices.includes(nodeId));
+  const elected = longest?.nodeId ?? choices.find((nodeId) => !partition.adding.includes(nodeId)) ?? choices[0];
   if (elected === undefined) return null;
   const change = changePartition(entry, environment, partition, { forced: elected });
   if (change) writeLossEvent(entry, change, why, longest);
@@ -98,6 +106,11 @@ function allowsUncleanElection({ topics, brokerDefaults }: State, { config }: En
 
 function liveReplicas({ brokers }: State, { replicas }: pb.PartitionRecord): number[] {
   return replicas.filter((nodeId) => brokers.isActive(nodeId));
+}
+
+/** The replicas that may have records. An intact replica makes no report, even if it is out of sync. */
+function possibleHolders({ replicas, reports }: pb.PartitionRecord): number[] {
+  return replicas.filter((replica) => !reports.some(({ nodeId, endOffset }) => nodeId === replica && endOffset === 0));
 }
 
 function longestLog(partition: pb.PartitionRecord, counts: (report: pb.ReplicaReport) => boolean): pb.ReplicaReport | undefined {
