@@ -1,6 +1,7 @@
 import { writeWhole } from "@ottla/host";
 import { restoreCluster } from "@ottla/node";
-import type { pb } from "@ottla/protocol";
+import { accessOperations, type pb, resourceTypes } from "@ottla/protocol";
+import { loadNodeConfig } from "@ottla/settings";
 import { describe, expect, test } from "vitest";
 import { Machines, SOURCE } from "./machines.test.kit.ts";
 import { batch, type Fact, SOURCE_EPOCH, topicIdOf, writeBackup, type WrittenTopic } from "./written-backup.test.kit.ts";
@@ -183,6 +184,18 @@ describe("the cluster", () => {
     await at.clock.run(at.client().producer().send("orders", { value: "d" }));
     expect(await at.read("orders")).toEqual([...ORDERS, "3=d"]);
   });
+});
+
+test("a restore of a cluster with ACLs says that they need the authorizer, unless the node's settings have it", async () => {
+  const rule = { resourceType: resourceTypes.topic, resource: "orders", prefixed: false, principal: "User:alice", host: "*", deny: false };
+  const acl: Fact = { case: "acl", value: { acl: { ...rule, operation: accessOperations.read } } };
+  const warningsWith = async (flags: Record<string, string>): Promise<readonly string[]> => {
+    await using at = new Machines();
+    await writeBackup(at.stores, [orders], { facts: [acl] });
+    return (await at.restore({ config: loadNodeConfig({ flags }).config })).warnings;
+  };
+  expect(await warningsWith({})).toEqual([expect.stringContaining("authorizer.class.name")]);
+  expect(await warningsWith({ "authorizer.class.name": "acl" })).toEqual([]);
 });
 
 describe.each([undefined, "memory://new"])("records past their retention, with the new store %s,", (remoteStorageUrl) => {

@@ -46,6 +46,12 @@ test("rules are added, listed, explained and removed in the same words", { tags:
   expect(await acl("list", "alice")).toContain("There are no such rules");
 });
 
+test("without an authorizer, adding a rule says that it is not in force", { tags: "slow" }, async () => {
+  await using open = await TestNode.start();
+  const { code, printed } = command(open, "acl", "deny", "bob", "read", "topic:orders");
+  expect([await code, printed.errors]).toEqual([0, expect.stringContaining("not in force")]);
+});
+
 test("acl explain without an operation lists every operation and whether the user is allowed it", async () => {
   await acl("allow", "bob", "alter", "topic:*");
   const lines = (await acl("explain", "bob", "topic:payments")).split("\n");

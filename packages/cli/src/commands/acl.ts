@@ -8,6 +8,8 @@ import { clusterOptions, type ClusterFlags, type CommandContext, requireGrpc, wi
 import { collectRepeated } from "../option-values.ts";
 import { showJson } from "../output/show.ts";
 
+const NOT_IN_FORCE = "The rules are not in force: every client may do everything until authorizer.class.name is set\n";
+
 interface Options extends ClusterFlags {
   readonly from?: string;
   readonly topic: readonly string[];
@@ -50,8 +52,7 @@ function listCommand(context: CommandContext): Command {
         // Every response also says whether the rules are enforced and who the super users are, so one is enough.
         const [first] = found;
         if (first === undefined || cluster.json) return;
-        if (!first.enabled)
-          context.terminal.error("The rules are not in force: every client may do everything until authorizer.class.name is set\n");
+        if (!first.enabled) context.terminal.error(NOT_IN_FORCE);
         else if (first.superUsers.length > 0)
           context.terminal.error(`Super users, who may do everything: ${first.superUsers.map(formatPrincipal).join(", ")}\n`);
       });
@@ -80,6 +81,12 @@ function addCommand(context: CommandContext, verb: "allow" | "deny", description
       await withClient(cluster, async (ottla) => {
         await ottla.admin().createAcls(acls, { signal: context.signal, force: options.force });
         await showAcls(cluster, acls, "");
+        // The rules are stored, so nothing here may fail the command. Only a cluster that enforces rules denies this request.
+        const described = await ottla
+          .admin()
+          .describeAcls({ principal: rule.principal }, { signal: context.signal })
+          .catch(() => null);
+        if (described?.enabled === false) context.terminal.error(NOT_IN_FORCE);
       });
     });
 }

@@ -155,6 +155,7 @@ class Restore {
         throw new BackupError("UNUSABLE_TARGET", `Cannot restore into ${dataDir}: another restore has begun there meanwhile`);
       const { clusterId, storeId } = earlier ?? (await this.#begin(point));
       const { tieredBytes, expiring } = await this.#write({ point, state, logs, clusterId, storeId, isResumed: earlier !== null });
+      const hasAcls = point.facts.some(({ record }) => record.case === "acl");
       return {
         clusterId,
         sourceClusterId: point.clusterId,
@@ -164,7 +165,12 @@ class Restore {
         bytes,
         tieredBytes,
         missing,
-        warnings: [...storeWarnings, ...state.warnings, ...(expiring.size === 0 ? [] : [retentionWarning([...expiring])])],
+        warnings: [
+          ...storeWarnings,
+          ...state.warnings,
+          ...(hasAcls && config.authorizerClassName === "" ? [OPEN_WARNING] : []),
+          ...(expiring.size === 0 ? [] : [retentionWarning([...expiring])]),
+        ],
       };
     } finally {
       await lock.release();
@@ -293,6 +299,9 @@ interface Plan extends Pick<UnfinishedRestore, "clusterId" | "storeId"> {
   readonly logs: readonly PlannedLog[];
   readonly isResumed: boolean;
 }
+
+const OPEN_WARNING =
+  "The backup has ACLs, which apply only with authorizer.class.name=acl. Start every node with the security settings of the old cluster, or every client that reaches a node can read all restored records";
 
 function retentionWarning(topics: readonly string[]): string {
   const named = `${topics.toSorted().slice(0, 5).join(", ")}${topics.length > 5 ? ` and ${topics.length - 5} more topics` : ""}`;
