@@ -73,7 +73,7 @@ export class Controller implements AsyncDisposable {
     if (foundsAlone(options.config) && voterIds.some((id) => id !== nodeId)) {
       await controller.close({ handOver: false });
       throw new Error(
-        `Cannot start controller ${nodeId}: its settings name no other voter, so it would found a second cluster if it lost its disk; set controller.quorum.voters=${voterIds.map((id) => `${id}@HOST:PORT`).join(",")}, with the node.listeners address of each voter`,
+        `Cannot start controller ${nodeId}: its settings name no other voter, so it would found a second cluster if it lost its disk; set controller.quorum.voters=${voterIds.map((id) => `${id}@HOST:PORT`).join(",")}, with the address of each voter, which ottla controller list shows`,
       );
     }
     logger.info({ directory, version }, `Controller ${nodeId} has started`);
