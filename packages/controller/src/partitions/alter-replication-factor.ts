@@ -6,7 +6,7 @@ import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findTopicById } from "../topics/find-topic.ts";
 import type { PartitionChange } from "./partition-change.ts";
-import { placeOneMore } from "../topics/placement.ts";
+import { isSameMachine, placeOneMore } from "../topics/placement.ts";
 import { originalReplicas, hasTargetReplicas, startReassignment, writeMoveEvents } from "./reassign-partitions.ts";
 
 /** Adds replicas to every partition of a topic, or removes some. The partitions stay available meanwhile.
@@ -64,7 +64,7 @@ function targetFor(entry: PendingEntry, partition: pb.PartitionRecord, factor: n
 
 /**
  * Chooses the replica to remove. Each criterion breaks the ties of the one before: it is not in sync; its broker is being drained; it is
- * not the preferred leader; it shares its rack with another replica; its broker has the most replicas.
+ * not the preferred leader; it shares its rack with another replica; it shares its machine; its broker has the most replicas.
  */
 function leastNeeded(state: State, { isr }: pb.PartitionRecord, target: readonly number[]): number {
   const rackOf = (nodeId: number): string => state.brokers.get(nodeId)?.rack ?? "";
@@ -72,11 +72,13 @@ function leastNeeded(state: State, { isr }: pb.PartitionRecord, target: readonly
   const weigh = (nodeId: number, at: number): readonly number[] => {
     const inSync = isr.includes(nodeId) && state.brokers.isActive(nodeId);
     const isAloneInRack = target.every((other) => other === nodeId || rackOf(other) !== rackOf(nodeId) || rackOf(nodeId) === "");
+    const sharesMachine = target.some((other) => other !== nodeId && isSameMachine(state.brokers.get(nodeId), state.brokers.get(other)));
     return [
       inSync ? 1 : 0,
       state.brokers.get(nodeId)?.draining ? 0 : 1,
       at === 0 ? 1 : 0,
       isAloneInRack ? 1 : 0,
+      sharesMachine ? 0 : 1,
       -state.partitions.load(nodeId).replicas,
     ];
   };

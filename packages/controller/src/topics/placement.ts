@@ -59,16 +59,18 @@ function candidatesOf(state: State, brokers: readonly pb.BrokerRecord[]): Candid
 }
 
 /**
- * Picks the best candidate that is not chosen yet. The criteria, most important first: it is live; no chosen broker is in its rack; it has
- * few replicas.
+ * Picks the best candidate that is not chosen yet. The criteria, most important first: it is live; no chosen broker is in its rack; none
+ * is on its machine; it has few replicas.
  * @param startIndex where the search begins. The first of equal candidates wins, so varying this keeps the same brokers from always being
  *   chosen together.
  */
 function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidate[], startIndex: number): Candidate | undefined {
   const rackTaken = ({ broker }: Candidate): boolean => broker.rack !== "" && chosen.some((other) => other.broker.rack === broker.rack);
+  const machineTaken = ({ broker }: Candidate): boolean => chosen.some((other) => isSameMachine(broker, other.broker));
   const isBetter = (a: Candidate, b: Candidate): boolean => {
     if (isActive(a.broker) !== isActive(b.broker)) return isActive(a.broker);
     if (rackTaken(a) !== rackTaken(b)) return rackTaken(b);
+    if (machineTaken(a) !== machineTaken(b)) return machineTaken(b);
     return a.replicas < b.replicas;
   };
   let best: Candidate | undefined;
@@ -78,6 +80,16 @@ function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidat
     if (!best || isBetter(candidate, best)) best = candidate;
   }
   return best;
+}
+
+/** Whether two brokers advertise the same host to gRPC clients. For a listener on all interfaces, that is the name of the machine. */
+export function isSameMachine(one: pb.BrokerRecord | undefined, other: pb.BrokerRecord | undefined): boolean {
+  const host = grpcHostOf(one);
+  return host !== undefined && host === grpcHostOf(other);
+}
+
+function grpcHostOf(broker: pb.BrokerRecord | undefined): string | undefined {
+  return broker?.endpoints.find(({ listener }) => listener === "GRPC")?.host;
 }
 
 /** Checks the replicas that a request assigns to a new partition.

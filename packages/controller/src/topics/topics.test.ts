@@ -46,6 +46,27 @@ test("replicas of a partition are placed in different racks if there are enough"
   for (const { replicas } of decisions.partitions("t")) expect(new Set(replicas.map((nodeId) => racks[nodeId - 1])).size).toBe(2);
 });
 
+test("without racks, the replicas of a partition are placed on different machines, and stay so when their number is lowered", () => {
+  const machines = ["a", "a", "b", "b", "c", "c"];
+  const decisions = cluster(6);
+  decisions.entry((entry) => {
+    for (const broker of decisions.state.brokers.notDraining()) {
+      const endpoints = [{ listener: "GRPC", host: machines[broker.nodeId - 1] ?? "", port: 9000 + broker.nodeId }];
+      entry.write({ case: "broker", value: { ...broker, endpoints } });
+    }
+  });
+  const machineCounts = (topic: string): number[] =>
+    decisions
+      .partitions(topic)
+      .map(({ replicas, removing }) => new Set(replicas.filter((id) => !removing.includes(id)).map((id) => machines[id - 1])).size);
+  decisions.create({ name: "t", partitions: 12, replicationFactor: 3 });
+  expect(machineCounts("t")).toEqual(Array(12).fill(3));
+  decisions.create({ name: "wide", partitions: 12, replicationFactor: 6 });
+  const value = pb.AlterReplicationFactorCall.create({ topicId: decisions.topicId("wide"), factor: 3 });
+  decisions.command(1, { case: "alterReplicationFactor", value });
+  expect(machineCounts("wide")).toEqual(Array(12).fill(3));
+});
+
 test("invalid topics are refused with a reason, and the others are created", () => {
   const decisions = cluster();
   decisions.create({ name: "there" }, { name: "a.b" });
