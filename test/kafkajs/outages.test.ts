@@ -80,6 +80,22 @@ test.concurrent.each(["commit", "abort"] as const)(
   },
 );
 
+test.concurrent.each([
+  [{}, ["before", "retried", "after"]],
+  [{ idempotent: false }, ["before", "retried", "retried"]],
+])("after a lost response, a producer with the options %j has stored %j", async (options, expected) => {
+  await using scene = new Scene(libraries.ottla, first.kafkaBootstrap);
+  const { address, kafka, topic } = await start(scene);
+  const producer = await scene.connect(kafka.producer(options));
+  await sendValue(producer, topic, "before");
+  address.dropResponses();
+  const retried = sendValue(producer, topic, "retried");
+  await firstValues(scene, topic, 2);
+  await Promise.all([address.leadTo(scene.brokers), retried]);
+  await sendValue(producer, topic, "after");
+  expect(await firstValues(scene, topic, 3)).toEqual(expected);
+});
+
 test.concurrent("an idempotent producer does not resend what the old cluster may have stored", async () => {
   await using scene = new Scene(libraries.ottla, first.kafkaBootstrap);
   const { address, kafka, topic } = await start(scene);

@@ -91,7 +91,9 @@ export class ConnectedProducer {
   }
 
   #addRoute(acks: -1 | 0 | 1): Route {
-    const idempotent = acks !== 0 && this.#forbidsDuplicates;
+    // Unlike in kafkajs, a retry stores no duplicate by default. With `acks: 1` that would change what the send waits for.
+    const isIdempotentByDefault = acks === -1 && this.#config.idempotent !== false;
+    const idempotent = isIdempotentByDefault || (acks !== 0 && this.#forbidsDuplicates);
     const producer = this.connection.ottla.producer({
       acks: acks === -1 || idempotent ? "all" : acks,
       idempotent,
