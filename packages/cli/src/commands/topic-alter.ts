@@ -12,7 +12,11 @@ export function alterCommand(context: CommandContext): Command {
     .description("add partitions, change the replication factor or settings")
     .argument("<name>")
     .option("-p, --partitions <total>", "the new total number")
-    .option("--force", "add partitions or set retention.ms even if that reorders or deletes the waiting jobs of a share group", false)
+    .option(
+      "--force",
+      "add partitions or set retention.ms even if that reorders or deletes waiting jobs, or leaves stale values in a compacted topic",
+      false,
+    )
     .option("-r, --replication-factor <count>", "the new number of replicas of each partition; changed without interrupting clients")
     .option("--rate <bytes>", "with --replication-factor: bytes a second that a leader sends to each new replica, such as 20MiB")
     .option("-s, --set <name=value>", "set, may be repeated", collectRepeated, [])

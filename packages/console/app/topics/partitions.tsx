@@ -117,7 +117,7 @@ function AddPartitions({ topic, current, added, close }: { topic: string; curren
       </p>
       <label class="check">
         <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} /> Force: add them even if that
-        breaks the order of a share group's waiting jobs
+        breaks the order of a share group's waiting jobs, or leaves stale values in a compacted topic
       </label>
     </Dialog>
   );

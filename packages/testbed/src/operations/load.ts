@@ -128,5 +128,5 @@ async function ensureTopic(admin: Admin, name: string, records: readonly Outgoin
   const needed = 1 + records.reduce((last, { partition = 0 }) => Math.max(last, partition), 0);
   const partitions = guessPartitions(records);
   const { partitions: present } = await admin.createTopic({ name, partitions }, { ifNotExists: true });
-  if (present < needed) await admin.createPartitions(name, partitions);
+  if (present < needed) await admin.createPartitions(name, partitions, { force: true });
 }

@@ -2240,7 +2240,8 @@ export interface NewPartitions {
   total: number;
   /** Optional: the replicas of each added partition. */
   assignments: ReplicaAssignment[];
-  /** Adds the partitions even while a share group with share.order=key has unfinished records in the topic. */
+  /** Adds the partitions even while a share group with share.order=key has unfinished records in the topic, or the topic is compacted
+   * and has records. */
   force: boolean;
 }
 export const NewPartitions: MessageType<NewPartitions> = messageType<NewPartitions>({

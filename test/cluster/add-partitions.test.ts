@@ -87,3 +87,16 @@ test("unfinished jobs of a group without an order do not keep partitions from be
   await work({});
   await expectAdded(ottla.admin().createPartitions("jobs", 3));
 });
+
+test("adding partitions to a compacted topic is rejected once it has a record, unless it is forced", async () => {
+  const admin = ottla.admin();
+  await run(admin.createTopic({ name: "plans", partitions: 1, configs: { "cleanup.policy": "compact" } }));
+  await run(admin.createPartitions("plans", 2));
+  await run(ottla.producer().send("plans", { key: "ann", value: "free", partition: 1 }));
+  const overKafka = connect("node:9092");
+  for (const client of [ottla, overKafka])
+    await expect(run(client.admin().createPartitions("plans", 3))).rejects.toThrow(/is compacted and has records.*--force/);
+  await run(overKafka.close());
+  await run(admin.createPartitions("plans", 3, { force: true }));
+  expect((await run(admin.describeTopics(["plans"])))[0]?.partitions).toHaveLength(3);
+});
