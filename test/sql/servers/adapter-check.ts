@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { AsyncResource } from "node:async_hooks";
-import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
+import { setTimeout as delay } from "node:timers/promises";
 import { Ottla, type ReceivedRecord } from "@ottla/client";
 import { createOutbox } from "@ottla/sql";
 import { watchPool } from "./pool-check.ts";
@@ -145,17 +145,12 @@ async function checkStraySends(driver: string, connected: Connected, send: (tx: 
 async function checkOutsiders(connected: Connected, send: (tx: unknown) => Promise<void>): Promise<void> {
   const { database, pool, query } = connected;
   const outside = AsyncResource.bind(async (call: () => Promise<unknown>) => await call());
-  const warningsOfRollback = async (callback: (tx: unknown) => Promise<unknown>): Promise<string[]> => {
-    const warnings: string[] = [];
-    const collect = ({ message }: Error): number => warnings.push(message);
-    process.on("warning", collect);
-    const failing = database.transaction((tx) => callback(tx).then(() => Promise.reject(new Error("on purpose"))));
-    await assert.rejects(failing, /on purpose/);
-    await nextTurn();
-    process.off("warning", collect);
-    return warnings;
-  };
-  const harmless = async (): Promise<void> => {
+  const rolledBack = (callback: (tx: unknown) => Promise<unknown>): Promise<void> =>
+    assert.rejects(
+      database.transaction((tx) => callback(tx).then(() => Promise.reject(new Error("on purpose")))),
+      /on purpose/,
+    );
+  await rolledBack(async () => {
     await assert.rejects(
       outside(() => send(pool)),
       /without an open transaction/,
@@ -163,12 +158,13 @@ async function checkOutsiders(connected: Connected, send: (tx: unknown) => Promi
     await send(pool);
     await query(pool, "insert into seen values (1)");
     await outside(() => query(pool, "update seen set id = 2 where id = 3"));
-  };
-  assert.deepEqual(await warningsOfRollback(harmless), []);
-  const [warning = ""] = await warningsOfRollback(() => outside(() => query(pool, "insert into seen values (1), (2)")));
-  assert.match(warning, /has undone writes .* to 2 rows/);
+    await assert.rejects(
+      outside(() => query(pool, "insert into seen values (2), (3)")),
+      /another transaction is open/,
+    );
+  });
   // The callback's own tx works from anywhere, as in the listener of a queue that was created earlier.
-  await warningsOfRollback((tx) => outside(() => send(tx)));
+  await rolledBack((tx) => outside(() => send(tx).then(() => query(tx, "insert into seen values (1)"))));
 }
 
 /**

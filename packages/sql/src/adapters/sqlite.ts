@@ -1,9 +1,10 @@
 // oxlint-disable-next-line no-restricted-imports -- it is deterministic, and only follows the calls of the application
 import { AsyncLocalStorage } from "node:async_hooks";
-import { BoundedMap, deadline, errorLogger, getOrCreate, Limiter, nodeClock } from "@ottla/runtime";
+import { BoundedMap, deadline, getOrCreate, Limiter, nodeClock } from "@ottla/runtime";
 import { Database } from "../database.ts";
 import { SqlError } from "../errors.ts";
 import { type Adapter, hasRows, type Row, type Value } from "../sql/adapter.ts";
+import { isCalledThroughTx, throughTx } from "../sql/lending.ts";
 import type { TableOptions } from "../sql/tables.ts";
 import { requireShape } from "./shapes.ts";
 
@@ -17,8 +18,6 @@ interface SqliteConnection {
 interface Transaction {
   readonly db: SqliteConnection;
   isRolledBack: boolean;
-  /** How many rows were changed during this transaction by code outside its callback. */
-  outsideChanges: number;
 }
 
 /** Each connection runs one transaction at a time, even if several `Database` objects with different prefixes share it. */
@@ -29,7 +28,7 @@ const guardedPrototypes = new WeakSet<object>();
 
 /**
  * For a connection of better-sqlite3 or node:sqlite. Make all writes with `Database.transaction`. The driver's own transactions cannot be
- * async, and a statement outside a transaction would become part of whichever transaction is open.
+ * async, and any other write throws while a transaction is open, because it would become part of that transaction.
  */
 export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableOptions): Database<Tx> {
   requireShape(db, "prepare", "fromSqlite", "a connection of better-sqlite3 or node:sqlite");
@@ -42,7 +41,7 @@ export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableO
     dialect: "sqlite",
     transaction<T>(callback: (tx: Tx) => Promise<T>, timeoutMs: number) {
       const wait = deadline(nodeClock, timeoutMs, "Waiting for another transaction of this SQLite connection (they cannot be nested)");
-      const state: Transaction = { db, isRolledBack: false, outsideChanges: 0 };
+      const state: Transaction = { db, isRolledBack: false };
       const run = async (): Promise<T> => {
         wait.cancel();
         db.exec("begin immediate");
@@ -54,7 +53,6 @@ export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableO
         } catch (error) {
           await adapter.query(db, "rollback", []).catch(() => {}); // some errors have rolled back already
           state.isRolledBack = true;
-          if (state.outsideChanges > 0) warnOfUndoneChanges(state.outsideChanges);
           throw error;
         } finally {
           openTransactions.delete(db);
@@ -64,8 +62,8 @@ export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableO
     },
     async query(_, sql, values) {
       const statement = getOrCreate(statements, sql, () => db.prepare(sql));
-      if (hasRows(sql)) return statement.all(...values) as Row[];
-      statement.run(...values);
+      if (hasRows(sql)) return throughTx(() => statement.all(...values) as Row[]);
+      throughTx(() => statement.run(...values));
       return [];
     },
     isTransaction: (tx) => tx === db && openTransactions.has(db),
@@ -79,7 +77,7 @@ export function fromSqlite<Tx extends SqliteConnection>(db: Tx, options?: TableO
  * `Promise.all`. Otherwise those statements would be committed, and then repeated by the retry. Guarding `tx` is not enough: applications
  * prepare their statements once, on the connection, so we can reach those only through the prototype.
  *
- * A write from outside the open transaction is only counted, because it does no harm if that transaction commits.
+ * They also throw for a write from outside the open transaction. It would succeed, and then vanish with a rollback or a crash.
  */
 function guardWrites(instance: object, methods: readonly string[]): void {
   const prototype: Record<string, unknown> = Object.getPrototypeOf(instance);
@@ -92,29 +90,49 @@ function guardWrites(instance: object, methods: readonly string[]): void {
       const calling = callingTransaction.getStore();
       if (calling?.isRolledBack === true && mayWrite(this, calling.db))
         throw new SqlError("INVALID_STATE", "Cannot run this statement: the transaction whose callback started it has been rolled back");
-      const joined = [...openTransactions.values()].filter((open) => open !== calling && mayWrite(this, open.db));
-      const before = joined.map((open) => [open, totalChanges(open.db)] as const);
-      try {
-        return Reflect.apply(method, this, args);
-      } finally {
-        for (const [open, changes] of before) open.outsideChanges += totalChanges(open.db) - changes;
-      }
+      let call = (): unknown => Reflect.apply(method, this, args);
+      if (!isCalledThroughTx())
+        for (const open of openTransactions.values()) if (open !== calling && mayWrite(this, open.db)) call = withoutWrites(open.db, call);
+      return call();
     };
   }
 }
 
-function totalChanges(db: SqliteConnection): number {
+/**
+ * Makes a call fail, and undoes it, if it changes rows of this connection. Only running it tells, because a statement may just read, or
+ * belong to another connection.
+ */
+function withoutWrites(db: SqliteConnection, call: () => unknown): () => unknown {
+  const exec = (sql: string): unknown => throughTx(() => db.exec(sql));
+  return () => {
+    // The connection is closed, or busy with an iterator. It cannot write then, which must not fail a statement of another connection.
+    if (!succeeds(() => exec("savepoint ottla_outside"))) return call();
+    const before = totalChanges(db);
+    try {
+      const result = call();
+      if (totalChanges(db) === before) return result;
+      throw new SqlError(
+        "INVALID_STATE",
+        "Cannot write: another transaction is open on this SQLite connection, and its rollback would undo this write. Make every write in database.transaction(async (tx) => …), with that tx",
+      );
+    } finally {
+      // Some errors have rolled back the whole transaction, with its savepoints.
+      succeeds(() => exec(`${totalChanges(db) === before ? "" : "rollback to ottla_outside; "}release ottla_outside`));
+    }
+  };
+}
+
+function succeeds(call: () => unknown): boolean {
   try {
-    return Number(Object.values(db.prepare("select total_changes()").all()[0] as Row)[0]);
+    call();
+    return true;
   } catch {
-    return 0; // the connection is closed, which must not fail a statement of another one
+    return false;
   }
 }
 
-function warnOfUndoneChanges(rows: number): void {
-  const what = `A rollback has undone writes from outside its transaction's callback, to ${rows} ${rows === 1 ? "row" : "rows"}`;
-  // We can only log this, because the writer has already been told that it succeeded. An adapter has no logger of its own.
-  errorLogger.error({}, `${what}. On SQLite, make every write with database.transaction()`);
+function totalChanges(db: SqliteConnection): number {
+  return Number(Object.values(db.prepare("select total_changes()").all()[0] as Row)[0]);
 }
 
 /** @param target a statement of better-sqlite3, a statement of node:sqlite (which does not tell its connection), or a connection */

@@ -5,6 +5,23 @@ import { SqlError } from "../errors.ts";
 /** The methods that pass a nested transaction to a callback. */
 const NESTING: ReadonlySet<unknown> = new Set(["transaction", "savepoint", "begin"]);
 
+/** How many synchronous calls of {@link throughTx} are running. */
+let callsThroughTx = 0;
+
+/** Runs a call that was made with a `tx`, and so belongs to its transaction even if the caller has lost the async context. */
+export function throughTx<T>(call: () => T): T {
+  callsThroughTx++;
+  try {
+    return call();
+  } finally {
+    callsThroughTx--;
+  }
+}
+
+export function isCalledThroughTx(): boolean {
+  return callsThroughTx > 0;
+}
+
 const loans = new WeakMap<object, { readonly original: unknown; readonly isOver: () => boolean }>();
 
 /**
@@ -27,7 +44,7 @@ export function lend<T>(tx: T, isOver: () => boolean): T {
   };
   function call(target: () => unknown, self: unknown, args: unknown[]): unknown {
     if (isOver()) throw endedError();
-    const result: unknown = Reflect.apply(target, originalOf(self), args.map(originalOf));
+    const result: unknown = throughTx(() => Reflect.apply(target, originalOf(self), args.map(originalOf)));
     return mayRunQueries(result) ? wrap(result) : result;
   }
   function nest(target: () => unknown, self: unknown, args: unknown[]): unknown {
