@@ -100,7 +100,8 @@ test("a key is the same under two schema ids, in counts, joins and global tables
     readonly region?: string;
   }
   const older = avro<Key>(record("Key", field("id", "int")));
-  const newer = avro<Key>(record("Key", field("region", "string", { default: "eu" }), field("id", "int")));
+  const newerSchema = record("Key", field("region", "string", { default: "eu" }), field("id", "int"));
+  const newer = avro<Key>(newerSchema);
   const ids = Array.from({ length: 20 }, (_, id) => id);
   const [clicks, names, joined] = [
     (key = newer) => topic("clicks", json<number>(), { key }),
@@ -135,6 +136,9 @@ test("a key is the same under two schema ids, in counts, joins and global tables
     await using _ = await start(programOf(older), "keyed");
     await expect.poll(() => valuesOf(joined)).toHaveLength(20);
   }
+  // A send does not register a second version for keys.
+  const registry = new SchemaRegistry({ url: node.schemaRegistry });
+  await registry.register("clicks-key", { type: "AVRO", text: JSON.stringify(newerSchema), references: [] });
   await click(newer);
   const [counts, named] = programOf(newer);
   await using app = await start([counts, named], "keyed");

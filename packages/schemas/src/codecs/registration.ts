@@ -9,8 +9,8 @@ interface RegistrationOptions {
   readonly normalize: boolean;
   readonly referenceSubjects: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
-  /** Called with each version that had to be registered. */
-  readonly onRegistered: (version: SubjectVersion) => void;
+  /** Whether the schema's id becomes part of each key's bytes. Only the first version of the subject is then registered. */
+  readonly isInKeyBytes: boolean;
 }
 
 /** Finds the id of a program's schema in a subject, and registers the schema and its references if that is needed and wanted.
@@ -24,7 +24,8 @@ export async function findOrRegister(
   const versions = new Map<string, number>();
   const subjects = new Map(Object.entries(options.referenceSubjects));
 
-  async function ensure(subject: string, { type, text, references: needed }: OwnSchema): Promise<SubjectVersion> {
+  async function ensure(subject: string, given: OwnSchema): Promise<SubjectVersion> {
+    const { type, text, references: needed } = given;
     const references: SchemaReference[] = [];
     for (const { name, schema } of needed) {
       const named = subjects.get(name) ?? name;
@@ -42,12 +43,22 @@ export async function findOrRegister(
       if (reordered !== null) return reordered;
       if (!options.autoRegister) throw notRegistered(subject, error as SchemaRegistryError);
     }
+    // The second lookup finds this schema if another process has just registered it as the first version.
+    if (given === own && options.isInKeyBytes && (await hasVersions(subject)))
+      return await registry.lookUp(subject, schema, options).catch((error: unknown) => {
+        throw isNotRegistered(error) ? changedKeySchema(subject) : error;
+      });
     await registry.register(subject, schema, options).catch((error: unknown) => {
       throw withPolicyHint(error);
     });
-    const added = await lookUpNew(subject, schema);
-    options.onRegistered(added);
-    return added;
+    return await lookUpNew(subject, schema);
+  }
+
+  function hasVersions(subject: string): Promise<boolean> {
+    return registry.version(subject, "latest", options).then(
+      () => true,
+      (error: unknown) => (isNotRegistered(error) ? false : Promise.reject(error)),
+    );
   }
 
   /** To a registry, the same references in another order are another schema. This tries the order of the latest version. */
@@ -89,5 +100,13 @@ function notRegistered(subject: string, cause: SchemaRegistryError): SchemaRegis
   return new SchemaRegistryError(
     `This program's schema is not a version of subject "${subject}", and autoRegister is false. Register it with \`ottla schema register\``,
     { status: 404, errorCode: cause.errorCode ?? undefined, retriable: false, cause },
+  );
+}
+
+/** Other clients partition by a key's bytes too, so leaving the id out of the hash would only disagree with them. */
+function changedKeySchema(subject: string): SchemaRegistryError {
+  return new SchemaRegistryError(
+    `This program's schema for keys differs from the versions of subject "${subject}". A schema's id is part of each key's bytes, so with a new version keys would move to other partitions, and compaction would keep their older records. Return to the registered schema, or use a new topic whose key codec is string() or has idLocation: "header". To accept the new keys, register the schema with \`ottla schema register\``,
+    { retriable: false },
   );
 }

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { json, type SchemaRegistryOptions, type TopicCodec } from "@ottla/client";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { avro } from "./avro.ts";
 import { jsonSchema } from "./json-schema.ts";
@@ -86,24 +86,38 @@ test.for([
   expect(requests).toEqual([`POST /subjects/${subject}`]);
 });
 
+/** A registry that lacks the codec's schema until it is registered. */
+function serveVersions(hasOtherVersion: boolean) {
+  let isRegistered = false;
+  return serve((request) => {
+    isRegistered ||= request.endsWith("/versions");
+    return isRegistered || (hasOtherVersion && request.includes("/latest")) ? found(request, "") : notFound(40403);
+  });
+}
+
+test("a send does not register a second version of the keys' schema, which would move keys to other partitions", async () => {
+  const { url, requests } = await serveVersions(true);
+  const codec = registryCodec(format).forTopic!({ topic: "orders", part: "key", schemaRegistry: { url } });
+  await expect(encode(codec, "a")).rejects.toMatchObject({ retriable: false, message: expect.stringContaining("other partitions") });
+  expect(requests).not.toContain("POST /subjects/orders-key/versions");
+});
+
 test.for([
-  ["key", 2, 1],
-  ["key", 1, 0],
-  ["value", 2, 0],
-] as const)(
-  "registering a %s schema as version %i causes %i warnings that keys will move to other partitions",
-  async ([part, version, count]) => {
-    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
-    let isRegistered = false;
-    const { url } = await serve((request) => {
-      isRegistered ||= request.endsWith("/versions");
-      return isRegistered ? [200, { id: 2, subject: `orders-${part}`, version, schema: "own" }] : notFound(40403);
-    });
-    await encode(registryCodec(format).forTopic!({ topic: "orders", part, schemaRegistry: { url } }), "a");
-    expect(warn.mock.calls.filter(([text]) => String(text).includes("keys move to other partitions"))).toHaveLength(count);
-  },
-);
+  ["the first schema of keys", "key", "prefix", false],
+  ["a second schema of keys whose id is in a header", "key", "header", true],
+  ["a second schema of values", "value", "prefix", true],
+] as const)("a send registers %s", async ([, part, idLocation, hasOtherVersion]) => {
+  const { url, requests } = await serveVersions(hasOtherVersion);
+  await encode(registryCodec(format, { idLocation }).forTopic!({ topic: "orders", part, schemaRegistry: { url } }), "a");
+  expect(requests).toContain(`POST /subjects/orders-${part}/versions`);
+});
+
+test("a send accepts a schema of keys that another process has registered since the first lookup", async () => {
+  let lookups = 0;
+  const { url } = await serve((request) => (lookups++ === 0 ? notFound(40401) : found(request, "")));
+  const codec = registryCodec(format).forTopic!({ topic: "orders", part: "key", schemaRegistry: { url } });
+  expect(await encode(codec, "a")).toEqual([0, 0, 0, 1, 2, 97]);
+});
 
 test("without autoRegister an unknown schema is an error that names the command", async () => {
   const { url } = await serve(() => notFound(40403));

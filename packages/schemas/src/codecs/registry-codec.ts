@@ -7,7 +7,6 @@ import {
   type TopicCodec,
 } from "@ottla/client";
 import { crc32c, type Header } from "@ottla/protocol";
-import { errorLogger } from "@ottla/runtime";
 import type { StoredValues } from "@ottla/client/internal";
 import { SchemaError, ValueError } from "../formats/errors.ts";
 import type { SchemaSource } from "../formats/schema.ts";
@@ -110,14 +109,7 @@ class RegistryConnection<T> {
       normalize,
       referenceSubjects,
       signal,
-      onRegistered(added) {
-        // Other clients partition by a key's bytes too, so leaving the id out of the hash would only disagree with them.
-        if (part === "key" && idLocation === "prefix" && added.subject === subject && added.version > 1)
-          errorLogger.error(
-            {},
-            `The keys' schema is now version ${added.version} of "${subject}". Its id is part of each key's bytes, so keys move to other partitions, and compaction keeps their older records. Return to the earlier schema, or use a new topic whose key codec is string() or has idLocation: "header"`,
-          );
-      },
+      isInKeyBytes: part === "key" && idLocation === "prefix",
     });
     const label = writeLabel(idLocation === "header" ? (guid ?? id) : id, this.#format.messageIndexes);
     this.labels.set(subject, label);
