@@ -209,3 +209,15 @@ test("a run that another has overtaken says so, and nothing is copied twice", ()
     await expect(copyBack(route, { onNotice: () => {}, onRecords: () => {} })).rejects.toThrow("one at a time");
     expect(await placed(source)).toEqual(["0 old", "1 a", "2 b"]);
   }));
+
+test("a topic keeps its replicas in a target whose default is one replica, as Kafka's is", () =>
+  withOrders(
+    { source: { nodes: 3, settings: { "default.replication.factor": "1" } }, target: { nodes: 3 } },
+    async (both, source, target) => {
+      await target.admin.createTopic({ name: "invoices", partitions: 1 });
+      await send(target, ["a"], "invoices");
+      await back(both);
+      const [invoices] = await source.admin.describeTopics(["invoices"]);
+      expect(invoices?.partitions[0]?.replicas).toHaveLength(3);
+    },
+  ));

@@ -14,6 +14,9 @@ import { MAP_TOPIC, OffsetMap, topicKey } from "./offset-map.ts";
 import { PartitionBack } from "./partition.ts";
 import type { BackOptions } from "./writer.ts";
 
+/** Enough replicas to lose a broker and still write. Managed services reject more. */
+const SAFE_REPLICAS = 3;
+
 export interface TopicBack {
   readonly topic: string;
   readonly copiedRecords: number;
@@ -124,9 +127,14 @@ function requireDirection(source: Found, target: Topic | ProtocolError): void {
 }
 
 async function create({ target }: Route, { name, partitions }: Topic, present: Found): Promise<void> {
-  const { admin, limits } = target;
-  if (present === undefined) await admin.createTopic({ name, partitions: partitions.length }, limits);
-  else if (required(present).partitions.length < partitions.length)
+  const { admin, cluster, limits } = target;
+  if (present === undefined) {
+    const topic = { name, partitions: partitions.length };
+    // Kafka's default is a single replica, which would make the only copy of the records depend on one disk.
+    const { replicationFactor: byDefault } = await admin.createTopic(topic, { ...limits, validateOnly: true });
+    const replicationFactor = Math.min(partitions[0]?.replicas.length ?? 1, cluster.metadata.brokers.size, SAFE_REPLICAS);
+    await admin.createTopic(replicationFactor > Math.max(byDefault, 1) ? { ...topic, replicationFactor } : topic, limits);
+  } else if (required(present).partitions.length < partitions.length)
     await admin.createPartitions(name, partitions.length, { ...limits, force: true });
 }
 
