@@ -130,6 +130,12 @@ describe.each<Kind>([
     expect(loggedErrors).toBeGreaterThanOrEqual(2);
   });
 
+  test("a backoff function that returns -1, which ends the retries in BullMQ, is reported", async () => {
+    const backoffs = await backoffsOf({ attempts: 2, backoffMs: () => -1 }, 10_000);
+    expect(backoffs.map((ms) => Math.floor(ms / 1_000))).toEqual([1]);
+    expect(loggedErrors).toBeGreaterThanOrEqual(1);
+  });
+
   test("times are accepted up to 20 days", async () => {
     const eachRecord = (): void => {};
     for (const [option, options] of [
@@ -161,4 +167,13 @@ test("a callback of an ordinary consumer that does not declare a second paramete
   const consumer = client.consumer({ assign: ["jobs"], offsetReset: "earliest", until: "end" });
   await run(consumer.run({ eachRecord: (...all: unknown[]) => void counts.push(all.length) }));
   expect(counts).toEqual([1]);
+});
+
+test("a pattern that matches the consumer's own dead-letter topic is rejected before a record is read", async () => {
+  const member = { group: "g", topics: /^jobs/, count: 1 };
+  const deadLetterTopic = "jobs-failed";
+  const message = /topics: \/\^jobs\/ matches the dead-letter topic "jobs-failed"/;
+  await expect(run(client.consumer(member).run({ deadLetterTopic, eachRecord() {} }))).rejects.toThrow(message);
+  expect(() => client.consumer({ ...member, onDecodeError: { deadLetterTopic } })).toThrow(message);
+  await run(client.consumer(member).run({ deadLetterTopic: "failed", eachRecord() {} }));
 });

@@ -259,3 +259,14 @@ describe.each([0, 1])("a callback that calls close after %i pauses", (pauses) =>
     expect(await errorsWhile((end) => (void client.close(), end))).toEqual([]);
   });
 });
+
+test("a callback that outlasts close is reported as an error, because its record is delivered again", async () => {
+  const errors: unknown[] = [];
+  const logger = { ...silentLogger, error: (_: unknown, message?: string) => void errors.push(message) };
+  const closing = new Ottla({ bootstrap: BOOTSTRAP, host: cluster.program, logger });
+  let hasBegun = false;
+  void closing.consumer(group).run({ eachRecord: () => new Promise(() => (hasBegun = true)) });
+  await cluster.clock.runUntil(() => hasBegun);
+  await cluster.clock.run(closing.close(), 40_000);
+  expect(errors).toContainEqual(expect.stringContaining("delivered again"));
+});

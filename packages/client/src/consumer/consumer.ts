@@ -95,6 +95,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       count: this.#settings.count,
       commitsManually: group !== null && !this.#settings.autoCommit,
       onDecodeError: this.#settings.onDecodeError,
+      expression: this.#settings.membership?.expression ?? null,
       closing: this.#closing.signal,
       signal: options.signal,
       beforeBegin: () => this.#autoStop.beforeReading(),
@@ -543,7 +544,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     try {
       await abortable(this.#callbacksEnded(), limit.signal);
     } catch (error) {
-      logger.warn({ error: messageOf(error) }, "the consumer was closed while its callback was still running");
+      logger.error({ error: messageOf(error) }, "the consumer was closed while its callback was still running");
     } finally {
       limit.cancel();
     }

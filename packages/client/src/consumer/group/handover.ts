@@ -114,9 +114,9 @@ export class Handover {
       await waitUntilIdle(partitions.all, limit.signal);
     } catch (error) {
       signal.throwIfAborted();
-      cluster.logger.warn(
+      cluster.logger.error(
         { group: group.group, error: messageOf(error) },
-        "the consumer leaves its group while a record is still being processed",
+        `the consumer leaves group "${group.group}" while a record is still being processed, so that record is delivered again`,
       );
     } finally {
       limit.cancel();

@@ -9,6 +9,8 @@ const DEFAULT_MAX_BACKOFF_MS = 60_000;
 /** The limit for backoffs and timeouts: 20 days, which even with jitter is below the longest timer of Node. */
 const LONGEST_MS = 20 * 86_400_000;
 const MAX_CAUSES = 10;
+/** In BullMQ, a backoff function ends the retries by returning this. */
+const BULLMQ_STOP = -1;
 
 export const FAILED_WHILE_STALLED = "processing failed while a send waited for its codec; this attempt does not count";
 
@@ -49,8 +51,12 @@ export function backoffAfter({ backoffMs, maxBackoffMs }: RetrySettings, attempt
   try {
     const chosenMs: unknown = backoffMs(attempt, error);
     // A Retry-After date that has just passed gives a negative time.
-    if (typeof chosenMs === "number" && !Number.isNaN(chosenMs)) return Math.min(Math.max(0, Math.ceil(chosenMs)), maxBackoffMs);
-    problem = `returned ${describeValue(chosenMs)} instead of a number of milliseconds`;
+    if (typeof chosenMs === "number" && !Number.isNaN(chosenMs) && chosenMs !== BULLMQ_STOP)
+      return Math.min(Math.max(0, Math.ceil(chosenMs)), maxBackoffMs);
+    problem =
+      chosenMs === BULLMQ_STOP
+        ? "returned -1, which does not end the retries (to end them, throw UnrecoverableError from the callback)"
+        : `returned ${describeValue(chosenMs)} instead of a number of milliseconds`;
   } catch (failure) {
     problem = `threw: ${messageOf(failure)}`;
   }
