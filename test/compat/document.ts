@@ -2,7 +2,6 @@ import { apiExceptions } from "./api-exceptions.ts";
 import { type FeatureId, featureIds, features } from "./features/index.ts";
 import { RECORDED_KAFKA_VERSION } from "./kafka-api-versions.ts";
 import { cells, clients } from "./matrix.ts";
-import { versions } from "./rig/tools.ts";
 import { securedFeatureIds, securedFeatures } from "./secured/features.ts";
 import { securedClients } from "./secured/matrix.ts";
 import { toolRows } from "./tool-table.ts";
@@ -78,7 +77,7 @@ SCRAM is part of Kafka's protocol, so gRPC clients send their password as \`Basi
 
 If a kafka-python consumer starts within seconds of a broker's death, \`poll()\` can raise \`KafkaConnectionError\`, as it does on Apache Kafka. Catch it and poll again.
 
-A consumer of @platformatic/kafka ${versions.platformaticKafka} must be closed and replaced in two cases, as on Apache Kafka ([example](../../test/compat/members/platformatic.mjs)):
+A consumer of @platformatic/kafka 2.12.1 must be closed and replaced in two cases, as on Apache Kafka ([example](../../test/compat/members/platformatic.mjs)):
 
 - Partitions that had the same leader get different ones. The client retries their fetch on the old leader, and then its stream fails.
 - With \`groupProtocol: "consumer"\`, its session expires. It does not rejoin, and keeps reading partitions that other members now own. The event \`consumer:heartbeat:error\` then reports \`UNKNOWN_MEMBER_ID\`.
@@ -159,6 +158,7 @@ A replica that replays its log or catches up judges by the records' timestamps w
 
 - The topics \`__consumer_offsets\`, \`__transaction_state\` and \`__share_group_state\` do not exist and are never created, because the controllers store that data. Tools that read offsets from the topic wait forever.
 - A commit of offset -1, as by kafkajs's \`resetOffsets\`, removes the committed offset. So a request for all offsets of the group lacks that partition.
+- Committed offsets [outlast \`offsets.retention.minutes\`](groups.md#how-long-offsets-are-kept).
 - A group id has at most 249 characters.
 - A group's session timeout only has to exceed its heartbeat interval, and the limits of a share group can be any number. Kafka's broker-side bounds, such as \`group.share.max.delivery.count.limit\`, do not apply.
 
