@@ -19,6 +19,7 @@ export const nodeClock: Clock = {
   },
   wallMs: () => Date.now(),
   after(delayMs, run): Timer {
+    // In the environment jsdom of Jest a timer is a number, which has no `unref`.
     let timer: NodeJS.Timeout;
     let holdsProcess = true;
     const start = (remainingMs: number): void => {
@@ -26,14 +27,14 @@ export const nodeClock: Clock = {
         () => (remainingMs > LONGEST_TIMEOUT_MS ? start(remainingMs - LONGEST_TIMEOUT_MS) : run()),
         Math.min(remainingMs, LONGEST_TIMEOUT_MS),
       );
-      if (!holdsProcess) timer.unref();
+      if (!holdsProcess) timer.unref?.();
     };
     start(Math.max(0, Math.ceil(delayMs)));
     return {
       cancel: () => clearTimeout(timer),
       unref() {
         holdsProcess = false;
-        timer.unref();
+        timer.unref?.();
       },
     };
   },
