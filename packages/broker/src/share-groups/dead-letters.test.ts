@@ -143,5 +143,6 @@ test("a missing dead-letter topic is created if the cluster enables automatic cr
   await rig.host.clock.advance(5_000);
   const created = rig.broker.inspect().image.topicByName("dlq.orders");
   expect(created?.configs.get("errors.deadletterqueue.group.enable")).toBe("true");
+  expect(created?.configs.get("retention.ms")).toBe("-1");
   expect(unfinished(rig)).toBe(0);
 });

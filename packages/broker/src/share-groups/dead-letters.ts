@@ -1,6 +1,6 @@
 import { type Clock, type Codecs, delay, type Logger, messageOf, SLOWEST_BYTES_PER_MS } from "@ottla/host";
 import type { ClusterImage, Topic } from "@ottla/metadata";
-import { encodeBatchSync, errorName, pb, ProtocolError, type RecordToEncode, services } from "@ottla/protocol";
+import { DEAD_LETTER_TOPIC_CONFIGS, encodeBatchSync, errorName, pb, ProtocolError, type RecordToEncode, services } from "@ottla/protocol";
 import { groupConfig, type NodeConfig } from "@ottla/settings";
 import type { AskBroker } from "../ask-broker.ts";
 import { ClientWarnings } from "../client-warnings.ts";
@@ -135,7 +135,8 @@ export class DeadLetters {
    * @throws ProtocolError */
   async #create(name: string): Promise<void> {
     requireDeadLetterName(this.#components.config, name);
-    const configs = [{ name: "errors.deadletterqueue.group.enable", value: "true" }];
+    const settings = { ...DEAD_LETTER_TOPIC_CONFIGS, "errors.deadletterqueue.group.enable": "true" };
+    const configs = Object.entries(settings).map(([setting, value]) => ({ name: setting, value }));
     const topics = [{ name, partitions: -1, replicationFactor: -1, assignments: [], configs }];
     const answer = await this.#components.controllerLink.command("createTopics", { topics, validateOnly: false }, TIMEOUT_MS);
     const { errorCode = 0, errorMessage = "" } = answer.topics[0] ?? {};
