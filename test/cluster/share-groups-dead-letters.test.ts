@@ -1,12 +1,4 @@
-import {
-  json,
-  Ottla,
-  type ReceivedRecord,
-  type ShareConsumerOptions,
-  type ShareRunOptions,
-  topic,
-  UnrecoverableError,
-} from "@ottla/client";
+import { json, Ottla, type ReceivedRecord, type ShareRunOptions, topic, UnrecoverableError } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
 import type { Settings } from "@ottla/node";
 import { expect, test } from "vitest";
@@ -39,7 +31,7 @@ async function queue(settings: Settings = {}, value: string | Uint8Array = "mail
     ottla,
     admin,
     errors,
-    work(options: ShareRunOptions<ReceivedRecord>, consumer: Partial<Record<keyof ShareConsumerOptions, unknown>> = {}): void {
+    work(options: ShareRunOptions<ReceivedRecord>, consumer: object = {}): void {
       void ottla.consumer({ shareGroup: "senders", topics: ["emails"], ...consumer }).run(options);
     },
     deadLetters: (name = DEAD_LETTERS) => clock.run(read(name)),
@@ -192,14 +184,17 @@ test("a worker that could write to no topic at all writes its dead letter once i
 test.each([
   ["fails", {}, { deadLetterTopic: "failed" }],
   ["cannot be decoded", { topics: [topic("emails", json())], onDecodeError: { deadLetterTopic: "failed" } }, {}],
-])("a consumer group creates a dead-letter topic whose records do not expire, for a record that %s", async (_, consumer, options) => {
-  await using jobs = await queue({ "auto.create.topics.enable": true });
-  await jobs.clock.run(
-    jobs.ottla.consumer({ group: "readers", topics: ["emails"], until: "end", ...consumer }).run({ ...options, eachRecord: fail }),
-  );
-  expect(await jobs.deadLetters("failed")).toEqual(["mail"]);
-  expect(await jobs.retentionOf("failed")).toContain("retention.ms=-1");
-});
+])(
+  "a consumer group creates a dead-letter topic whose records do not expire, for a record that %s",
+  async (_, consumer: object, options) => {
+    await using jobs = await queue({ "auto.create.topics.enable": true });
+    await jobs.clock.run(
+      jobs.ottla.consumer({ group: "readers", topics: ["emails"], until: "end", ...consumer }).run({ ...options, eachRecord: fail }),
+    );
+    expect(await jobs.deadLetters("failed")).toEqual(["mail"]);
+    expect(await jobs.retentionOf("failed")).toContain("retention.ms=-1");
+  },
+);
 
 test("a share group that another client has created skips the records of aborted transactions", async () => {
   await using jobs = await queue();
