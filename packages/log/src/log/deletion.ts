@@ -13,8 +13,9 @@ export async function deleteSegments(core: LogCore, segments: readonly Segment[]
   const renamed: string[] = [];
   for (const segment of segments) {
     indexes.release(segment);
-    if (!segment.onDisk) continue;
     const path = core.filePath(segment);
+    // The saved state does not say whether an empty segment has a file.
+    if (!segment.onDisk && !(segment.sizeBytes === 0 && (await disk.exists(path)))) continue;
     files.closeWithoutSync(path);
     await disk.rename(path, `${path}.deleted`);
     await removeIndexFiles(disk, core.path, segment.base);

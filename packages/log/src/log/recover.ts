@@ -9,7 +9,7 @@ import type { LogContent } from "./core.ts";
 import { backUpDamagedFile } from "./damaged-file.ts";
 import { clipDamage, coversOffsets, type DamageRange, logDamage, mergeDamage } from "./damage.ts";
 import { EpochCache } from "./epoch-cache.ts";
-import { listSegmentBases, makeDurable, removeSegments } from "./recover-files.ts";
+import { listSegmentBases, makeDurable, measureSegment, removeSegments } from "./recover-files.ts";
 import { damageAfterRestore, isRestorable } from "./restored-files.ts";
 import { scanSegment } from "./scan-segment.ts";
 import { TornTail } from "./torn-tail.ts";
@@ -140,6 +140,11 @@ class Recovery {
       const next = bases[at + 1];
       // A segment gets its time with its first batch.
       const createdMs = summary?.sizeBytes === 0 ? undefined : summary?.createdMs;
+      // An empty file within the previous segment is left over from a truncation, and says nothing about the segments after it.
+      if (base < this.#end.offset && (await measureSegment(this.#options.resources, this.#path, base)).bytes === 0) {
+        await removeSegments(this.#options.resources, this.#path, [base]);
+        continue;
+      }
       if (base !== this.#end.offset) {
         // An overlap, or a gap that reaches beyond the synced mark, is treated as a torn tail. A gap in the durable part means that files
         // are missing.

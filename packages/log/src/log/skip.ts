@@ -2,6 +2,7 @@ import { assert } from "@ottla/protocol";
 import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
 import { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
+import { deleteSegments } from "./deletion.ts";
 import type { Gap } from "./log-status.ts";
 
 /**
@@ -16,6 +17,7 @@ export async function skipOverGap(core: LogCore, { from, until, epochs, accepted
   );
   const end = markAtSegmentStart(until);
   const segment = Segment.empty(until, core.settings.indexIntervalBytes);
+  const emptySegments = core.segments.filter(({ sizeBytes }) => sizeBytes === 0);
 
   // A new version makes running reads retry.
   core.version++;
@@ -35,6 +37,7 @@ export async function skipOverGap(core: LogCore, { from, until, epochs, accepted
 
   // Save the log's state, which includes the gap, and then the new synced mark.
   await core.saveState();
+  await deleteSegments(core, emptySegments);
   await core.resources.marks.set(core.name, end);
   return end;
 }
