@@ -14,6 +14,7 @@ test.each([
   ["a missing value", "Ann,NULL,12.5\nBob,5,7\n"],
   ["a text that later rows repeat", "Ann,Oslo\nBob,Rome\nEve,Oslo\nTom,Bern\n"],
   ["codes of equal length", "US,United States\nDE,Germany\nFR,France\nNO,Norway\n"],
+  ["an unknown value", "Ann,unknown,12.5\nBob,5,7\n"],
   ["no second row", "1,Ann,12.50\n"],
 ])("CSV whose first row is data with %s is rejected, and the error names the options", async (_, text) => {
   await expect(readInput(csv, text)).rejects.toThrow(/line 1 looks like data.*--columns.*--header-row/);
@@ -38,6 +39,20 @@ test.each([
 test("if nothing shows whether the first row of CSV is a header, a hint says that it was read as one", async () => {
   const { hints } = await readInput(csv, "Ann,Oslo\nBob,Rome\n");
   expect(hints).toEqual([expect.stringMatching(/line 1 was read as the header: Ann, Oslo.*--columns/)]);
+});
+
+test.each(["Kansas City,Missouri\nDenver,Colorado\n", "Test User,Sales\nBob Ray,Legal\n", "Ann,unknown\nBob,5\n"])(
+  "one cell that is worded like a column's name does not make the first row of %j a header without a hint",
+  async (text) => {
+    expect((await readInput(csv, text)).hints).toEqual([expect.stringContaining("line 1 was read as the header")]);
+  },
+);
+
+test.each([
+  "country,1800,1801,1802,1803,1804,1805,1806\nNorway,37.9,35.8,38.4,38.7,40.5,44.3,43.8\n",
+  "Employee,1,2,3,4,5,6,7\nAnn,8,8,8,8,4,0,0\n",
+])("a header that numbers its columns, as in %j, is accepted with a hint", async (text) => {
+  expect(await readInput(csv, text)).toMatchObject({ lines: [2], hints: [expect.stringContaining("read as the header")] });
 });
 
 test("--header-row reads a first row that looks like data as the header, and --columns then renames its columns", async () => {

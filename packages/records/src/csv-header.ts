@@ -9,14 +9,16 @@ const VALUE_KINDS = Object.entries({
   address: /^(?:[^\s@]+@[^\s@]+\.\w+|\w+:\/\/\S+)$/,
   id: /^[\da-f-]{16,}$/i,
 });
-const MISSING = /^(?:|null|none|nan|n\/?a|\\n|-|\?)$/i;
-/** Words that often end the name of a column, and are seldom data. */
+const MISSING = /^(?:|null|none|unknown|undefined|nan|n\/?a|\\n|-|\?)$/i;
+/** Words that often end the name of a column, and are seldom data. After a space, most of them may be data: `Kansas City`. */
 const COLUMN_WORD =
-  /(?:^|[\s_-])(?:id|name|key|value|type|code|title|text|description|category|status|label|word|user|e?mail|address|city|country|iso)$/i;
+  /(?:(?:^|_)(?:key|value|type|code|title|text|description|category|status|label|word|user|e?mail|address|city|country|iso)|(?:^|[\s_-])(?:id|name))$/i;
 const LOWER_CASE = /^\p{Ll}\D*$/u;
 /** Only this much of a cell is examined, which bounds the work of the patterns above. */
 const EXAMINED_BYTES = 100;
 export const EXAMINED_ROWS = 50;
+/** So many consecutive whole numbers side by side are more likely years or days than data. */
+const NUMBERED_COLUMNS = 7;
 
 /** How much each observation about a column speaks for data (positive) or for a header (negative). */
 const WEIGHTS = {
@@ -45,7 +47,17 @@ export function judgeFirstRow(first: readonly Buffer[], below: readonly (readonl
     const isBesideYear = [names[at - 1], names[at + 1]].some((other) => kindOf(other ?? "") === "year");
     if (!MISSING.test(name)) score += weigh(name, cells, isBesideYear);
   }
-  return score > 0 ? "data" : score < 0 ? "header" : "unknown";
+  if (score > 0) return rows.length > 0 && isNumbered(names) && !rows.some(isNumbered) ? "unknown" : "data";
+  return score < 0 ? "header" : "unknown";
+}
+
+function isNumbered(row: readonly string[]): boolean {
+  let run = 1;
+  for (const [at, cell] of row.entries()) {
+    run = /^\d+$/.test(cell) && Number(cell) === Number(row[at - 1]) + 1 ? run + 1 : 1;
+    if (run === NUMBERED_COLUMNS) return true;
+  }
+  return false;
 }
 
 function weigh(name: string, cells: readonly string[], isBesideYear: boolean): number {

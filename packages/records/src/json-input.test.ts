@@ -83,6 +83,9 @@ test.each([
   ['{"value":1,"deliverAt":1790000000}', "Multiply it by 1000"],
   ['{"value":1,"timestamp":1790000000000}', "--format json-records"],
   ['{"key":"k","value":1,"haeders":{}}', '"haeders"'],
+  ['{"value":{"to":"ann"},"deliver_at":1790000000000}', '"deliver_at"'],
+  ['{"Key":"k","value":"on"}', '"Key"'],
+  ['{"value":"on","header":{}}', '"header"'],
 ])("%s gets one hint, however often it comes", async (text, hint) => {
   expect((await readInput(json, `${text}\n${text}`)).hints).toEqual([expect.stringContaining(hint)]);
 });

@@ -12,6 +12,8 @@ export type JsonShape =
 
 /** As milliseconds these are the years 1973 to 5138. */
 const LIKELY_MILLISECONDS = { from: 1e11, until: 1e14 };
+/** Beside `value`, such a field suggests a record, also if it is misspelt. */
+const RECORD_WORD = /^(?:key|headers?|deliver[_-]?at)$/i;
 const TOPIC_NAME = /^[\w.-]+$/;
 
 /** An object is a record if it has a `value`, and a record would keep all that it has. */
@@ -22,7 +24,8 @@ export function shapeOf(json: Buffer): JsonShape {
   const value = fields.get("value");
   // An empty object is most likely a mistake, which the parser of records explains.
   if (value === undefined) return { kind: fields.size === 0 && unknown === null ? "record" : "value" };
-  if (unknown !== null) return fields.has("key") ? { kind: "value", despite: unknown } : { kind: "value" };
+  if (unknown !== null)
+    return [unknown, ...fields.keys()].some((name) => RECORD_WORD.test(name)) ? { kind: "value", despite: unknown } : { kind: "value" };
   if (fields.has("deliverAt")) return { kind: "record" };
   const misfit = [...fields].find(([name, field]) => !fitsRecord(name, field))?.[0];
   if (misfit !== undefined) return { kind: "value", despite: misfit };
