@@ -92,7 +92,12 @@ export class ImportTarget {
     this.#partitions = partitions;
     if (existed) return;
     this.#state = "created";
-    if (isCopy) this.#onKeptForEver();
+    if (!isCopy) return;
+    this.#onKeptForEver();
+    if (inputs.every(({ record: { key = null } }) => key !== null))
+      this.#tell(
+        `Hint: the copy is not compacted, so it keeps replaced and deleted values. If the original is compacted, run: ${this.#alterCommand("--set", "cleanup.policy=compact")}\n`,
+      );
   }
 
   async #requirePartition({ line, record: { partition = 0 } }: InputRecord): Promise<void> {

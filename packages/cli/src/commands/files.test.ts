@@ -209,6 +209,18 @@ test("an import into a topic whose retention would delete one of its records wri
   expect(await produce("weekly", input, "--format", "json", "--timestamps", "keep")).toMatchObject({ code: 0 });
 });
 
+test("--dry-run rejects what the import would reject, and creates no topic", async () => {
+  await node.ottla.admin().createTopic({ name: "dry-weekly" });
+  const dryRun = (topic: string): Promise<Outcome> => produce(topic, exported(30), "--format", "json", "--dry-run");
+  expect(await dryRun("dry-weekly")).toMatchObject({ code: 1, stderr: expect.stringContaining("would delete at once") });
+  expect(await dryRun("dry-missing")).toMatchObject({ code: 0, stderr: expect.stringContaining("1 record is valid") });
+  expect((await ottla("topic", "list")).stdout).not.toContain("dry-missing");
+});
+
+test("a copy says that its topic is not compacted", async () => {
+  expect((await produce("table-export", exported(0, 0, "k"), "--format", "json")).stderr).toContain("--set cleanup.policy=compact");
+});
+
 test("an old record at the end of a long file stops the import before anything is written", { tags: "slow" }, async () => {
   await node.ottla.admin().createTopic({ name: "long-weekly" });
   expect(await produce("long-weekly", exported(0).repeat(12_000) + exported(30), "--format", "json")).toMatchObject({ code: 1 });

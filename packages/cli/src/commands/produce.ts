@@ -9,6 +9,7 @@ import {
   type ClusterOptions,
   type CommandContext,
   withClient,
+  withClientUnchecked,
   withClusterOptions,
 } from "../invocation.ts";
 import { parseKeyValues, collectRepeated, parseWholeNumber } from "../option-values.ts";
@@ -23,7 +24,7 @@ import {
   inputFormatOf,
   inputFormats,
   type InputOptions,
-  inputRecords,
+  type InputRecord,
   RecordEncoder,
   rejectWithoutEffect,
   throwIfStdinIsDirectory,
@@ -139,7 +140,18 @@ export function produceCommand(context: CommandContext): Command {
       const lingerMs = parseWholeNumber("--linger", options.linger, 0, 60_000);
       if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) throwIfStdinIsDirectory();
       const encoder = encoding && (await RecordEncoder.open(await openRegistry(options, cluster), topic, encoding, context.signal));
-      if (options.dryRun) return validateAll({ topic, format, encoder, files: options.file, cluster });
+      const read = (ottla: Ottla, signal: AbortSignal): AsyncIterable<InputRecord> =>
+        importRecords(options.file, format, {
+          admin: ottla.admin(),
+          topic,
+          isDryRun: options.dryRun,
+          connectionFlags: repeatedFlags(options, cluster),
+          clock: nodeClock,
+          signal,
+          onWarning: (text) => context.terminal.error(text),
+        });
+      // A dry run needs the cluster only for records with their own partitions or old timestamps.
+      if (options.dryRun) return withClientUnchecked(cluster, (ottla) => validateAll({ ottla, topic, read, encoder, cluster }));
       await withClient(cluster, async (ottla) => {
         await using producer = ottla.producer({
           acks: options.acks === "all" ? "all" : options.acks === "1" ? 1 : 0,
@@ -155,9 +167,8 @@ export function produceCommand(context: CommandContext): Command {
           encoder,
           rateLimit,
           lingerMs,
-          files: options.file,
+          read,
           printOffsets: options.printOffsets,
-          connectionFlags: repeatedFlags(options, cluster),
           cluster,
           context,
         });
@@ -173,18 +184,17 @@ interface ProduceJob {
   readonly encoder: RecordEncoder | null;
   readonly rateLimit: RateLimit;
   readonly lingerMs: number;
-  readonly files: readonly string[];
+  readonly read: (ottla: Ottla, signal: AbortSignal) => AsyncIterable<InputRecord>;
   readonly printOffsets: boolean;
-  readonly connectionFlags: readonly string[];
   readonly cluster: ClusterOptions;
   readonly context: CommandContext;
 }
 
 /** Reads and encodes the input until its end or the first failure. */
-async function validateAll(job: Pick<ProduceJob, "topic" | "format" | "encoder" | "files" | "cluster">): Promise<void> {
+async function validateAll(job: Pick<ProduceJob, "ottla" | "topic" | "read" | "encoder" | "cluster">): Promise<void> {
   const { terminal, signal } = job.cluster.context;
   let valid = 0;
-  for await (const input of inputRecords(job.files, job.format, signal, (text) => terminal.error(text))) {
+  for await (const input of job.read(job.ottla, signal)) {
     await job.encoder?.encode(input);
     valid++;
   }
@@ -197,7 +207,7 @@ const INTERRUPTED_FLUSH_MS = 2_000;
 
 /** Sends the input until its end, the first failure or SIGINT. Then waits for the outcome of every record that was sent, and reports it. */
 async function produceAll(job: ProduceJob): Promise<void> {
-  const { ottla, producer, topic, format, encoder, rateLimit, files, printOffsets, cluster, context } = job;
+  const { ottla, producer, topic, format, encoder, rateLimit, printOffsets, cluster, context } = job;
   const { terminal, signal } = context;
   using progress = new ProgressLine(terminal, `Producing to ${topic}`);
   // When no record has been acknowledged for some seconds, this tells the user why. `begin` and `end` count the records that wait for an
@@ -228,17 +238,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
     if (printOffsets) await terminal.write(`${metadata.topic} ${metadata.partition} ${metadata.offset}\n`);
   };
   try {
-    const stopped = AbortSignal.any([signal, failed.signal]);
-    const inputs = importRecords(files, format, {
-      admin: ottla.admin(),
-      topic,
-      isDryRun: false,
-      connectionFlags: job.connectionFlags,
-      clock: nodeClock,
-      signal: stopped,
-      onWarning: (text) => terminal.error(text),
-    });
-    for await (const input of inputs) {
+    for await (const input of job.read(ottla, AbortSignal.any([signal, failed.signal]))) {
       const { line } = input;
       const record = encoder === null ? input.record : await encoder.encode(input);
       stall.begin();
