@@ -96,8 +96,11 @@ groups:
         annotations:
           summary: "A partition got a leader that may lack acknowledged records; `ottla cluster events` names it"
 
+      # The second line leaves out groups that never commit, whose lag is the whole log although they may have read it.
       - alert: OttlaGroupBehind
-        expr: max by (group) (kafka_consumergroup_group_max_lag_seconds) > 300
+        expr: |
+          max by (group) (kafka_consumergroup_group_max_lag_seconds) > 300
+          and on (group) label_replace(kafka_consumergroup_current_offset_sum, "group", "$1", "consumergroup", "(.*)")
         for: 5m
         labels: { severity: warning }
         annotations:
