@@ -82,3 +82,21 @@ test("a topic that a group's members gave up more than offsets.retention.minutes
   // Kafka's protocol cannot tell which topics are given up.
   expect(await lagsOf(nodes)).toEqual([0, 1, 0, 0]);
 });
+
+test("a topic that a consumer with assign gave up more than offsets.retention.minutes before its last commit is no lag", async () => {
+  await using nodes = new SimulatedNodes();
+  const ottla = await start(nodes);
+  await nodes.clock.run(ottla.admin().createTopic({ name: "former", partitions: 1 }));
+  await nodes.clock.run(ottla.producer().sendAll("former", [{ value: "read" }, { value: "unread" }]));
+  await nodes.clock.run(ottla.consumer({ group: GROUP, assign: ["former"], count: 1 }).run({ eachRecord() {} }));
+  nodes.clock.shiftWall(180_000);
+  await nodes.clock.run(ottla.consumer({ group: GROUP, assign: ["orders"], until: "end" }).run({ eachRecord() {} }));
+  expect(await lagsOf(nodes)).toEqual([0, 1, 0, 0]);
+});
+
+test("a consumer that assigns itself a whole topic has a lag in a partition that it has not reached", async () => {
+  await using nodes = new SimulatedNodes();
+  const ottla = await start(nodes);
+  await nodes.clock.run(ottla.consumer({ group: GROUP, assign: ["orders"], count: 1 }).run({ eachRecord() {} }));
+  expect(await lagsOf(nodes)).toEqual([5, 5, 5, 5]);
+});

@@ -61,17 +61,41 @@ test.each(["offsets.max.count", "group.max.count"])(
   },
 );
 
+test("a consumer with assign sends Ottla no renewal for an offset that was committed an hour ago", async () => {
+  await using nodes = new SimulatedNodes();
+  const { clock, ottla, admin, commit, passMinutes } = await start(nodes, { "offsets.retention.minutes": 10_080 });
+  await commit("billing");
+  const stored = await clock.run(admin.fetchGroupOffsets("billing"));
+  await passMinutes(60);
+  void ottla.consumer({ assign: ["orders"], group: "billing", autoCommit: false }).run({ eachRecord() {} });
+  await clock.advance(21_000);
+  expect(await clock.run(admin.fetchGroupOffsets("billing"))).toEqual(stored);
+});
+
 test.each([
   ["gRPC", "node-1:9093"],
   ["Kafka's protocol", "node-1:9092"],
-])("a consumer with assign over %s sends Ottla no renewals, and keeps the offset of a quiet partition", async (_, bootstrap) => {
+])("near a limit, dead groups are removed before the group of a quiet consumer with assign over %s", async (_, bootstrap) => {
   await using nodes = new SimulatedNodes();
-  const { clock, admin, commit, passMinutes } = await start(nodes);
-  await commit("billing");
-  const stored = await clock.run(admin.fetchGroupOffsets("billing"));
-  const consumer = nodes.client(bootstrap).consumer({ assign: ["orders"], group: "billing", autoCommit: false });
+  const { clock, commit, groups, passMinutes } = await start(nodes, { "offsets.max.count": 4 });
+  await commit("live");
+  const consumer = nodes.client(bootstrap).consumer({ assign: ["orders"], group: "live", autoCommit: false });
   void consumer.run({ eachRecord() {} });
-  await clock.advance(21_000);
-  await passMinutes(10);
-  expect(await clock.run(admin.fetchGroupOffsets("billing"))).toEqual(stored);
+  await passMinutes(2);
+  await commit("dead");
+  await passMinutes(2);
+  await clock.advance(42_000);
+  await commit("new");
+  await clock.advance(2_000);
+  expect((await groups()).toSorted()).toEqual(["live", "new"]);
+});
+
+test("a short job with assign on a quiet topic keeps its group from counting as idle for a day", async () => {
+  await using nodes = new SimulatedNodes();
+  const { clock, ottla, admin, commit, passMinutes } = await start(nodes, { "offsets.retention.minutes": 10_080 });
+  await commit("billing");
+  await passMinutes(12 * 60);
+  const startedMs = clock.wallMs();
+  await clock.run(ottla.consumer({ assign: ["orders"], group: "billing", autoCommit: false, until: "end" }).run({ eachRecord() {} }));
+  expect((await clock.run(admin.listGroups()))[0]?.lastCommitMs).toBeGreaterThanOrEqual(startedMs);
 });

@@ -67,8 +67,6 @@ export class Commits {
   readonly #staleRenewals: StaleRenewals;
   /** The partitions that the consumer reads. */
   #partitions: () => readonly Partition[] = () => [];
-  /** Whether the cluster has said that it keeps offsets beyond their retention time. */
-  #areOffsetsKept = false;
   /** The minimum retention of the committed offsets; 0 uses the cluster's `offsets.retention.minutes`. */
   retentionMs = 0;
   /** Set by @ottla/streams: finds start offsets for partitions without a committed offset. `offsetReset` applies to those left out. */
@@ -115,7 +113,6 @@ export class Commits {
    * with Kafka's consumer protocol: there it counts from the commit, so a restart can delete the offsets of quiet partitions.
    */
   #partitionsThatCanExpire(): readonly Partition[] {
-    if (this.#areOffsetsKept) return [];
     if (this.#committer === null) return this.#partitions();
     const isClassic = this.#committer.lateCommits !== undefined;
     if (isClassic || this.#cluster.isOttla) return [];
@@ -349,7 +346,7 @@ export class Commits {
       limits,
     );
     this.#staleRenewals.arePossible ||= !answer.knowsRenewals;
-    this.#areOffsetsKept = answer.keepsOffsets;
+    this.renewal.areOffsetsKept = answer.keepsOffsets;
     const byKey = new Map(partitions.map((partition) => [keyOf(partition.topic.id, partition.partition), partition]));
     const found = new Map<Partition, pb.FetchedOffset>();
     for (const fetched of answer.offsets) {

@@ -18,6 +18,11 @@ const MIN_INTERVAL_MS = 20_000;
  * time after the consumer stops.
  */
 const MAX_INTERVAL_MS = 3_600_000;
+/**
+ * A cluster that keeps offsets needs a renewal only to tell a quiet consumer from a dead one, when it makes room or for
+ * `ottla group delete --idle-for 1d`. So an offset is renewed there only at this age, or earlier if the retention time is short.
+ */
+const KEPT_OFFSET_AGE_MS = 6 * 3_600_000;
 /** An offset is renewed at most two intervals after its commit. */
 const INTERVALS_PER_RETENTION = 3;
 /** Assumed if the consumer cannot learn the cluster's retention time. It is far below the default of 7 days. */
@@ -57,13 +62,14 @@ interface Round {
  * Keeps the committed offsets of a running consumer from expiring on quiet partitions. It commits again what the group has stored, and never
  * the consumer's position, so it suits every way of committing and respects an offset that somebody else has set. It also repairs
  * a commit that a renewal has undone.
- * Ottla keeps offsets from metadata.version 17 on, and then gets no renewals.
  *
  * A "plain" renewal is an OffsetCommit outside any transaction. Kafka and older Ottla nodes apply it even if it comes late, or from a
  * process whose producer is fenced. That would move the offset back, and records would be processed twice. So on those clusters, a consumer
  * that commits its offsets in transactions also renews them in transactions, with the same producer.
  */
 export class OffsetRenewal {
+  /** Whether the cluster has said that it keeps offsets beyond their retention time. */
+  areOffsetsKept = false;
   readonly #options: OffsetRenewalOptions;
   /** The partitions for which the consumer has begun or ended a commit since the last round began. */
   #recent = new WeakSet<Partition>();
@@ -197,7 +203,7 @@ export class OffsetRenewal {
       if (atRisk.length > 0) await this.#repair(await this.#fetchSettled(atRisk, { signal }), round);
       if (quiet.length > 0) await this.#renew(quiet, round);
     } catch (error) {
-      const text = `cannot renew the committed offsets of group "${group}"; if this lasts for offsets.retention.minutes, they expire`;
+      const text = `cannot renew the committed offsets of group "${group}"; if this lasts for offsets.retention.minutes, they may expire`;
       if (!signal.aborted && ++this.#failures === FAILURES_BEFORE_WARNING) cluster.logger.warn({ group, error: messageOf(error) }, text);
       return false;
     }
@@ -226,7 +232,8 @@ export class OffsetRenewal {
     const { staleRenewals } = this.#options;
     // The offsets are fetched before any transaction begins. Otherwise an unreachable group coordinator would keep that transaction open,
     // and the application could not use its producer.
-    const due = this.#selectDue(await this.#fetchSettled(quiet, { signal: round.signal }));
+    const stored = await this.#fetchSettled(quiet, { signal: round.signal });
+    const due = this.#selectDue(stored.filter(([, offset]) => !this.#isFresh(offset)));
     if (due.length === 0) return;
     if (this.#transactional === null || !staleRenewals.arePossible) return await this.#renewPlainly(due, round);
     const { producer, mayOutlast } = this.#transactional;
@@ -234,6 +241,11 @@ export class OffsetRenewal {
     // The producer is closed. If it was fenced, or belonged to a `runExactlyOnce` that has ended, another process may be committing these
     // offsets now, and a plain renewal could undo its commits.
     if (mayOutlast && !producer.isFenced) await this.#renewPlainly(due, round);
+  }
+
+  #isFresh({ commitTimeMs }: pb.FetchedOffset): boolean {
+    const ageMs = Math.abs(this.#options.cluster.host.clock.wallMs() - commitTimeMs);
+    return this.areOffsetsKept && ageMs < Math.min((this.#retention.knownMs ?? Infinity) / INTERVALS_PER_RETENTION, KEPT_OFFSET_AGE_MS);
   }
 
   async #renewPlainly(due: readonly StoredOffset[], { signal, commitLimits }: Round): Promise<void> {
@@ -283,7 +295,7 @@ export class OffsetRenewal {
   }
 
   /** Fetches the stored offsets, without those that must not be committed again. */
-  async #fetchSettled(partitions: readonly Partition[], limits: CallLimits): Promise<StoredOffset[]> {
+  async #fetchSettled(partitions: readonly Partition[], limits: CallLimits): Promise<(readonly [Partition, pb.FetchedOffset])[]> {
     // A commit would discard the pending offset of a transaction, and would end the copying of a mirrored offset.
     return [...(await this.#options.fetch(partitions, limits))].filter(([, { pending, copied }]) => !pending && !copied);
   }

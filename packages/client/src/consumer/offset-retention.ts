@@ -15,6 +15,11 @@ export class OffsetRetention {
     this.#mayAsk = !cluster.hasIdentity;
   }
 
+  /** The last retention time that a broker has told, or null. */
+  get knownMs(): number | null {
+    return this.#knownMs;
+  }
+
   /** Returns the retention time. If no broker tells it now, returns the last one that a broker has told, or else null. */
   async readMs(signal: AbortSignal): Promise<number | null> {
     const [node] = this.#cluster.metadata.brokers.keys();

@@ -56,7 +56,13 @@ function partitionsOfLag(context: Context, id: string): pb.TopicPartition[] {
   const { state } = context.entry;
   const group = state.groups.get(id);
   const committed = [...(state.offsets.ofGroup(id) ?? [])];
-  if (!readsWholeTopics({ group: id, protocolType: group?.record.protocolType ?? "" }, committed)) return committed;
+  if (!readsWholeTopics({ group: id, protocolType: group?.record.protocolType ?? "" }, committed)) {
+    // A consumer with `assign` renews the offsets of quiet topics, so it has given up a topic that was unused when it last committed.
+    const lastReadMs = committed.reduce((last, each) => (each.leaderEpoch < 0 ? last : Math.max(last, each.commitTimeMs)), 0);
+    const unused = unusedOffsets({ entry: { state, decidedAtMs: lastReadMs }, config: context.config }, id);
+    const givenUp = new Set(unused.map(({ topicId }) => uuidFromBytes(topicId)));
+    return committed.filter(({ topicId }) => !givenUp.has(uuidFromBytes(topicId)));
+  }
   const topics = new Set(committed.map(({ topicId }) => uuidFromBytes(topicId)));
   if (group !== undefined && group.members.size > 0) {
     // The offsets of a topic that the members have given up stay, and would be a lag that grows for ever.

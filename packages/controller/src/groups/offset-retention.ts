@@ -10,7 +10,7 @@ import { topicsReadBy } from "./consumer/subscriptions.ts";
 const MINUTE_MS = 60_000;
 
 export interface RetentionContext {
-  readonly entry: PendingEntry;
+  readonly entry: Pick<PendingEntry, "state" | "decidedAtMs">;
   readonly config: NodeConfig;
 }
 

@@ -18,13 +18,7 @@ export { ProducerIdAliases } from "./producer-id-aliases.ts";
 export type { KafkaAclCreation, KafkaAclFilter } from "./messages/acls.ts";
 export type { AlterConfigsRequest, AlterConfigsResponse } from "./messages/alter-configs.ts";
 export type { AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse } from "./messages/alter-partition-reassignments.ts";
-export {
-  type ApiVersionsRequest,
-  type ApiVersionsResponse,
-  OTTLA_FEATURE,
-  OTTLA_LEVEL_WITH_KEPT_OFFSETS,
-  OTTLA_LEVEL_WITH_RENEWALS,
-} from "./messages/api-versions.ts";
+export { type ApiVersionsRequest, type ApiVersionsResponse, OTTLA_FEATURE, OTTLA_LEVEL_WITH_RENEWALS } from "./messages/api-versions.ts";
 export type { ConsumerGroupHeartbeatRequest } from "./messages/consumer-group-heartbeat.ts";
 export type { CreatePartitionsRequest, CreatePartitionsResponse } from "./messages/create-partitions.ts";
 export type { CreateTopicsRequest, CreateTopicsResponse } from "./messages/create-topics.ts";

@@ -3689,7 +3689,7 @@ export interface FetchOffsetsAnswer {
   /** True if the broker and the controller that have handled this call support CommitOffsetsCall.renewal with the member "ottla.renewal". If it is
    * false, assume that they apply a renewal like any commit. */
   knowsRenewals: boolean;
-  /** True if every controller keeps offsets beyond offsets.retention.minutes, so that they need no renewal. Since metadata.version 17. */
+  /** True if every controller keeps offsets beyond offsets.retention.minutes, so that a rare renewal is enough. Since metadata.version 17. */
   keepsOffsets: boolean;
 }
 export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<FetchOffsetsAnswer>({

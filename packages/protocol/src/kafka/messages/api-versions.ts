@@ -31,5 +31,3 @@ export type ApiVersionsResponse = Input<typeof response>;
 export const OTTLA_FEATURE = "ottla.version";
 /** From this level of that feature on, a broker accepts `RENEWAL_MEMBER_ID` with a generation. */
 export const OTTLA_LEVEL_WITH_RENEWALS = 2;
-/** From this level on, the cluster keeps offsets beyond `offsets.retention.minutes`, so they need no renewal. */
-export const OTTLA_LEVEL_WITH_KEPT_OFFSETS = 3;

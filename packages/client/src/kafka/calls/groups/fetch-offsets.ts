@@ -47,7 +47,8 @@ export async function fetchOffsets(attempt: KafkaAttempt, { group, partitions }:
   return {
     offsets: [...offsets, ...unknown.map(({ topicId, partition }) => ({ topicId, partition, ...NO_OFFSET }))],
     knowsRenewals: attempt.cluster.featureLevel(kafka.OTTLA_FEATURE) >= kafka.OTTLA_LEVEL_WITH_RENEWALS,
-    keepsOffsets: attempt.cluster.featureLevel(kafka.OTTLA_FEATURE) >= kafka.OTTLA_LEVEL_WITH_KEPT_OFFSETS,
+    // Kafka's protocol does not tell an offset's age, so a consumer renews its offsets as often as on Kafka.
+    keepsOffsets: false,
   };
 }
 

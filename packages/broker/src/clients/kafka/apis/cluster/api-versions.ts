@@ -1,5 +1,5 @@
 import { type Frame, getOrCreate } from "@ottla/host";
-import { METADATA_VERSION_WITH_KEPT_OFFSETS, METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
+import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { type ErrorName, errors, kafka } from "@ottla/protocol";
 import type { Components } from "../../../../operations/components.ts";
 import { supportsGroupMembers } from "../../../../operations/groups/members.ts";
@@ -27,11 +27,7 @@ export function supportedVersions(broker: KafkaComponents, version: number, requ
   if (error !== "NONE") return { errorCode: countErrorAndGetCode(metrics, kafka.apis.apiVersions.name, version, error), apiKeys: [] };
   const apiKeys = rangesOf(apis).filter(({ apiKey }) => isOffered(components, apiKey));
   const features = kafkaFeatures(components);
-  const keepsOffsets = components.image.metadataVersion >= METADATA_VERSION_WITH_KEPT_OFFSETS;
-  const ottlaFeature = {
-    name: kafka.OTTLA_FEATURE,
-    level: keepsOffsets ? kafka.OTTLA_LEVEL_WITH_KEPT_OFFSETS : kafka.OTTLA_LEVEL_WITH_RENEWALS,
-  };
+  const ottlaFeature = { name: kafka.OTTLA_FEATURE, level: kafka.OTTLA_LEVEL_WITH_RENEWALS };
   // Only Ottla's client gets that feature. Other clients would just show it to their users.
   const finalized = request.clientSoftwareName === "ottla" ? [...features, ottlaFeature] : features;
   return {
