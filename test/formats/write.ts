@@ -302,7 +302,7 @@ async function registerSchemas({ bootstrap, http }: NodeProcess): Promise<void> 
   await ottla.producer().send("readings", { key: null, value, timestamp: Date.UTC(2020, 4, 1) });
 }
 
-/** Leaves a mirror that has gaps and a copied group offset, and a finished one. */
+/** Leaves a mirror that has gaps, a copied group offset and a known user, a finished mirror, and a topic with a copied default retention. */
 async function mirror({ bootstrap }: NodeProcess): Promise<void> {
   const sourceDir = await mkdtemp(join(tmpdir(), "ottla-source-"));
   {
@@ -314,6 +314,7 @@ async function mirror({ bootstrap }: NodeProcess): Promise<void> {
       for (const value of ["a", "b"]) await producer.transaction((tx) => tx.send(name, { value, timestamp: Date.UTC(2020, 6, 1) }));
     }
     await ottla.admin().commitGroupOffsets("moving", [{ topic: "mirrored", partition: 0, offset: 2 }]);
+    await ottla.admin().setPasswords([{ name: "carol", password: "brush" }]);
     const worker = ottla.consumer({ shareGroup: "moving-jobs", topics: ["mirrored"] });
     await worker.run({
       retry: { attempts: 10, backoffMs: 3_600_000 },
@@ -331,6 +332,9 @@ async function mirror({ bootstrap }: NodeProcess): Promise<void> {
     await run("finish", "--topics", "moved", "--quiet-for", "0s");
   }
   await rm(sourceDir, { recursive: true });
+  await using target = new Ottla({ bootstrap });
+  const configs = { "retention.ms": "86400000", "mirror.default.retention.ms": "86400000" };
+  await target.admin().createTopic({ name: "copied-default", partitions: 1, configs });
 }
 
 async function fill(bootstrap: readonly string[]): Promise<void> {
