@@ -1,6 +1,6 @@
 // Runs the recipe in docs/guides/job-status.md as it is written.
 import { readFileSync } from "node:fs";
-import { json, topic } from "@ottla/client";
+import { json, topic, UnrecoverableError } from "@ottla/client";
 import { createOutbox } from "@ottla/sql";
 import { transformSync } from "esbuild";
 import { expect, test } from "vitest";
@@ -33,7 +33,8 @@ test("a row for each job deduplicates jobs, tells their status, and cancels thos
   async function writeExport(id: string): Promise<void> {
     const isFirstAttempt = !calls.includes(id);
     calls.push(id);
-    if (id === "broken" || (id === "flaky" && isFirstAttempt)) throw new Error("the disk is full");
+    if (["broken", "flaky"].includes(id) && isFirstAttempt) throw new Error("the disk is full");
+    if (id === "broken") throw new UnrecoverableError("the account is gone");
     if (id === "twice") whileRunning.push(await recipe.cancel(id), (await statuses()).at(-1));
   }
   const recipe = startRecipe({ db: w.pglite, ottla: w.ottla, outbox, topic, json, writeExport });
@@ -46,7 +47,7 @@ test("a row for each job deduplicates jobs, tells their status, and cancels thos
   const relay = outbox.run();
   await w.clock.advance(30_000);
   expect(await statuses()).toEqual(["broken failed", "flaky done", "regretted cancelled", "twice done"]);
-  expect(calls.toSorted()).toEqual([...Array.from({ length: 5 }, () => "broken"), "flaky", "flaky", "twice"]);
+  expect(calls.toSorted()).toEqual(["broken", "broken", "flaky", "flaky", "twice"]);
   expect(whileRunning).toEqual([false, "twice running"]);
   expect(await recipe.enqueue("twice")).toBe(false);
   await w.run(Promise.all([w.ottla.close(), relay, recipe.workers]));
