@@ -149,7 +149,7 @@ export function testEverydayWork(start: () => Promise<{ shop: Shop; url: string 
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("Reset to").selectOption("end");
     await dialog.getByRole("button", { name: "Show what would change" }).click();
-    await dialog.getByText(`The group would skip ${lag} records.`).waitFor();
+    await dialog.getByText(`The group would skip ${lag} offsets.`).waitFor();
     expect(await committed()).toBe(before);
     await dialog.getByRole("button", { name: "Reset offsets" }).click();
     await page.getByText(/^0 offsets of lag/).waitFor();
