@@ -167,8 +167,13 @@ test.each<[string, string, number, (count: number) => unknown]>([
     (count) => ({ resources: times(count, (at) => ({ type: 32, name: `g${at}`, keys: ["none"] })) }),
   ],
   ["names", "describeUsers", limits.namedItems, (count) => ({ users: times(count, String) })],
-  ["names", "admin/listTopics", limits.namedItems, (count) => [{ unused: times(count, String) }]],
-  ["values", "admin/listTopics", limits.listItems, (count) => [{}, [times(count - 4, () => 0)]]],
+  ["names", "admin/describeConfigs", limits.namedItems, (count) => [[{ topic: "orders" }], { names: times(count, String) }]],
+  [
+    "values",
+    "admin/listOffsets",
+    limits.listItems,
+    (count) => [[{ topic: "orders", partition: 0, at: "latest", unused: times(count - 7, () => 0) }]],
+  ],
 ])("%s in %s are accepted up to their limit", async (what, path, limit, body) => {
   expect((await post(path, body(limit))).status).toBe(200);
   expect(await post(path, body(limit + 1))).toMatchObject({
