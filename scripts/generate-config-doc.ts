@@ -64,7 +64,7 @@ A topic without its own value uses the node's setting.
 ${overriding(topics.effective)}
 ## Ignored topic settings
 
-Kafka's other topic settings are validated and stored, because tools expect them, but have no effect: ${names(topics.withoutEffect)}. The exceptions protect data: \`flush.messages\` and \`flush.ms\` tighten an inherited \`flush.policy\`, and \`message.timestamp.difference.max.ms\` the inherited limits on timestamps.
+Kafka's other topic settings are validated and stored, because tools expect them: ${names(topics.withoutEffect)}. Only three of them have an effect, because they protect data: \`flush.messages\` and \`flush.ms\` tighten an inherited \`flush.policy\`, and \`message.timestamp.difference.max.ms\` the inherited limits on timestamps.
 
 ## Group settings
 

@@ -35,6 +35,7 @@ These are the permissions that clients need once the [authorizer](../operations/
 | Transactional producer | write topic, write transactional-id |
 | Consumer in a group | read topic, read group |
 | Consumer that commits in a transaction | read topic, read group, write transactional-id |
+| Job worker | read topic, read group; create topic and write topic for its [dead-letter topic](share-groups.md#dead-letters) |
 | Tool that shows topics and their settings | describe topic, describe-configs topic |
 
 - \`read\`, \`write\`, \`delete\` and \`alter\` imply \`describe\`. \`alter-configs\` implies \`describe-configs\`.
