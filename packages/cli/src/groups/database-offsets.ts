@@ -1,10 +1,10 @@
 import type { Admin } from "@ottla/client";
+import { findDatabaseAdvice } from "@ottla/client/internal";
 
 export const DATABASE_FORCE_HELP = "also for a group whose offsets are in a database of @ottla/sql, where it replays nothing";
 
 /** @returns what to tell somebody who changes or deletes the group's offsets; null if no database has them */
 export async function databaseAdviceFor(admin: Admin, group: string, signal: AbortSignal): Promise<string | null> {
-  const { findDatabaseAdvice } = await import("@ottla/client/internal");
   // The change itself reports what is wrong with the group or the cluster.
   return findDatabaseAdvice(group, await admin.fetchGroupOffsets(group, [], { signal }).catch(() => []));
 }

@@ -1,5 +1,5 @@
 import type { Ottla } from "@ottla/client";
-import type { TopicReaders } from "@ottla/client/internal";
+import { findTopicReaders, type TopicReaders } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 import type { DeadLetter } from "./dead-letter.ts";
 import { describeTopic, senderIdOf } from "./memory.ts";
@@ -42,8 +42,6 @@ export class Routes {
   async #find(topic: string, group: string | null): Promise<Route> {
     const signal = this.#signal;
     const partitionCount = (await describeTopic(this.#ottla, topic, signal)).partitions.length;
-    // The command line loads the client only when it needs it.
-    const { findTopicReaders } = await import("@ottla/client/internal");
     const readers = (this.#readers ??= await findTopicReaders(this.#ottla.context.cluster, { signal }));
     const others = readers.of(topic).filter((reader) => reader.group !== group && reader.group !== senderIdOf(topic));
     const risks: string[] = [];

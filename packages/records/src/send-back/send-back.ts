@@ -1,5 +1,6 @@
 // Sends dead letters back to their topics, for `ottla topic send-back` and the console (ADR 0033).
 import type { Ottla, OutgoingRecord, Producer, ReceivedRecord } from "@ottla/client";
+import { ensureTopic } from "@ottla/client/internal";
 import { limits, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError } from "@ottla/protocol";
 import { advice, option } from "../advice.ts";
 import { InputError, UsageError } from "../errors.ts";
@@ -159,8 +160,6 @@ class Sending {
 
   async #ensureMemoryTopic(): Promise<void> {
     const { signal } = this.#options;
-    // The command line loads the client only when it needs it.
-    const { ensureTopic } = await import("@ottla/client/internal");
     await ensureTopic(this.#ottla.context.cluster, MEMORY_TOPIC, { "cleanup.policy": "compact" }, signal);
     const policy = await cleanupPolicyOf(this.#ottla, MEMORY_TOPIC, signal);
     if (policy === null || policy === "compact") return;
