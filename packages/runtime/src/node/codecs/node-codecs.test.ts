@@ -5,7 +5,7 @@ import { codecsContract } from "../../contract/codecs-contract.ts";
 import { loadAddon } from "./addons.ts";
 import { checkLz4 } from "./lz4-size.ts";
 import { nodeCodecs } from "./node-codecs.ts";
-import { checkZstd } from "./zstd-size.ts";
+import { zstdFrames } from "./zstd-frames.ts";
 
 const codecs = nodeCodecs();
 codecsContract("thread pool", codecs);
@@ -38,7 +38,7 @@ test.each(names)("damaged %s data never expands beyond the limit", { tags: "slow
   );
 });
 
-test("the expanded size is known exactly for lz4 data and as an upper bound for zstd data", async () => {
+test("without decompressing, the expanded size of lz4 data and the end of a zstd frame are found exactly", async () => {
   await fc.assert(
     fc.property(content, async (data) => {
       const size = data.byteLength;
@@ -46,7 +46,7 @@ test("the expanded size is known exactly for lz4 data and as an upper bound for 
       checkLz4(lz4, size);
       if (size > 0) expect(() => checkLz4(lz4, size - 1)).toThrow(`${size - 1} are allowed`);
       const zstd = await codecs.compress("zstd", data);
-      expect(checkZstd(zstd, size)).toBeGreaterThanOrEqual(size);
+      expect(zstdFrames(zstd).map(({ length }) => length)).toEqual([zstd.length]);
     }),
     { numRuns: 100 },
   );
@@ -58,7 +58,7 @@ test("any bytes are either measured or refused with a clear error", { tags: "slo
       fc.uint8Array({ maxLength: 200 }),
       fc.constantFrom([0x04, 0x22, 0x4d, 0x18], [0x28, 0xb5, 0x2f, 0xfd], [0x50, 0x2a, 0x4d, 0x18], []),
       (bytes, magic) => {
-        for (const check of [checkLz4, checkZstd]) {
+        for (const check of [checkLz4, zstdFrames]) {
           try {
             check(new Uint8Array([...magic, ...bytes]), 1000);
           } catch (error) {

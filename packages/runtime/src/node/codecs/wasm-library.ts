@@ -1,12 +1,11 @@
 export interface WasmMemory {
   readonly buffer: ArrayBuffer;
-  grow(pages: number): number;
 }
 
 /** The types of Node.js lack this global. */
 declare const WebAssembly: {
   readonly Module: new (binary: Uint8Array) => object;
-  readonly Instance: new (module: object, imports: object) => { readonly exports: unknown };
+  readonly Instance: new (module: object) => { readonly exports: unknown };
 };
 
 /** An instance with more memory is not reused. */
@@ -14,21 +13,18 @@ const MAX_KEPT_BYTES = 32 << 20;
 
 /**
  * A WebAssembly module and its current instance. The memory of an instance never shrinks, and a call that fails leaks what it has
- * allocated, so the instance is replaced after a large input or an error. The JavaScript that comes with the modules cannot do that.
+ * allocated, so the instance is replaced after a large input or an error. The JavaScript that comes with the module cannot do that.
  */
 export class WasmLibrary<Exports extends { readonly memory: WasmMemory }> {
   readonly #module: object;
-  readonly #start: (instantiate: (imports: object) => unknown) => Exports;
   #instance: Exports | null = null;
 
-  /** @param start creates an instance, and returns its exports */
-  constructor(binary: Uint8Array, start: (instantiate: (imports: object) => unknown) => Exports) {
+  constructor(binary: Uint8Array) {
     this.#module = new WebAssembly.Module(binary);
-    this.#start = start;
   }
 
   use<T>(call: (exports: Exports) => T): T {
-    const instance = this.#instance ?? this.#start((imports) => new WebAssembly.Instance(this.#module, imports).exports);
+    const instance = this.#instance ?? (new WebAssembly.Instance(this.#module).exports as Exports);
     this.#instance = null;
     const result = call(instance);
     if (instance.memory.buffer.byteLength <= MAX_KEPT_BYTES) this.#instance = instance;

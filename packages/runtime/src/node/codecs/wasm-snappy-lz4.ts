@@ -15,7 +15,7 @@ interface Exports extends Record<Operation, (input: number, length: number) => b
 
 /** Snappy or lz4 in WebAssembly. */
 export function wasmSnappyOrLz4(codec: "snappy" | "lz4"): SyncCodec {
-  const library = new WasmLibrary(snappyLz4Wasm(), (instantiate) => instantiate({}) as Exports);
+  const library = new WasmLibrary<Exports>(snappyLz4Wasm());
   const checkSize = codec === "snappy" ? checkSnappy : checkLz4;
   return {
     compress: (data) => library.use((wasm) => run(wasm, `${codec}_compress`, data)),

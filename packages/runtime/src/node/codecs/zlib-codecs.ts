@@ -1,7 +1,7 @@
 import { promisify } from "node:util";
 import zlib from "node:zlib";
 import { expandAsync, expandSync } from "./limits.ts";
-import { zstdFrames } from "./zstd-size.ts";
+import { zstdFrames } from "./zstd-frames.ts";
 
 const gzip = promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zlib.gzip);
 const gunzip = promisify<Uint8Array, zlib.ZlibOptions, Buffer>(zlib.gunzip);

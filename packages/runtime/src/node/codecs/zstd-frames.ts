@@ -1,32 +1,16 @@
 import { DecompressionLimitError } from "../../codecs.ts";
-import { decompressError, outputTooLargeError } from "./limits.ts";
+import { decompressError } from "./limits.ts";
 
 const MAGIC = 0xfd2fb528;
 const SKIPPABLE = 0x184d2a50;
-/** Block_Maximum_Size of the zstd format. */
-const BLOCK_BYTES = 128 << 10;
 /** Producers write one frame. Each costs a decoder of its own, and may have as few as nine bytes. */
 const MAX_FRAMES = 16;
 
-/** Splits zstd data into its frames, without the skippable ones. */
-export function zstdFrames(data: Uint8Array): Uint8Array[] {
-  const frames: Uint8Array[] = [];
-  checkZstd(data, Infinity, (from, until) => {
-    if (frames.push(data.subarray(from, until)) > MAX_FRAMES)
-      throw new DecompressionLimitError(`Cannot decompress zstd data: it has more than ${MAX_FRAMES} frames`);
-  });
-  return frames;
-}
-
 /**
- * Throws if zstd frames may expand beyond the limit. Only decoding tells how far a compressed block expands, so each is counted as the
- * maximum of 128 KiB. Because that overestimates, the sum is allowed to reach twice the limit. A size that a frame header announces must be
- * within the limit itself.
- * @param onFrame called with the position of each frame that has content
- * @returns an upper bound of the expanded size
+ * Splits zstd data into its frames, without the skippable ones.
  * @see RFC 8878 §3.1.1
  */
-export function checkZstd(data: Uint8Array, maxOutputBytes: number, onFrame?: (from: number, until: number) => void): number {
+export function zstdFrames(data: Uint8Array): Uint8Array[] {
   const byte = (at: number): number => {
     const value = data[at];
     if (value === undefined) throw decompressError("zstd", `it ends within a frame, at byte ${data.byteLength}`);
@@ -37,9 +21,7 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number, onFrame?: (f
     for (let index = 0; index < bytes; index += 1) value += byte(at + index) * 2 ** (8 * index);
     return value;
   };
-  const ceiling = 2 * maxOutputBytes + BLOCK_BYTES;
-  let upperBound = 0;
-  let announced = 0;
+  const frames: Uint8Array[] = [];
   let at = 0;
   while (at < data.byteLength) {
     const from = at;
@@ -51,15 +33,12 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number, onFrame?: (f
     }
     if (magic !== MAGIC) throw decompressError("zstd", `no frame begins at byte ${at}`);
     // The descriptor says which fields follow: a window descriptor (unless single segment), a dictionary id (bits 0-1) and the content size
-    // (bits 6-7). A content size of two bytes is stored minus 256. Bit 2 announces a checksum after the last block.
+    // (bits 6-7). Bit 2 announces a checksum after the last block.
     const descriptor = byte(at + 4);
     const isSingleSegment = (descriptor & 0x20) !== 0;
     const dictionaryBytes = [0, 1, 2, 4][descriptor & 3] ?? 0;
     const sizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >>> 6] ?? 0;
-    at += 5 + (isSingleSegment ? 0 : 1) + dictionaryBytes;
-    if (sizeBytes > 0) announced += readUint(at, sizeBytes) + (sizeBytes === 2 ? 256 : 0);
-    if (announced > maxOutputBytes) throw outputTooLargeError("zstd", announced, maxOutputBytes);
-    at += sizeBytes;
+    at += 5 + (isSingleSegment ? 0 : 1) + dictionaryBytes + sizeBytes;
     let last = false;
     while (!last) {
       const header = readUint(at, 3);
@@ -68,13 +47,12 @@ export function checkZstd(data: Uint8Array, maxOutputBytes: number, onFrame?: (f
       const kind = (header >>> 1) & 3;
       const length = header >>> 3;
       if (kind === 3) throw decompressError("zstd", `the block at byte ${at} has an unknown type`);
-      upperBound += kind === 2 ? BLOCK_BYTES : length;
-      if (upperBound > ceiling) throw outputTooLargeError("zstd", maxOutputBytes, maxOutputBytes);
       at += 3 + (kind === 1 ? 1 : length);
     }
     if ((descriptor & 4) !== 0) at += 4;
     if (at > data.byteLength) throw decompressError("zstd", `it ends within a frame, at byte ${data.byteLength}`);
-    onFrame?.(from, at);
+    if (frames.push(data.subarray(from, at)) > MAX_FRAMES)
+      throw new DecompressionLimitError(`Cannot decompress zstd data: it has more than ${MAX_FRAMES} frames`);
   }
-  return upperBound;
+  return frames;
 }
