@@ -3,6 +3,7 @@ import { pb, services, type Uuid, uuidToBytes } from "@ottla/protocol";
 import type { AskBroker } from "../ask-broker.ts";
 
 const TIMEOUT_MS = 5_000;
+const NO_LEADER = -1;
 
 interface OffsetQuery {
   readonly log: { readonly topicId: Uuid; readonly partition: number };
@@ -10,19 +11,15 @@ interface OffsetQuery {
   readonly atOffset?: number;
 }
 
-/** Lists an offset for each query, at the leader of its partition. Those whose leader fails are left out. */
+/** Lists an offset for each query, at the leader of its partition. A query is left out if there is no leader, or the leader fails. */
 export async function askLeaders<Query extends OffsetQuery>(
   { image, askBroker }: { readonly image: Pick<ClusterImage, "topic">; readonly askBroker: AskBroker },
   queries: readonly Query[],
   { timestamp, isolation }: { readonly timestamp: number; readonly isolation: number },
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<Map<Query, number>> {
-  const byLeader = new Map<number, Query[]>();
-  for (const query of queries) {
-    const leader = image.topic(query.log.topicId)?.partitions[query.log.partition]?.leader ?? -1;
-    if (leader >= 0 && !byLeader.has(leader)) byLeader.set(leader, []);
-    byLeader.get(leader)?.push(query);
-  }
+  const byLeader = Map.groupBy(queries, ({ log }) => image.topic(log.topicId)?.partitions[log.partition]?.leader ?? NO_LEADER);
+  byLeader.delete(NO_LEADER);
   const offsets = new Map<Query, number>();
   const lookups = Array.from(byLeader, async ([leader, asked]) => {
     const partitions = asked.map(({ log: { topicId, partition }, atOffset }) => ({

@@ -5,6 +5,8 @@ import type { AskBroker } from "../ask-broker.ts";
 import { askLeaders } from "../membership/ask-leaders.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import type { PartitionTaskOptions } from "../partition/partitions.ts";
+import { EARLIEST, LATEST } from "../partition/reading/list-offsets.ts";
+import { READ_COMMITTED, READ_UNCOMMITTED } from "../partition/reading/readable.ts";
 import { mayHaveLag, mostActiveFirst } from "./group-order.ts";
 import { LagHistory, type TopicLags } from "./lag-history.ts";
 
@@ -19,8 +21,6 @@ const ACTIVE_MS = 120_000;
 /** A lag up to this may consist of transaction markers only. That costs a read to find out, of which a sample makes `READS_MAX`. */
 const MARKERS_MAX = 3;
 const READS_MAX = 500;
-const [LATEST, EARLIEST] = [-1, -2];
-const [READ_UNCOMMITTED, READ_COMMITTED] = [0, 1];
 
 interface Components extends PartitionTaskOptions {
   readonly controllerLink: Pick<ControllerLink, "command">;

@@ -1,13 +1,12 @@
-import { ottlaCommand, type pb, ProtocolError } from "@ottla/protocol";
+import type { Topic } from "@ottla/metadata";
+import { ottlaCommand, ProtocolError } from "@ottla/protocol";
 import { askLeaders } from "../../membership/ask-leaders.ts";
-import { isMirror } from "../../partition/mirror.ts";
 import { LATEST } from "../../partition/reading/list-offsets.ts";
-import { effectiveSettings } from "../../partition/settings.ts";
+import { READ_COMMITTED } from "../../partition/reading/readable.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
 
-const READ_COMMITTED = 1;
 const GROUPS_NAMED_MAX = 5;
 
 /**
@@ -16,15 +15,11 @@ const GROUPS_NAMED_MAX = 5;
  * @returns the error POLICY_VIOLATION, or null if the partitions may be added
  */
 export async function orderedJobsError(
-  components: Components<"access" | "askBroker" | "clock" | "config" | "controllerLink" | "image">,
+  components: Components<"access" | "askBroker" | "clock" | "controllerLink" | "image">,
   context: RequestContext,
-  { name, total, force }: pb.NewPartitions,
+  topic: Topic,
+  howToForce: string,
 ): Promise<ProtocolError | null> {
-  const { config, image } = components;
-  const topic = image.topicByName(name);
-  // The controllers reject an unknown topic and a total that adds nothing. A mirror must have the partitions of its source.
-  if (force || topic === undefined || total <= topic.partitions.length) return null;
-  if (isMirror(effectiveSettings(config, image, topic))) return null;
   const command = { topicId: topic.idBytes, partition: undefined, orderedOnly: true, overdueUntilMs: 0 };
   const { backlogs } = await relay(components, context, "readShareBacklogs", command).catch((error: unknown) => {
     // The topic was just deleted, or the active controller has yet to be upgraded.
@@ -46,9 +41,9 @@ export async function orderedJobsError(
   const state =
     withJobs.length > 0
       ? `${named} ${groups.length > 1 ? "have" : "has"} share.order=key and unfinished jobs there`
-      : `${named} has share.order=key, and the leader of partition ${first.log.partition} does not tell whether it has unfinished jobs`;
+      : `${named} has share.order=key and may have unfinished jobs there (the leader of partition ${first.log.partition} did not respond)`;
   return new ProtocolError(
     "POLICY_VIOLATION",
-    `Cannot add partitions to topic "${name}": ${state}. New jobs could go to another partition, and run before older jobs with their key. Pause the producers until ${ottlaCommand("group describe", [first.group])} shows no jobs left, or delete the group if it is unused. To give up the order of the waiting jobs, use the option force, which Kafka's protocol lacks: ${ottlaCommand("topic alter", [name], ["--partitions", String(total), "--force"])}`,
+    `Cannot add partitions to topic "${topic.name}": ${state}. New jobs could go to another partition, and run before older jobs with their key. Pause the producers until ${ottlaCommand("group describe", [first.group])} shows no jobs left, or delete the group if it is unused. To give up the order of the waiting jobs, ${howToForce}`,
   );
 }

@@ -6,8 +6,7 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { requireCodec } from "../configs/codec-packages.ts";
 import { relay } from "../relay.ts";
-import { compactedKeysError } from "./compacted-keys.ts";
-import { orderedJobsError } from "./ordered-jobs.ts";
+import { addedPartitionsError } from "./added-partitions.ts";
 
 const NO_ID = new Uint8Array(0);
 
@@ -93,8 +92,7 @@ export async function createPartitions(
         sum(allowed.map(({ name, total }) => total - (components.image.topicByName(name)?.partitions.length ?? total))),
       );
     const errors = new Map<pb.NewPartitions, ProtocolError | null>();
-    for (const topic of allowed)
-      errors.set(topic, (await orderedJobsError(components, context, topic)) ?? (await compactedKeysError(components, context, topic)));
+    for (const topic of allowed) errors.set(topic, await addedPartitionsError(components, context, topic));
     return runForAuthorized(
       allowed,
       (topic) => errors.get(topic) ?? null,

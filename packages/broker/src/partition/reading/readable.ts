@@ -8,9 +8,12 @@ export interface ReadableRange {
   readonly lastStableOffset: number;
 }
 
-/** The isolation level for its number in a request. Kafka's protocol and ours use the same numbers. */
+/** The numbers of the isolation levels in a request. Kafka's protocol and ours use the same ones. */
+export const READ_UNCOMMITTED = 0;
+export const READ_COMMITTED = 1;
+
 export function isolationOf(level: number): Isolation {
-  return level === 1 ? "read_committed" : "read_uncommitted";
+  return level === READ_COMMITTED ? "read_committed" : "read_uncommitted";
 }
 
 /** The offset up to which a reader with this isolation level may read, exclusive. */

@@ -1,9 +1,9 @@
-import { pb, services, uuidFromBytes } from "@ottla/protocol";
+import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { askLeaders } from "../../../../membership/ask-leaders.ts";
 import type { Components } from "../../../../operations/components.ts";
 import { LATEST } from "../../../../partition/reading/list-offsets.ts";
+import { READ_UNCOMMITTED } from "../../../../partition/reading/readable.ts";
 import { topicPartitionKey } from "./topic-partition-key.ts";
-
-const READ_UNCOMMITTED = 0;
 
 /** Finds the end offsets of partitions, also of those that other brokers lead. Partitions whose leader does not answer are left out.
  * @returns the offsets, keyed by {@link topicPartitionKey} */
@@ -12,25 +12,15 @@ export async function endOffsetsOf(
   partitions: readonly pb.TopicPartition[],
 ): Promise<ReadonlyMap<string, number>> {
   const ends = new Map<string, number>();
-  const byLeader = new Map<number, pb.TopicPartition[]>();
-  for (const { topicId, partition } of partitions) {
-    const leader = components.image.topic(uuidFromBytes(topicId))?.partitions[partition]?.leader ?? -1;
-    const localPartition = components.partitions.get(uuidFromBytes(topicId), partition);
-    if (leader === components.nodeId && localPartition)
-      ends.set(topicPartitionKey(uuidFromBytes(topicId), partition), localPartition.highWatermark);
-    else if (byLeader.has(leader)) byLeader.get(leader)?.push({ topicId, partition });
-    else if (leader >= 0) byLeader.set(leader, [{ topicId, partition }]);
+  const remote: { log: { topicId: Uuid; partition: number } }[] = [];
+  for (const { topicId: idBytes, partition } of partitions) {
+    const topicId = uuidFromBytes(idBytes);
+    const isLeader = components.image.topic(topicId)?.partitions[partition]?.leader === components.nodeId;
+    const localPartition = components.partitions.get(topicId, partition);
+    if (isLeader && localPartition) ends.set(topicPartitionKey(topicId, partition), localPartition.highWatermark);
+    else remote.push({ log: { topicId, partition } });
   }
-  const lookups = Array.from(byLeader, async ([leader, ofLeader]) => {
-    const wanted = ofLeader.map((each) => ({ ...each, timestamp: LATEST, leaderEpoch: -1, atOffset: undefined }));
-    const call = { case: "listOffsets", value: { isolation: READ_UNCOMMITTED, partitions: wanted } } as const;
-    const answer = await components.askBroker(leader, services.call, [pb.CallRequest.encode({ correlationId: 1, timeoutMs: 5_000, call })]);
-    const response = pb.CallResponse.decode(answer).answer;
-    if (response.case !== "listOffsets") return;
-    for (const { topicId, partition, errorCode, offset } of response.value.partitions)
-      if (errorCode === 0) ends.set(topicPartitionKey(uuidFromBytes(topicId), partition), offset);
-  });
-  // A leader that fails must not fail the whole request: only the lag of its partitions stays unknown.
-  await Promise.allSettled(lookups);
+  for (const [{ log }, offset] of await askLeaders(components, remote, { timestamp: LATEST, isolation: READ_UNCOMMITTED }))
+    ends.set(topicPartitionKey(log.topicId, log.partition), offset);
   return ends;
 }
