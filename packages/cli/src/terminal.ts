@@ -113,3 +113,8 @@ async function askSecret(question: string, signal: AbortSignal): Promise<string>
     process.stderr.write("\n");
   }
 }
+
+/** Whether the user has confirmed a prompt that ends with [y/N]. */
+export function isYes(typed: string): boolean {
+  return /^(y|yes)$/i.test(typed.trim());
+}

@@ -2,6 +2,7 @@ import type { Admin, OutgoingRecord } from "@ottla/client";
 import { ottlaCommand, partitionOfKey, ProtocolError } from "@ottla/protocol";
 import { advice, type Advice, option } from "./advice.ts";
 import { InputError } from "./errors.ts";
+import { findTopic } from "./find-topic.ts";
 import type { InputFormat, InputRecord } from "./input.ts";
 
 /** The retention is not looked up for younger records, so that a live feed costs no extra request. */
@@ -140,13 +141,7 @@ export class ImportTarget {
 
   /** @returns 0 if the topic does not exist */
   async #countPartitions(): Promise<number> {
-    try {
-      const [described] = await this.#options.admin.describeTopics([this.#options.topic], { signal: this.#signal });
-      return described?.partitions.length ?? 0;
-    } catch (error) {
-      if (error instanceof ProtocolError && error.error === "UNKNOWN_TOPIC_OR_PARTITION") return 0;
-      throw error;
-    }
+    return (await findTopic(this.#options.admin, this.#options.topic, this.#signal))?.partitions.length ?? 0;
   }
 
   /** Whether the cluster allows creating topics automatically. */

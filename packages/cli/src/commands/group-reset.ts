@@ -9,6 +9,7 @@ import { parseTopics } from "../groups/topic-partitions.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { collectRepeated, parseWholeNumber } from "../option-values.ts";
 import { printTable, showJson } from "../output/show.ts";
+import { isYes } from "../terminal.ts";
 import { memberLabel } from "./group-describe.ts";
 
 interface Options extends ClusterFlags {
@@ -204,7 +205,7 @@ function shouldPrompt(options: Options): boolean {
 async function isConfirmed(group: string, obstacle: string | null, { terminal, signal }: CommandContext): Promise<boolean> {
   const { ask } = terminal;
   if (obstacle === null && ask !== undefined) {
-    if (/^(y|yes)$/i.test((await ask(`Set these offsets of group ${group}? [y/N] `, signal)).trim())) return true;
+    if (isYes(await ask(`Set these offsets of group ${group}? [y/N] `, signal))) return true;
     terminal.error("Nothing is changed\n");
   } else terminal.error(obstacle !== null ? `Nothing is changed. ${obstacle}\n` : "Nothing is changed yet; do it with --execute\n");
   return false;

@@ -6,6 +6,7 @@ import { UsageError } from "../exit-codes.ts";
 import { findStreamApplication, type StreamApplication } from "../groups/stream-application.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { printTable, showJson } from "../output/show.ts";
+import { isYes } from "../terminal.ts";
 
 interface Options extends ClusterFlags {
   readonly execute: boolean;
@@ -82,7 +83,7 @@ function deletingCommand(action: keyof typeof actions, context: CommandContext):
 
 async function isConfirmed(id: string, { terminal, signal }: CommandContext): Promise<boolean> {
   const answer = await terminal.ask?.(`Delete these, with all state of the application ${id}? [y/N] `, signal);
-  return /^(y|yes)$/i.test(answer?.trim() ?? "");
+  return isYes(answer ?? "");
 }
 
 /** The names of the settings that are set for a group. */

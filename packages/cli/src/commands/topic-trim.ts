@@ -18,6 +18,7 @@ import { type ClusterFlags, clusterOptions, type CommandContext, withClient } fr
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems, showJson } from "../output/show.ts";
 import { counted, formatBytes } from "../output/size.ts";
+import { isYes } from "../terminal.ts";
 
 interface Options extends ClusterFlags {
   readonly partition?: string;
@@ -155,7 +156,7 @@ async function askIfDiskStaysFull(
   const { ask, showsOutput } = terminal;
   if (execute || json || ask === undefined || showsOutput !== true || !forecast.disks.some(staysFull)) return "not-asked";
   const typed = await ask("This trim does not free enough space on a full disk. Delete the records anyway? [y/N] ", signal);
-  return /^(y|yes)$/i.test(typed.trim()) ? "yes" : "no";
+  return isYes(typed) ? "yes" : "no";
 }
 
 /** The partitions in which a replica still has a segment that it had before the trim. */

@@ -2,7 +2,7 @@
 import { ottlaCommand } from "@ottla/protocol";
 import { counted, formatBytes, formatCount } from "../output/size.ts";
 import { type Before, type DiskForecast, type Forecast, staysFull, sum } from "./forecast.ts";
-import { type TopicSettings, type TopicStorage } from "./topic-storage.ts";
+import type { TopicSettings, TopicStorage } from "./topic-storage.ts";
 
 const FURTHER_TRIMS_MAX = 3;
 const WHOLE_SEGMENTS = "A broker frees disk space only when it can delete a whole segment file";

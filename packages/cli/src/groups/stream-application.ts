@@ -1,5 +1,6 @@
 import type { Ottla } from "@ottla/client";
-import { OWN_TOPIC_PREFIX, ottlaCommand, ownerOfStreamTopic, ProtocolError, streamStateOf, streamTopic } from "@ottla/protocol";
+import { OWN_TOPIC_PREFIX, ottlaCommand, ownerOfStreamTopic, streamStateOf, streamTopic } from "@ottla/protocol";
+import { findTopic } from "@ottla/records";
 
 /** What an application of `@ottla/streams` has in a cluster. */
 export interface StreamApplication {
@@ -35,15 +36,16 @@ export async function findStreamApplication(ottla: Ottla, id: string, signal: Ab
     if (other !== id && [...own].some((name) => name.startsWith(`${other}-`)))
       for (const name of (await listedTopics(ottla, other, signal)) ?? []) own.delete(name);
   const topics: string[] = [];
+  // The cluster's list leaves out a topic that the user may not see, which must not be taken for deleted.
   for (const name of own)
-    if (existing.has(name) || (listed?.includes(name) === true && (await exists(ottla, name, signal)))) topics.push(name);
+    if (existing.has(name) || (listed?.includes(name) === true && (await findTopic(admin, name, signal)) !== null)) topics.push(name);
   return { members, topics, programTopic: listed === null ? null : programTopic };
 }
 
 /** The topics that `ID-program` lists; null if that topic is missing, or is a user's topic whose name has the same ending. */
 async function listedTopics(ottla: Ottla, id: string, signal: AbortSignal): Promise<string[] | null> {
   const topic = streamTopic(id, "program");
-  if (!(await exists(ottla, topic, signal))) return null;
+  if ((await findTopic(ottla.admin(), topic, signal)) === null) return null;
   const keys: string[] = [];
   await using consumer = ottla.consumer({ assign: [topic], offsetReset: "earliest", until: "end", signal });
   for await (const { key, value } of consumer) {
@@ -54,15 +56,4 @@ async function listedTopics(ottla: Ottla, id: string, signal: AbortSignal): Prom
   signal.throwIfAborted();
   if (!keys.some((key) => key === "@format" || key.startsWith("@process/") || key.startsWith(OWN_TOPIC_PREFIX))) return null;
   return keys.filter((key) => key.startsWith(`${OWN_TOPIC_PREFIX}${id}-`)).map((key) => key.slice(OWN_TOPIC_PREFIX.length));
-}
-
-/** Unlike the list of topics, this throws for a topic that the user may not see, which must not be taken for deleted. */
-async function exists(ottla: Ottla, topic: string, signal: AbortSignal): Promise<boolean> {
-  try {
-    await ottla.admin().describeTopics([topic], { signal });
-    return true;
-  } catch (error) {
-    if (error instanceof ProtocolError && error.error === "UNKNOWN_TOPIC_OR_PARTITION") return false;
-    throw error;
-  }
 }

@@ -4,6 +4,7 @@ import type { Ottla, OutgoingRecord } from "@ottla/client";
 import { stallDeadline } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import { InputError } from "../errors.ts";
+import { findTopic } from "../find-topic.ts";
 import { mergeRanges, type OffsetRange } from "./offset-ranges.ts";
 
 export const MEMORY_TOPIC = "ottla-send-back";
@@ -48,7 +49,7 @@ export async function readMemory(ottla: Ottla, topic: DeadLetterTopic, barrier: 
   const sent: SentRanges = new Map();
   const prefix = keyPrefixOf(topic);
   ottla.neverAutoCreate(MEMORY_TOPIC);
-  if (barrier === null && !(await hasMemoryTopic(ottla, parent))) return sent;
+  if (barrier === null && (await findTopic(ottla.admin(), MEMORY_TOPIC, parent)) === null) return sent;
   const { signal, cancel, onProgress } = stallDeadline(ottla.context.cluster.host.clock, SILENCE_MS, `Reading "${MEMORY_TOPIC}"`, parent);
   try {
     const assign = [{ topic: MEMORY_TOPIC, partition: 0 }];
@@ -89,16 +90,6 @@ export async function findSentBack(ottla: Ottla, name: string, signal: AbortSign
   const sent = await readMemory(ottla, topic, null, signal);
   await addGroupOffsets(ottla, topic, sent, signal);
   return sent;
-}
-
-async function hasMemoryTopic(ottla: Ottla, signal: AbortSignal): Promise<boolean> {
-  try {
-    await describeTopic(ottla, MEMORY_TOPIC, signal);
-    return true;
-  } catch (error) {
-    if (error instanceof ProtocolError && error.error === "UNKNOWN_TOPIC_OR_PARTITION") return false;
-    throw error;
-  }
 }
 
 /** A tombstone forgets the partition. */
