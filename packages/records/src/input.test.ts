@@ -140,7 +140,7 @@ test("JSON objects without the fields of a record are values, from a list or fro
   expect(await values(json, '{"id":1}\n{"value":2}\n')).toEqual(['{"id":1}', '{"value":2}']);
 });
 
-test("objects after a record are values only with json-values", async () => {
+test("a plain object after a first record is rejected, unless the format is json-values", async () => {
   const events = '[{"value":1},{"key":"a","level":3}]';
   await expect(read(json, events)).rejects.toThrow("To store each object itself as a value, use --format json-values");
   expect(await values({ ...plain, format: "json-values" }, events)).toEqual(['{"value":1}', '{"key":"a","level":3}']);

@@ -37,7 +37,8 @@ export function isExported(fields: ReadonlyMap<string, Buffer>): boolean {
 }
 
 /** Returns a function that parses a record, or throws an InputError that names `place` and what is wrong. It returns null for a schema
- * that `ottla capture` has saved. Its `isGuessed` says that only an earlier object has made the JSON a record. */
+ * that `ottla capture` has saved. The function's `isGuessed` is true if the input is read as records only because its first
+ * object looked like one. */
 export function jsonRecordParser({
   warnOnce,
   encodes,

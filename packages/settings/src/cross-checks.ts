@@ -48,14 +48,15 @@ export function checkCombinations(
     if (isWildcard(address.host))
       problem("controllerQuorumVoters", `names ${address.host} for node ${nodeId}, which no node can connect to; specify that node's host`);
   }
-  // A listener that follows another has the same mistakes, which are reported once, under the settings that the user has written.
+  // A listener that inherits its security from another has the same mistakes. Checking `given` reports each of them once, under the
+  // setting that the user has written.
   checkListeners(given, problem, warn);
   checkSasl(config, problem, warn);
   checkNodeSecurity(config, problem);
   warnOfOpenListeners(config, warn);
 }
 
-/** Nodes have no passwords, so nothing can be derived for a node that has peers: its operator must choose. */
+/** Nodes cannot log in to each other with a password, so node.listeners cannot inherit a login. With peers, the operator must choose. */
 function checkNodeSecurity(config: NodeConfig, problem: (key: NodeKey, text: string) => void): void {
   const hasPeers =
     config.controllerQuorumVoters.some(({ nodeId }) => nodeId !== config.nodeId) ||

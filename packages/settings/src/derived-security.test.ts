@@ -18,7 +18,7 @@ test.each([
   expect([config.grpcSecurityProtocol, httpApiRequiresAuthentication(config)]).toEqual([protocol, true]);
 });
 
-test("the Kafka listener requires the login of gRPC, unless its protocol is written down", () => {
+test("if gRPC requires a login, so does the Kafka listener, unless its protocol is set explicitly", () => {
   const protocolWith = (flags: Record<string, string>) =>
     load({ "grpc.security.protocol": "SASL_PLAINTEXT", ...flags }).config.listenerSecurityProtocolMap.get("PLAINTEXT");
   expect([protocolWith({}), protocolWith({ listeners: "0.0.0.0:9092" })]).toEqual(["SASL_PLAINTEXT", "SASL_PLAINTEXT"]);
@@ -66,6 +66,6 @@ test.each([
   [{}, /expected\.issuer.*\n.*expected\.audience/],
   [{ "sasl.oauthbearer.expected.issuer": "https://login.example", "sasl.oauthbearer.expected.audience": " , " }, /expected\.audience/],
   [{ "sasl.oauthbearer.expected.audience": "ottla" }, /expected\.issuer/],
-])("a node with the keys for tokens and %j does not start", (flags, missing) => {
+])("a node with a JWKS URL and only %j does not start, because it needs an issuer and an audience", (flags, missing) => {
   expect(() => load({ "sasl.oauthbearer.jwks.endpoint.url": "https://login.example/keys", ...flags })).toThrow(missing);
 });

@@ -15,8 +15,9 @@ function subjectNameStrategy(part: "key" | "value"): Setting<string> {
 
 /**
  * Kafka's topic settings that have no effect in Ottla. Their values are checked, stored and shown, because tools set and read them. Some
- * accept only the value that matches what Ottla does: another one is refused, because users would rely on it. Three
- * protect data, so `topicSettings` translates them into settings that have an effect.
+ * accept only the value that matches what Ottla does: another one is refused, because users would rely on it. The exceptions are
+ * flush.messages, flush.ms and message.timestamp.difference.max.ms: they protect data, so `topicSettings` translates them into settings
+ * that have an effect.
  */
 export const inertTopicSettings: ReadonlyMap<string, Setting<unknown>> = new Map<string, Setting<unknown>>(
   Object.entries({

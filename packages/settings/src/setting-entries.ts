@@ -23,7 +23,7 @@ export interface Entry {
 export interface CollectedSettings {
   /** The entries by setting name. For each name only the entry of the source with the highest precedence is kept. */
   readonly entries: Map<string, Entry>;
-  /** The same for the settings of Kafka that have no effect. */
+  /** The entries of Kafka's settings that have no effect in Ottla, by name. */
   readonly ignored: Map<string, Entry>;
   readonly problems: ConfigProblem[];
   /** A set, so that each warning is given once. */

@@ -27,8 +27,8 @@ export class ElsewhereError extends Error {
 }
 
 /**
- * A topic that belongs to the program was deleted: a changelog, an internal topic between two steps, or the list of these. Further results would
- * be wrong.
+ * A topic that belongs to the program was deleted: a changelog, an internal topic between two steps, or the list of these. Further
+ * results would be wrong.
  */
 export class LostTopicError extends Error {
   override readonly name = "LostTopicError";

@@ -53,7 +53,10 @@ export class RetentionHolds implements ShareGroupHolds {
     this.#topics = new ShareTopics(components.clock, () => components.controllerLink(), this.#closed.signal);
   }
 
-  /** Call this when a retention check begins, also if nothing has expired: an outage of the controllers needs a recent list of topics. */
+  /**
+   * Refreshes the list of topics with share groups. Call this when a retention check begins, even if nothing has expired, because retention
+   * relies on the last list during a long outage of the controllers.
+   */
   beginCheck(): void {
     if (this.#components.image.metadataVersion >= METADATA_VERSION_WITH_SHARE_GROUPS) this.#topics.refresh();
   }
@@ -92,7 +95,7 @@ export class RetentionHolds implements ShareGroupHolds {
     try {
       hasGroup = (await this.#read(leader)).length > 0;
     } catch (error) {
-      // Producers keep working without the controllers, which can delete no group meanwhile.
+      // Keep the last result, so that producers can work while the controllers are down. No group can be deleted during that time.
       hasGroup = leader.hasShareGroupUntilMs > -Infinity;
       if (!hasGroup && !(error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION")) return false;
     }
@@ -112,7 +115,7 @@ export class RetentionHolds implements ShareGroupHolds {
     return distinctHolds(this.#components.partitions().flatMap((partition) => this.of(partition)?.holds ?? [])).slice(0, HOLDS_MAX);
   }
 
-  /** For the metric and the log. */
+  /** How many partitions are held for overdue jobs, for the metric and the warning of the limit `held_retention`. */
   get usage(): BoundUsage {
     const pressing = this.#components.partitions().flatMap((partition) => this.of(partition)?.holds.find(holdNeedsAttention) ?? []);
     const [first] = distinctHolds(pressing);

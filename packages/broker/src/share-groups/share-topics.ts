@@ -6,8 +6,8 @@ const TIMEOUT_MS = 5_000;
 /** The partitions of a retention check share one answer of the controllers for this long. */
 const SHARED_MS = 1_000;
 /**
- * After this long without an answer, the last one is trusted, so that topics without share groups do not fill the disk. Not sooner, because
- * a topic may have got its first share group just after that answer.
+ * After the controllers have been unreachable for this long, their last list is used again, so that topics without share groups do not fill
+ * the disk. It is not used sooner, because a topic may have got its first share group just after that list was made.
  */
 const OUTAGE_MS = 3_600_000;
 
@@ -21,7 +21,7 @@ export class ShareTopics {
   #known: { readonly ids: ReadonlySet<Uuid>; readonly atMs: number } | null = null;
   /** Resolves with the error of the latest request, or with null if it has succeeded. */
   #request: Promise<unknown> = Promise.resolve(null);
-  /** Infinity while a request is in flight. */
+  /** The monotonic time from which {@link has} asks the controllers again; Infinity while a request is in flight. */
   #asksAgainMs = -Infinity;
 
   constructor(clock: Clock, link: () => Link, signal: AbortSignal) {

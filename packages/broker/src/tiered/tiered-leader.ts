@@ -121,7 +121,7 @@ export class TieredLeader {
     const expiredTo = await startAfterRetention(read, extents, startOffset, limits, nowMs);
     this.#keptExtent = await extentKeptByFutureTimestamp(read, extents, expiredTo, limits, nowMs);
     if (expiredTo <= startOffset) return false;
-    // If somebody sets a retention while the store is read, that must not lift the hold from the default's limits.
+    // Somebody may have set a longer retention.ms meanwhile. `heldFrom` would then spare no jobs, and the old limits would delete them.
     if (this.#leader.replica.settings !== settings) return false;
     const heldFrom = await environment.shareHolds.heldFrom(this.#leader, expiredTo);
     const start = heldFrom >= expiredTo ? expiredTo : await startAfterRetention(read, extents, startOffset, limits, nowMs, heldFrom);

@@ -217,7 +217,7 @@ test("--dry-run rejects what the import would reject, and creates no topic", asy
   expect((await ottla("topic", "list")).stdout).not.toContain("dry-missing");
 });
 
-test("a copy says that its topic is not compacted", async () => {
+test("an import of keyed, exported records hints that the new topic is not compacted", async () => {
   expect((await produce("table-export", exported(0, 0, "k"), "--format", "json")).stderr).toContain("--set cleanup.policy=compact");
 });
 

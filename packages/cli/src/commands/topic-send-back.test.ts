@@ -169,7 +169,7 @@ test("an old value goes back to a compacted topic only with --force, and then no
   expect(await drain("prices", "cache")).toEqual(["old", "new", "old"]);
 });
 
-test("what was sent singly, or by the previous release, stays sent after the group of that release is gone", { tags: "slow" }, async () => {
+test("dead letters that --record or release 0.1.0 has sent are not sent again, even without the old group", { tags: "slow" }, async () => {
   await failIn("fines", ["a", "b", "c", "d"]);
   const admin = node.ottla.admin();
   await admin.commitGroupOffsets("ottla-send-back.fines-failed", [{ topic: "fines-failed", partition: 0, offset: 1 }]);

@@ -31,8 +31,8 @@ const whileProducersWrite =
   "While producers write to the topic, its newest segments stay on the disks. To free those too, stop the producers and run this again.";
 
 const help = `
-A broker frees disk space only when it can delete a whole segment file. Before it deletes, the command says at how many offsets it deletes records, how much
-space that frees on each broker, and which commands would free more. If a broker's disk is full and would stay full, the command
+A broker frees disk space only when it can delete a whole segment file. Before it deletes, the command says how many offsets it trims,
+how much space that frees on each broker, and which commands would free more. If a broker's disk is full and would stay full, the command
 asks for confirmation on a terminal. --before end also deletes the records that arrive while the command runs. But if the command has
 asked for confirmation, it deletes only the records that it counted before asking.`;
 

@@ -16,7 +16,8 @@ const DER_SEQUENCE = /^308[0-3]/;
 
 /**
  * The connection settings in the .properties file of a Kafka client, under Java's names or librdkafka's. Other settings are ignored,
- * unless they restrict TLS. Each part is checked only when it is asked for, so that a flag can replace a part that is unusable. Errors never quote a value that may be secret.
+ * unless they restrict TLS. Each part is checked only when it is asked for, so that a flag can replace a part that is unusable. Errors
+ * never quote a value that may be secret.
  */
 export class ClientProperties {
   /** Names the line where characters may have been decoded wrongly; null if there is none. */

@@ -19,8 +19,9 @@ const MIN_INTERVAL_MS = 20_000;
  */
 const MAX_INTERVAL_MS = 3_600_000;
 /**
- * A cluster that keeps offsets needs a renewal only to tell a quiet consumer from a dead one, when it makes room or for
- * `ottla group delete --idle-for 1d`. So an offset is renewed there only at this age, or earlier if the retention time is short.
+ * An Ottla cluster keeps offsets beyond their retention time. It needs a renewal only to tell a quiet consumer from a dead one: when it
+ * removes unused offsets near offsets.max.count, and for `ottla group delete --idle-for 1d`. So an offset is renewed there only at this
+ * age, or earlier if the retention time is short.
  */
 const KEPT_OFFSET_AGE_MS = 6 * 3_600_000;
 /** An offset is renewed at most two intervals after its commit. */

@@ -107,7 +107,7 @@ class Commit {
     checkEpoch(this.#context, group, { topicId, partition });
     if (this.#call.renewal) return this.#renew(uuidFromBytes(topicId), partition, offset);
     if (metadata === "" && leaderEpoch < 0 && !this.#context.member) this.#checkReset(topicId, partition, offset);
-    // Our consumers send that mark in place of empty metadata, so no limit of metadata may refuse it.
+    // Our consumers commit ONLY_FOR in place of empty metadata, so it must pass even if offset.metadata.max.bytes is 0.
     const bytes = metadata === "" || metadata === ONLY_FOR ? 0 : Buffer.byteLength(metadata);
     if (bytes > config.offsetMetadataMaxBytes)
       throw new ProtocolError(

@@ -52,12 +52,14 @@ export function fetchOffsets(context: Context, call: pb.FetchOffsetsCall): pb.Fe
   );
 }
 
+/** The partitions that count toward a group's lag. They include some without a commit, and leave out topics that it no longer reads. */
 function partitionsOfLag(context: Context, id: string): pb.TopicPartition[] {
   const { state } = context.entry;
   const group = state.groups.get(id);
   const committed = [...(state.offsets.ofGroup(id) ?? [])];
   if (!readsWholeTopics({ group: id, protocolType: group?.record.protocolType ?? "" }, committed)) {
-    // A consumer with `assign` renews the offsets of quiet topics, so it has given up a topic that was unused when it last committed.
+    // A consumer with `assign` renews the offsets of the topics that it reads, even if they are quiet. So it has stopped reading a topic
+    // whose offsets were already past their retention time at the group's last commit.
     const lastReadMs = committed.reduce((last, each) => (each.leaderEpoch < 0 ? last : Math.max(last, each.commitTimeMs)), 0);
     const unused = unusedOffsets({ entry: { state, decidedAtMs: lastReadMs }, config: context.config }, id);
     const givenUp = new Set(unused.map(({ topicId }) => uuidFromBytes(topicId)));

@@ -13,7 +13,7 @@ const START_SHARE = 0.75;
 const TARGET_SHARE = 0.7;
 const MAX_ABANDONED_PER_ENTRY = 1000;
 const MAX_OFFSETS_PER_ENTRY = 3000;
-/** A search that has run out of unused groups is followed by a pause of 1 ms for each so many offsets and groups: 10 s for a million. */
+/** After a search that has found too few unused groups, the next one waits 1 ms per this many offsets and groups: 10 s for a million. */
 const ITEMS_PER_PAUSE_MS = 100;
 const LOGGED_GROUPS = 20;
 

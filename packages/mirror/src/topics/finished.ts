@@ -47,7 +47,10 @@ export async function forgetFinished(target: Side, pairs: readonly Pair[]): Prom
   await write(target, tombstones);
 }
 
-/** Whether the target has a topic that was finished, by this mirror or one for other topics. Then applications use the target. */
+/**
+ * Whether `ottla mirror finish` has made a topic of the target writable, which means that applications have moved there. The topics of
+ * other mirrors into this target count too.
+ */
 export async function hasFinishedTopics(target: Side, pairs: readonly Pair[]): Promise<boolean> {
   if (pairs.some(({ state }) => state === "finished")) return true;
   if (!target.topicNames.includes(FINISHED_TOPIC)) return false;

@@ -6,8 +6,8 @@ const LISTENING_MS = 1_500;
 
 /**
  * An empty node that is its only listed voter cannot tell its first start from a lost disk. The nodes of its former cluster keep calling its
- * address, so it listens for them before it founds a cluster. Nodes that are down do not call, which is why a cluster with such settings
- * cannot get a second voter.
+ * address, so it listens for them before it founds a cluster. That is no proof, because nodes that are down do not call. So the controller
+ * also rejects a second voter as long as its settings name only itself.
  */
 export class FormerCluster {
   readonly #clock: Clock;

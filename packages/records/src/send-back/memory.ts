@@ -8,7 +8,7 @@ import { findTopic } from "../find-topic.ts";
 import { mergeRanges, type OffsetRange } from "./offset-ranges.ts";
 
 export const MEMORY_TOPIC = "ottla-send-back";
-/** Longer than the transaction of a sender that has died can hide later records of the memory topic. */
+/** The open transaction of a sender that has died hides later records of the memory topic until it times out. This limit is longer. */
 const SILENCE_MS = 90_000;
 
 /** For each partition of a dead-letter topic, the offsets that need not be sent back any more. */

@@ -123,7 +123,7 @@ class Sending {
     return { sent, sentBefore, skipped: this.#skipped, lost: this.#lost, risks: this.#routes.risks };
   }
 
-  /** @returns the partitions for which the memory topic lacks something */
+  /** @returns the partitions in which release 0.1.0 has sent back dead letters that the memory topic does not list yet */
   async #readMemory(barrier: number | null): Promise<number[]> {
     this.#sent = await readMemory(this.#ottla, this.#topic, barrier, this.#options.signal);
     return await addGroupOffsets(this.#ottla, this.#topic, this.#sent, this.#options.signal);
@@ -197,7 +197,8 @@ class Sending {
       else outgoing.push([letter.topic, copy]);
     }
     this.#requireNoRisk("Dead letters that arrived just now were not sent back.");
-    // Without a choice, all earlier offsets have been handled too. One range then covers the transaction markers between them.
+    // Unless single records were chosen, all earlier offsets have been handled too. So the range begins at 0, and also covers the
+    // transaction markers between the dead letters.
     const ranges = letters.map(({ record: { offset } }): OffsetRange => [this.#chosen === null ? 0 : offset, offset + 1]);
     await this.#commit(producer, partition, ranges, outgoing);
     for (const [topic] of outgoing) this.#counts.set(topic, (this.#counts.get(topic) ?? 0) + 1);

@@ -184,7 +184,7 @@ export class Positions<Tx> {
       const fix = `In ${table}, set next_offset to the first record that the database lacks, and last_record to null`;
       throw new SqlError("CLUSTER_BEHIND", `${cannot}: ${why}. ${fix}`);
     }
-    // Nothing refuses a reset of a group that was deleted before, or a reset with Kafka's tools on Kafka.
+    // Ottla rejects a reset of this group, but two kinds get through: one after the group was deleted, and one with Kafka's tools on Kafka.
     if (committed?.by === "unknown" && committed.offset < row.nextOffset) {
       const reset = `the group was reset to offset ${committed.offset} of ${label}, which replays nothing`;
       client.cluster.logger.error({ group }, `${reset}. ${databaseOffsetsAdvice(group, [topic.name])}`);

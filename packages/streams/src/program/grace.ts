@@ -10,7 +10,8 @@ export interface Grace {
   /** How long after its end a window still accepts records. */
   readonly graceMs: number;
   /**
-   * The grace with which a version whose default was 0 has run the same step. That version's state does not say which records are late.
+   * The grace that this step had in release 0.1.0, whose default was 0. That release did not store up to which time records are late, so
+   * the first run after an upgrade derives that time from this grace.
    * @internal
    */
   readonly formerGraceMs: number;

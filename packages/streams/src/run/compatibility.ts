@@ -16,7 +16,7 @@ import type { ProcessParts } from "../task/process-parts.ts";
  */
 const FORMAT = "1";
 const FORMAT_KEY = "@format";
-/** Present once a version has run whose committed offsets say that they belong to state. */
+/** Present once the program has run on a release that adds `streams-state` to the metadata of its committed offsets. */
 const MARKS_OFFSETS_KEY = "@marks-offsets";
 /** A random id that tells a program from an earlier one with the same id, on a cluster where topic ids do not. */
 const INCARNATION_KEY = "@incarnation";

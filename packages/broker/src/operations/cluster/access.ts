@@ -43,7 +43,8 @@ export function describeUsers(
     users: names.flatMap((name) => {
       const stored = [...(credentials.of(name)?.values() ?? [])].sort((a, b) => a.mechanism - b.mechanism);
       if (stored.length === 0) return [];
-      // Each new password has a random salt, which SCRAM tells every client that tries to log in.
+      // Each new password has a random salt, so a hash of the salts identifies it. That reveals nothing: SCRAM sends the salt to every
+      // client that tries to log in.
       const salts = hashOf("sha256", Buffer.concat(stored.map(({ salt }) => salt)));
       const passwordId = Buffer.from(salts).toString("hex", 0, 8);
       return { name, credentials: stored.map(({ mechanism, iterations }) => ({ mechanism, iterations })), passwordId };

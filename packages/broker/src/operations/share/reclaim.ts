@@ -32,8 +32,8 @@ export async function shareReclaim(
   requireShareGroups(components);
   requireRight(components, context, requiredRights.shareReclaim, "group", call.group);
   if (call.memberId === "") throw new ProtocolError("INVALID_REQUEST", "A request to reclaim locks needs a member id");
-  // `noteFetch` takes this connection for the member's own. A call with `maxWaitMs` 0 skips that, because it can come from a helper thread
-  // that keeps the locks while the worker's event loop is blocked. That thread has a connection of its own.
+  // `noteFetch` treats a reset of this connection as a sign that the member has died. A call with `maxWaitMs` 0 skips that, because it can
+  // come from a helper thread that keeps the locks while the worker's event loop is blocked. That thread has a connection of its own.
   const memberLeft = call.maxWaitMs > 0 ? components.shareGroups.noteFetch(context.signal, call.group, call.memberId) : null;
   const { answered, opened } = await reclaimAll(components, context, call);
   if (answered.length > 0 || memberLeft === null) return { partitions: answered };

@@ -87,8 +87,8 @@ function format({ name, host, port }: Listener): string {
 }
 
 /**
- * A file with a PLAINTEXT listener beside a secured one has chosen to trust the network of its containers. What Kafka does through that
- * listener needs Ottla's own ports: the tools use gRPC, and the brokers the listener for nodes. So these ports get the same choice.
+ * A Compose file with a PLAINTEXT listener beside a secured one trusts the network of its containers. On Kafka, the tools and the other
+ * brokers use that PLAINTEXT listener. On Ottla they use gRPC and node.listeners, so those two stay PLAINTEXT as well.
  */
 function keepInternalNetworkOpen(kafka: KafkaVariables, listeners: readonly Listener[]): void {
   const protocols = protocolsOf(kafka);

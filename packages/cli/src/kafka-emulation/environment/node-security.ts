@@ -11,7 +11,8 @@ export function throwIfNodesUnsecured(kafka: KafkaVariables): void {
   );
 }
 
-/** @returns a phrase that names a variable which protects ZooKeeper, whose part a controller takes; null if there is none */
+/** A controller replaces ZooKeeper, so it must be secured if ZooKeeper was.
+ * @returns a phrase that names the variable which secures ZooKeeper; null if there is none */
 function securedZookeeper(kafka: KafkaVariables): string | null {
   const variables = [
     ...["zookeeper.set.acl", "zookeeper.ssl.client.enable"].map((name) => kafka.variableOf(name)),

@@ -352,12 +352,12 @@ test("gRPC requires client certificates from the node's truststore if a Kafka li
   expect(clientAuthOf(beside.config, "grpc")).toBe("required");
 });
 
-test("the image's own Kafka listener requires the login of gRPC", async () => {
+test("if gRPC requires a login, so does the image's default Kafka listener", async () => {
   const { config } = await nodeWith({ OTTLA_GRPC_SECURITY_PROTOCOL: "SASL_PLAINTEXT" });
   expect(config.listeners.map(({ name }) => config.listenerSecurityProtocolMap.get(name))).toEqual(["SASL_PLAINTEXT"]);
 });
 
-test("a file with an open listener for its containers keeps gRPC and the nodes' port open to them", async () => {
+test("with a PLAINTEXT listener beside a secured one, gRPC and node.listeners stay PLAINTEXT", async () => {
   const { config } = await nodeWith({
     ...withPasswords,
     KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: "0@tea:9093,1@milk:9093",

@@ -1,4 +1,5 @@
-// The metadata of a committed offset says what kind of consumer has committed it. That decides whether a reset is refused, and what it keeps.
+// The metadata of a committed offset says what kind of consumer has committed it. That decides whether a reset is rejected, and which
+// metadata the reset commits.
 import {
   DATABASE_MARK,
   databaseOffsetsAdvice,
@@ -68,7 +69,8 @@ export class Reset {
   /** The metadata to commit for a partition. A reset does not change the group's client, or delete its state, so those marks stay. */
   metadataOf({ topic, partition }: TopicPartition): string {
     const before = this.#committed.get(`${topic}-${partition}`);
-    // On the offset of a consumer without the database, this mark would hide that it has processed records.
+    // An offset that a consumer without the database has committed must not get this mark. It would hide from `@ottla/sql` that the
+    // other consumer has processed records.
     if (before === undefined ? this.#hasDatabase : isInDatabase(before)) return DATABASE_RESET_MARK;
     if (before === undefined) return "";
     // Force is also how an operator says that the state of a stream application is given up.
