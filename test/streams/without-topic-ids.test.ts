@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { json, string, topic } from "@ottla/client";
+import { json, ProtocolError, string, topic } from "@ottla/client";
 import { run, stream } from "@ottla/streams";
 import { imitations, TestNode } from "@ottla/testbed";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -89,6 +89,22 @@ test("a program does not start after its changelog was deleted while it was stop
   await (await start()).close();
   await ottla.admin().deleteTopics([name]);
   for (let attempt = 0; attempt < 2; attempt++) await expect(start()).rejects.toMatchObject({ name: "LostTopicError", topic: name });
+});
+
+test("a program does not report its changelog as deleted when the request that would confirm it times out", async () => {
+  imitateRedpanda();
+  await using node = await TestNode.start({}, "kafka-3.6");
+  const { ottla, bootstrap, directory } = node;
+  await ottla.admin().createTopics([letters, counted].map(({ name }) => ({ name, partitions: 1 })));
+  const start = () => run(counts, { bootstrap, id: "program", stateDirectory: join(directory, "state") });
+  await (await start()).close();
+  const listed = (await ottla.admin().listTopics()).filter((name) => name !== "program-counts-changelog");
+  const admin = Object.getPrototypeOf(ottla.admin());
+  onTestFinished(() => void vi.restoreAllMocks());
+  // The broker's list of topics is stale, and the controller is down.
+  vi.spyOn(admin, "listTopics").mockResolvedValue(listed);
+  vi.spyOn(admin, "createTopic").mockRejectedValue(new ProtocolError("REQUEST_TIMED_OUT", "the controller did not respond"));
+  await expect(start()).rejects.toThrow("the controller did not respond");
 });
 
 test("the local state of a removed program is not used by a new one with the same id", async () => {

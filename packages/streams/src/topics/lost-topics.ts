@@ -34,7 +34,7 @@ export async function checkNeverCreated(ottla: Ottla, id: string, names: readonl
     try {
       await ottla.admin().createTopic({ name }, { validateOnly: true });
     } catch (error) {
-      if (!(error instanceof ProtocolError)) throw error;
+      if (!(error instanceof ProtocolError) || error.retriable) throw error;
       if (error.error === "TOPIC_ALREADY_EXISTS" || error.error === "TOPIC_AUTHORIZATION_FAILED") continue;
     }
     throw new LostTopicError(name, id);
