@@ -27,7 +27,13 @@ class Operator {
 
   async found(): Promise<ClusterBroker> {
     const first = this.#one();
-    if (this.#grown) await this.#start(first, { config: { controllerQuorumVoters: [{ nodeId: first, address: addressOf(first) }] } });
+    if (this.#grown) {
+      await this.#start(first, { config: { controllerQuorumVoters: [{ nodeId: first, address: addressOf(first) }] } });
+      await this.cluster.settled();
+      // A sole voter gets a second one only after a restart with settings that name its peers.
+      this.cluster.crash(first);
+      await this.#start(first, { host: this.cluster.node(first).host.restart() });
+    }
     for (const nodeId of this.#shuffled()) if (!this.#grown || nodeId !== first) await this.#start(nodeId);
     const broker = await ClusterBroker.join(this.cluster);
     for (const nodeId of IDS) if (this.#grown && nodeId !== first) await this.#change(broker, ADD, nodeId);
