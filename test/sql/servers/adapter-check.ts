@@ -92,7 +92,7 @@ export async function checkAdapter(driver: string, site: Site, bootstrap: string
   assert.deepEqual([troubles.length, site.cutter?.left ?? 0], [0, 0]);
   await database.rewind(ottla, group, [topic], { offset: 2 });
   assert.deepEqual(
-    (await execute(connected, "select next_offset from ottla_offsets")).map(({ next_offset: offset }) => Number(offset)),
+    (await execute(connected, "select next_offset as n from ottla_offsets")).map(({ n }) => Number(n)),
     [2],
   );
   await checkPool();
