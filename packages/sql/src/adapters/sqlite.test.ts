@@ -1,6 +1,8 @@
 import { AsyncResource } from "node:async_hooks";
 import { DatabaseSync } from "node:sqlite";
+import { Ottla } from "@ottla/client";
 import { expect, test } from "vitest";
+import { createOutbox } from "../outbox/outbox.ts";
 import { fromSqlite } from "./sqlite.ts";
 
 function open() {
@@ -33,4 +35,17 @@ test("an open transaction lets other code read, write to another connection, and
     expect(outside(() => one.db.prepare("with all_orders as (select id from orders) select id from all_orders").all())).toHaveLength(1);
   });
   expect([one.ids(), other.ids()]).toEqual([[2], [1]]);
+});
+
+test("with node:sqlite, a large send in another Database's transaction succeeds, and so does a write beside it", async () => {
+  const { db, database } = open();
+  // A send only writes to the database, so the client never connects.
+  await using ottla = new Ottla({ bootstrap: "127.0.0.1:6999" });
+  const outbox = createOutbox(ottla, database);
+  await database.createTables();
+  const records = Array.from({ length: 101 }, () => ({ value: "order" }));
+  await fromSqlite(db).transaction(async () => {
+    await Promise.all([outbox.sendAll(db, "orders", records), (async () => db.prepare("delete from orders").run())()]);
+  });
+  expect(db.prepare("select topic from ottla_outbox").all()).toEqual(records.map(() => ({ topic: "orders" })));
 });

@@ -26,7 +26,7 @@ export interface Mark {
 
 /**
  * Places a mark. The statement is passed to the driver before this function returns, and so before any later COMMIT or ROLLBACK.
- * @param token a random number from 1 to 2^62
+ * @param token a random number from 1 to 2^52. After an insert with an id that is not a safe integer, every `run` of node:sqlite throws
  */
 export function placeMark<Tx>(sql: Executor<Tx>, tx: Tx, token: bigint, nowMs: number): Promise<Mark> {
   if (sql.adapter.dialect === "postgres") return settingMark(sql, tx, token);

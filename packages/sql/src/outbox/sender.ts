@@ -92,7 +92,7 @@ export class Sender<Tx> {
    */
   async #insertMarked(tx: Tx, topic: AnyTopic, encoding: Encoding, isTransaction: true | undefined): Promise<void> {
     const earlier = markedSends.get(tx as object);
-    const token = (asBuffer(this.#client.cluster.host.random.uuid()).readBigUInt64BE() >> 2n) + 1n;
+    const token = (asBuffer(this.#client.cluster.host.random.bytes(8)).readBigUInt64BE() >> 12n) + 1n;
     const prepare = async (mark: Mark): Promise<NewRow[][]> => {
       await earlier;
       if (!(isTransaction ?? (await mark.confirm()))) throw noTransactionError();
