@@ -10,7 +10,7 @@ export interface PasswordIds {
   readonly target: string;
 }
 
-/** The ids at the last time when the two passwords counted as equal. */
+/** The ids of a user's passwords in both clusters, from the last round in which the mirror took the passwords to be equal. */
 export interface SeenPasswords extends PasswordIds {
   /** When the mirror noticed that only the target's password had changed. */
   readonly targetChangedAtMs?: number;

@@ -4,7 +4,7 @@ import { CONTROLLER, LOG } from "./data-directory.ts";
 
 /** A damaged file that an operator has set aside, as `ottla recover` advises. */
 const DAMAGED_FILE = /^damaged-\d+-/;
-/** What else a data directory has if it serves no other purpose. */
+/** Further entries that belong in a data directory, and so do not show that the directory also serves another purpose. */
 const OTHER_ENTRY = /^(lost\+found|meta\.properties.*|\.lock.*)$/;
 
 /**

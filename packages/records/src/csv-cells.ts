@@ -12,7 +12,10 @@ export interface NamedCells {
   readonly place: string;
 }
 
-/** By column, the cells that mean another number than their text does in JSON: that number, or null if the cell is ambiguous. */
+/**
+ * The cells that JSON would misread or reject as numbers, such as a German `1.200,50`. Maps the column's name to the number in JSON's
+ * notation, or to null if the cell has two readings.
+ */
 export type CellNumbers = ReadonlyMap<string, string | null>;
 
 /** Returns the JSON for each cell. */

@@ -1,6 +1,6 @@
 // Judges whether the first row of a table names its columns, by comparing each of its cells with the cells below.
 
-/** What a cell may be, other than a name. The first match counts. */
+/** The kinds of value that a cell can hold, each with its pattern. A cell has the kind of the first pattern that matches. */
 const VALUE_KINDS = Object.entries({
   year: /^(?:19|20)\d\d$/,
   date: /^(?:\d{1,4}([-./])\d{1,2}\1\d{1,4}|\d{1,2}[- ]\p{L}{3,9}[- ]\d{2,4}|\p{L}{3,9} \d{1,2}, \d{4}|\d{1,2}:\d\d)(?:[T :].*)?$/u,

@@ -85,7 +85,7 @@ async function lookAhead(
   }
 }
 
-/** The import itself reports a malformed line, and ends there. */
+/** Yields the records before the first malformed line. The error is left to the import, which reads that line again. */
 async function* untilMalformed(inputs: AsyncIterable<InputRecord>): AsyncGenerator<InputRecord> {
   try {
     yield* inputs;

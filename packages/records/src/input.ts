@@ -65,7 +65,7 @@ export interface ParsedRecord {
   deliverAt?: number;
   /** Whether Ottla has exported the record. */
   isExported?: boolean;
-  /** Of a CSV row that is to be encoded. */
+  /** Present only for a CSV row that will be encoded with a schema. */
   numbers?: CellNumbers;
   /** "text" by default. */
   notation?: { readonly key: Notation; readonly value: Notation };

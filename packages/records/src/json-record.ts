@@ -31,7 +31,7 @@ const MAX_SHOWN_BYTES = 100;
 
 type Content = string | Uint8Array | null;
 
-/** Whether the fields are those of a record that says where it was stored. */
+/** Whether an object has the fields of our export format, which name the topic and the offset of a record. */
 export function isExported(fields: ReadonlyMap<string, Buffer>): boolean {
   return fields.has("topic") && fields.has("offset") && fields.has("value") && (fields.has("partition") || fields.has("timestamp"));
 }

@@ -10,13 +10,16 @@ export type JsonShape =
   /** The meaning of the object depends on whether `field` is data. */
   | { readonly kind: "ambiguous"; readonly field: "topic" | "timestamp" };
 
-/** As milliseconds these are the years 1973 to 5138. */
+/** The numbers that are taken for a timestamp in milliseconds: the years 1973 to 5138. */
 const LIKELY_MILLISECONDS = { from: 1e11, until: 1e14 };
-/** Beside `value`, such a field suggests a record, also if it is misspelt. */
+/** Field names that suggest a record if the object also has a `value`, including likely misspellings. */
 const RECORD_WORD = /^(?:key|headers?|deliver[_-]?at)$/i;
 const TOPIC_NAME = /^[\w.-]+$/;
 
-/** An object is a record if it has a `value`, and a record would keep all that it has. */
+/**
+ * Classifies a line of JSON. An object counts as a record only if it has a `value`, and storing it as a record would lose none of its
+ * fields.
+ */
 export function shapeOf(json: Buffer): JsonShape {
   if (jsonTypeOf(json) !== "object") return { kind: "value" };
   const { fields, unknown } = fieldsOf(json);

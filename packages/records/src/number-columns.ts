@@ -10,7 +10,7 @@ export const AMBIGUOUS = Symbol("ambiguous");
 
 const MARKS: readonly DecimalMark[] = [".", ","];
 const WHOLE_NUMBER = /^-?(?:0|[1-9]\d{0,14})$/;
-/** Such as `1.200`. */
+/** A number such as `1.200`: three digits follow its only separator, and the last is 0. */
 const ROUND_THOUSANDS = /^-?[1-9]\d{0,2}([.,])\d\d0$/;
 
 /** Amounts as spreadsheets format them: with a decimal comma, separators between thousands, or a currency or percent sign. */

@@ -177,7 +177,7 @@ export class GroupLag {
     );
   }
 
-  /** The position as a list of one; empty if this broker does not lead the partition. */
+  /** Returns a list that holds the position, or an empty list if this broker does not lead the partition. */
   #position(group: string, { topicId, partition, offset }: Pick<pb.FetchedOffset, "topicId" | "partition" | "offset">): GroupPosition[] {
     const { image, nodeId, partitions } = this.#components;
     const id = uuidFromBytes(topicId);

@@ -55,7 +55,7 @@ export async function retentionNotice(
   }
 }
 
-/** False also if the brokers do not tell. */
+/** Whether retention keeps records of the topic for a share group; false also if the brokers do not report that. */
 async function isHeldByShareGroup(ottla: Ottla, topic: string, signal: AbortSignal): Promise<boolean> {
   const [described] = await ottla.admin().describeTopics([topic], { signal });
   if (described === undefined) return false;

@@ -15,7 +15,7 @@ export class OffsetRetention {
     this.#mayAsk = !cluster.hasIdentity;
   }
 
-  /** The last retention time that a broker has told, or null. */
+  /** The value of `offsets.retention.minutes`, in milliseconds, from the last successful request; null if there has been none. */
   get knownMs(): number | null {
     return this.#knownMs;
   }

@@ -21,7 +21,7 @@ interface Candidate {
   readonly group: string;
   readonly lastUsedMs: number;
   readonly offsets: readonly pb.OffsetRecord[];
-  /** Whether nothing is left of the group without these offsets. */
+  /** Whether removing these offsets leaves the group with nothing. */
   readonly isWhole: boolean;
 }
 

@@ -10,7 +10,10 @@ type HiddenField = "signal" | "atBroker" | "once" | "silenceMs";
 type Fields<T> = Record<Exclude<T extends readonly (infer Item)[] ? keyof Item : keyof T, HiddenField>, true>;
 type FieldsOfEach<Arguments> = { readonly [At in keyof Arguments]: Fields<NonNullable<Arguments[At]>> | typeof unchecked };
 
-/** For names and numbers, and for partitions, which callers take from the results of other methods, with all their other fields. */
+/**
+ * Marks an argument whose fields are not checked. Names and numbers have no fields. Partitions often have extra ones, because callers pass
+ * on what another method has returned.
+ */
 const unchecked = null;
 const call = { timeoutMs: true } as const;
 const validated = { ...call, validateOnly: true } as const;

@@ -142,7 +142,7 @@ export class WriteJournal {
     return this.#frame.isDurable;
   }
 
-  /** Trims the active file before its time if it has entries of this log, unless a trim is running. */
+  /** Starts an early trim of the active file if that file has entries of this log. Does nothing while another trim is running. */
   dropCopiesOf(name: string): void {
     if (this.#files?.active.logs.has(name) !== true || this.#files.retired.isSealed) return;
     this.#files.active.isSealed = true;

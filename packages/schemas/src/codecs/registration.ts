@@ -103,7 +103,10 @@ function notRegistered(subject: string, cause: SchemaRegistryError): SchemaRegis
   );
 }
 
-/** Other clients partition by a key's bytes too, so leaving the id out of the hash would only disagree with them. */
+/**
+ * A key's bytes include its schema id, so a new version moves keys to other partitions. Hashing the key without the id is no fix: other
+ * clients hash all its bytes, and would choose other partitions than we do.
+ */
 function changedKeySchema(subject: string): SchemaRegistryError {
   return new SchemaRegistryError(
     `This program's schema for keys differs from the versions of subject "${subject}". A schema's id is part of each key's bytes, so with a new version keys would move to other partitions, and compaction would keep their older records. Return to the registered schema, or use a new topic whose key codec is string() or has idLocation: "header". To accept the new keys, register the schema with \`ottla schema register\``,

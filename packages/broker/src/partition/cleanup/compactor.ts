@@ -94,7 +94,10 @@ export class Compactor {
     }
   }
 
-  /** The active segment is never compacted, and in a quiet partition no append closes it after max.compaction.lag.ms. */
+  /**
+   * Closes the active segments that are older than max.compaction.lag.ms. Compaction skips the active segment, and normally an append
+   * closes it, so a quiet partition would never be compacted.
+   */
   async #sealOverdueSegments(): Promise<void> {
     const { partitions, clock, logger } = this.#options;
     for (const partition of partitions.all()) {

@@ -35,7 +35,10 @@ export function partitionCountTexts(count: number, one: string, several: string)
   return count === 0 ? [] : [count === 1 ? `1 partition ${one}` : `${count} partitions ${several}`];
 }
 
-/** The topics with a partition that has one replica. With fewer than three brokers there are none: two replicas would stop writes more often. */
+/**
+ * Lists the topics with a partition that has one replica. A cluster of fewer than three brokers gets an empty list, because a second
+ * replica would make its writes stop more often.
+ */
 export function findUnreplicatedTopics({ nodes }: ClusterDescription, topics: readonly TopicDescription[]): string[] {
   if (nodes.filter(({ broker, draining }) => broker && !draining).length < 3) return [];
   return topics.filter(({ partitions }) => partitions.some(({ replicas }) => replicas.length === 1)).map(({ name }) => name);

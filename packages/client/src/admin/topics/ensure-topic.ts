@@ -4,7 +4,7 @@ import { AdminError } from "../../errors.ts";
 import { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 
-/** As long as a producer tries by default, so that the check of a dead-letter topic outlasts the same outages as the write to it. */
+/** Equals a producer's default timeout, so that the check of a dead-letter topic outlasts the same outages as the write to it. */
 const DEAD_LETTER_TIMEOUT_MS = 120_000;
 
 /**

@@ -18,7 +18,7 @@ export class DeadLetterWriter {
   readonly #topic: string;
   readonly #group: string | null;
   readonly #producer: Producer;
-  /** The check whether the topic exists, which the records that fail meanwhile share. */
+  /** The running check that the dead-letter topic exists. Records that fail while it runs wait for it instead of starting another. */
   #ensuring: Promise<void> | null = null;
 
   constructor(client: ClientContext, topic: string, group: string | null) {
