@@ -51,12 +51,15 @@ test("under an active controller of an older release, only topics with share gro
   expect([await mayDelete(EVENTS), await mayDelete(JOBS)]).toEqual([true, false]);
 });
 
-test("after an hour without controllers, the default retention resumes in topics that had no share group", async () => {
+test("the default retention waits for the controllers however long they are away, since any topic may have got a share group", async () => {
   const { clock, controllers, mayDelete } = broker();
   await mayDelete(EVENTS);
   controllers.state = "down";
   await clock.advance(10 * MINUTE_MS);
   expect(await mayDelete(EVENTS)).toBe(false);
-  await clock.advance(60 * MINUTE_MS);
-  expect([await mayDelete(EVENTS), await mayDelete(JOBS)]).toEqual([true, false]);
+  await clock.advance(24 * 60 * MINUTE_MS);
+  expect([await mayDelete(EVENTS), await mayDelete(JOBS)]).toEqual([false, false]);
+  controllers.state = "current";
+  await clock.advance(MINUTE_MS);
+  expect(await mayDelete(EVENTS)).toBe(true);
 });

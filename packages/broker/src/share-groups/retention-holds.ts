@@ -53,10 +53,7 @@ export class RetentionHolds implements ShareGroupHolds {
     this.#topics = new ShareTopics(components.clock, () => components.controllerLink(), this.#closed.signal);
   }
 
-  /**
-   * Refreshes the list of topics with share groups. Call this when a retention check begins, even if nothing has expired, because retention
-   * relies on the last list during a long outage of the controllers.
-   */
+  /** Refreshes the list of topics with share groups, so that a retention check uses no list from before it began. */
   beginCheck(): void {
     if (this.#components.image.metadataVersion >= METADATA_VERSION_WITH_SHARE_GROUPS) this.#topics.refresh();
   }

@@ -5,11 +5,6 @@ import type { ControllerLink } from "../membership/link.ts";
 const TIMEOUT_MS = 5_000;
 /** The partitions of a retention check share one answer of the controllers for this long. */
 const SHARED_MS = 1_000;
-/**
- * After the controllers have been unreachable for this long, their last list is used again, so that topics without share groups do not fill
- * the disk. It is not used sooner, because a topic may have got its first share group just after that list was made.
- */
-const OUTAGE_MS = 3_600_000;
 
 type Link = Pick<ControllerLink, "command" | "contact">;
 
@@ -18,9 +13,8 @@ export class ShareTopics {
   readonly #clock: Clock;
   readonly #link: () => Link;
   readonly #signal: AbortSignal;
-  #known: { readonly ids: ReadonlySet<Uuid>; readonly atMs: number } | null = null;
-  /** Resolves with the error of the latest request, or with null if it has succeeded. */
-  #request: Promise<unknown> = Promise.resolve(null);
+  /** The latest request. If it fails, no earlier answer is used, because any topic may have got its first share group since. */
+  #request: Promise<ReadonlySet<Uuid>> = Promise.resolve(new Set());
   /** The monotonic time from which {@link has} asks the controllers again; Infinity while a request is in flight. */
   #asksAgainMs = -Infinity;
 
@@ -35,21 +29,15 @@ export class ShareTopics {
     if (this.#asksAgainMs === Infinity) return;
     this.#asksAgainMs = Infinity;
     this.#request = this.#list()
-      .then((ids) => {
-        this.#known = { ids: new Set(ids.map((id) => uuidFromBytes(id))), atMs: this.#clock.monotonicMs() };
-        return null;
-      })
-      .catch((error: unknown) => error)
+      .then((ids) => new Set(ids.map((id) => uuidFromBytes(id))))
       .finally(() => (this.#asksAgainMs = this.#clock.monotonicMs() + SHARED_MS));
+    this.#request.catch(() => {}); // `has` throws the error
   }
 
   /** @throws the error of the controllers, if it is unknown whether the topic has a share group */
   async has(topicId: Uuid): Promise<boolean> {
     if (this.#clock.monotonicMs() >= this.#asksAgainMs) this.refresh();
-    const error = await this.#request;
-    const known = this.#known;
-    if (known === null || (error !== null && this.#clock.monotonicMs() - known.atMs < OUTAGE_MS)) throw error;
-    return known.ids.has(topicId);
+    return (await this.#request).has(topicId);
   }
 
   async #list(): Promise<Uint8Array[]> {
