@@ -17,4 +17,5 @@ test("group describe leads to the default dead-letter topic of a share group", {
   const { code, printed } = command(node, "group", "describe", "senders");
   expect(await code).toBe(0);
   expect(printed.output).toContain("ottla topic send-back ottla-dead-letters-senders");
+  expect(printed.output).toContain("REPEATED and DEAD start again at 0");
 });

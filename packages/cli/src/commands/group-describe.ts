@@ -8,6 +8,9 @@ import { printItems, showJson } from "../output/show.ts";
 import { counted, formatAge } from "../output/size.ts";
 import { table } from "../output/table.ts";
 
+/** A leader keeps these counts only in memory, and forgets a partition from which nobody fetches. */
+const RECENT_COUNTS = "REPEATED and DEAD start again at 0 when a partition gets a new leader, or has had no workers for a minute";
+
 const describeColumns = `Columns:
   COMMITTED  the next offset that the group will read; -: it has committed none
   END        the next offset that will be written; -: the partition's leader does not answer
@@ -21,8 +24,9 @@ Columns of share groups, whose members acknowledge records one by one:
   TAKEN      records that members are processing; -: no member has fetched from the partition's present leader lately
   WAITING    records that are scheduled for later delivery, or failed and wait for a retry
   OLDEST     the age of the first record that is not done
-  REPEATED   deliveries after the first one, as counted by the partition's present leader
-  DEAD       records that a worker rejected for good or that reached the delivery limit, as counted by the partition's present leader`;
+  REPEATED   deliveries after the first one
+  DEAD       records that a worker rejected for good or that reached the delivery limit
+${RECENT_COUNTS}`;
 
 export function describeCommand(context: CommandContext): Command {
   return new Command("describe")
@@ -144,7 +148,7 @@ function describeShareGroup({ group, state, members }: GroupDescription, progres
     ...[one.oldestMs === null ? null : one.oldestMs === 0 ? "0" : formatAge(one.oldestMs), one.repeated, one.givenUp],
   ]);
   const blocked = progress.map(({ blockedReason }) => (blockedReason ? `Blocked: ${escapeControlCharacters(blockedReason)}\n` : ""));
-  return `${escapeControlCharacters(group)}  ${facts.join(", ")}\n${rows.length === 0 ? "It has not begun yet\n" : table(columns, rows)}${blocked.join("")}`;
+  return `${escapeControlCharacters(group)}  ${facts.join(", ")}\n${rows.length === 0 ? "It has not begun yet\n" : `${table(columns, rows)}${RECENT_COUNTS}\n`}${blocked.join("")}`;
 }
 
 function deadLetterNote(topic: string | undefined): string {

@@ -20,7 +20,7 @@ export function JobStates({ jobs }: { jobs: Jobs }): JSX.Element {
   return (
     <>
       <p class="quiet">
-        {count(ready)} ready, {count(taken)} in progress, {count(delayed)} delayed{givenUp > 0 ? `; ${count(givenUp)} dead` : ""}
+        {count(ready)} ready, {count(taken)} in progress, {count(delayed)} delayed{givenUp > 0 ? `; at least ${count(givenUp)} dead` : ""}
       </p>
       {reasons.length === 0 ? null : (
         <p class="reason">
@@ -44,6 +44,9 @@ const columns: Column<Jobs[number]>[] = [
 
 export function SharePartitions({ jobs }: { jobs: Jobs }): JSX.Element {
   return (
-    <SortedTable label="Partitions" columns={columns} rows={jobs} keyOf={partitionName} order={{ by: "Unfinished", descending: true }} />
+    <>
+      <SortedTable label="Partitions" columns={columns} rows={jobs} keyOf={partitionName} order={{ by: "Unfinished", descending: true }} />
+      <p class="quiet">“Redelivered” and “Dead” start again at 0 when a partition gets a new leader, or has had no workers for a minute.</p>
+    </>
   );
 }

@@ -182,12 +182,12 @@ export interface ShareProgress extends TopicPartition {
   readonly waiting: number | null;
   /** The age of the first unfinished record; 0 if there is none, null if it is unknown. */
   readonly oldestMs: number | null;
-  /** The number of redeliveries since the current leader took over the partition. Null whenever `taken` is null. */
-  readonly repeated: number | null;
   /**
-   * The number of dead records, which have failed for good, since the current leader took over the partition. Null whenever `taken` is
-   * null.
+   * The number of redeliveries. It starts again at 0 when the partition gets a new leader, or has had no workers for a minute. Null whenever
+   * `taken` is null.
    */
+  readonly repeated: number | null;
+  /** The number of dead records, which have failed for good. It starts again at 0 with `repeated`. Null whenever `taken` is null. */
   readonly givenUp: number | null;
   /** Present while too many unfinished records, or a switch to key order, keep the group from later records: why, and the fix. */
   readonly blockedReason?: string;
