@@ -1,7 +1,7 @@
-import { json, Ottla, type ReceivedRecord, type ShareRunOptions, topic, UnrecoverableError } from "@ottla/client";
+import { json, Ottla, ProtocolError, type ReceivedRecord, type ShareRunOptions, topic, UnrecoverableError } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
 import type { Settings } from "@ottla/node";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
 const BOOTSTRAP = "node-1:9093";
@@ -195,6 +195,21 @@ test.each([
     expect(await jobs.retentionOf("failed")).toContain("retention.ms=-1");
   },
 );
+
+test("a consumer stops, and no topic is created automatically, if the cluster rejects the settings of a dead-letter topic", async () => {
+  await using jobs = await queue({ "auto.create.topics.enable": true });
+  const { clock, admin } = jobs;
+  using _ = vi
+    .spyOn(Object.getPrototypeOf(admin), "createTopic")
+    .mockRejectedValue(new ProtocolError("POLICY_VIOLATION", "At most 30 days"));
+  const consume = () =>
+    clock.run(jobs.ottla.consumer({ group: "g", topics: ["emails"], until: "end" }).run({ deadLetterTopic: "failed", eachRecord: fail }));
+  await expect(consume()).rejects.toThrow(/At most 30 days.*Create it yourself/);
+  expect(await clock.run(admin.listTopics())).toEqual(["emails"]);
+  await clock.run(admin.createTopics([{ name: "failed", configs: { "retention.ms": "2592000000" } }]));
+  await consume();
+  expect(await jobs.deadLetters("failed")).toEqual(["mail"]);
+});
 
 test("a share group that another client has created skips the records of aborted transactions", async () => {
   await using jobs = await queue();

@@ -171,3 +171,18 @@ test("a dead letter that its topic would reject is changed until it fits", async
   });
   expect([await rig.keys("out"), letters]).toEqual([["a", "c"], [["in-0@1", "", "1", "value,headers"]]]);
 });
+
+test(
+  "a dead-letter topic that is deleted under a running application comes back with records that do not expire",
+  { tags: "slow" },
+  async () => {
+    await using rig = await running(orders().to("out"));
+    await rig.process([{ key: "first", value: "{" }]);
+    await rig.fresh((ottla) => ottla.admin().deleteTopics(["failed"]));
+    await rig.process([{ key: "second", value: "{" }, order("good", { bytes: 1 })]);
+    await rig.clock.advance(20_000);
+    const [described] = await rig.fresh((ottla) => ottla.admin().describeConfigs([{ topic: "failed" }], { names: ["retention.ms"] }));
+    expect(described?.configs).toMatchObject([{ value: "-1" }]);
+    expect([await rig.keys("failed"), await rig.keys("out")]).toEqual([["second"], ["good"]]);
+  },
+);

@@ -1,4 +1,3 @@
-import type { ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "./callback-scope.ts";
 import type { Cluster } from "./connection/cluster.ts";
 import type { OttlaOptions } from "./ottla-options.ts";
@@ -20,11 +19,11 @@ export interface ClientContext {
   readonly callbacks: CallbackScope;
   readonly shutdown: Shutdown;
   /**
-   * Creates a missing dead-letter topic, so that its records do not expire as those of an automatically created topic would.
-   * @returns null if the topic exists afterwards; otherwise the error with which the cluster has rejected the topic or the user
-   * @throws ProtocolError if the cluster cannot be reached
+   * Creates a missing dead-letter topic whose records do not expire, and keeps this client's sends from creating it automatically with the
+   * default retention. Whoever writes dead letters calls this first.
+   * @throws ProtocolError that says how to go on if the cluster rejects the topic or the user; a retriable one if it cannot be reached
    */
-  ensureDeadLetterTopic(name: string, signal?: AbortSignal): Promise<ProtocolError | null>;
+  ensureDeadLetterTopic(name: string, signal?: AbortSignal): Promise<void>;
   /**
    * The options of the client, for creating another client in a worker thread, or why there are none: they contain a function, or the
    * caller has passed a host, whose network a thread cannot reach.

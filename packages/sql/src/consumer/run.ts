@@ -191,18 +191,11 @@ export class DatabaseRun<Tx> {
     assert(record !== undefined, "a record is in progress");
     // A record that comes from the dead-letter topic is not sent there again, because this consumer would read it and fail on it forever.
     if (deadLetterTopic === record.topic) throw error;
-    try {
-      // The relay writes the dead letter, so this consumer's user needs no permission for the topic.
-      if (deadLetterTopic !== null) await client.ensureDeadLetterTopic(deadLetterTopic, this.#ending.signal);
-    } catch (failure) {
-      if (!this.#ending.signal.aborted && !(failure instanceof ProtocolError)) throw failure;
-      // The record is read again once the cluster can be reached.
-      return { kind: "unaligned" };
-    }
     const added = deadLetterHeaders(record, group, attempts, describe(error));
     const own = record.headers.filter(({ key }) => key !== DELIVER_AT).slice(0, limits.recordHeaders - added.length);
     const letter = { key: record.key, value: record.value, headers: [...own.map(({ key, value }) => [key, value] as const), ...added] };
     const outcome = await this.#transact(1, async (tx) => {
+      // The relay creates the topic and writes the dead letter, so this consumer's user needs no permission for the topic.
       if (deadLetterTopic !== null) await this.#deadLetters.send(tx, deadLetterTopic, [letter]);
       return positionAfter(client, partition, record);
     });

@@ -1,12 +1,12 @@
 import { OptionError, type Ottla, ProduceError, type Producer, type ProducerOptions } from "@ottla/client";
 import { OpenTransaction } from "@ottla/client/internal";
-import { assert, type ErrorName, uuidFromBytes } from "@ottla/protocol";
+import { assert, type ErrorName, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { abortable, type Clock, messageOf } from "@ottla/runtime";
 import { noEffectError } from "../errors.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { PollTimer } from "./poll-timer.ts";
 import { disagreement, fence, type Progress, readRelayRow, receiptOf, receiptRecord, type RelayRow } from "./progress.ts";
-import { BATCH_ROWS, type OutboxRow, OutboxRows, recordOf } from "./rows.ts";
+import { BATCH_ROWS, isDeadLetter, type OutboxRow, OutboxRows, recordOf } from "./rows.ts";
 
 const DELIVERY_TIMEOUT_MS = 30_000;
 const TOPIC_ERRORS: readonly ErrorName[] = ["UNKNOWN_TOPIC_OR_PARTITION", "TOPIC_AUTHORIZATION_FAILED", "INVALID_TOPIC_EXCEPTION"];
@@ -112,6 +112,13 @@ export class Relay<Tx> {
   async #relay(rows: readonly OutboxRow[]): Promise<void> {
     const blocked = rows.filter(({ isBlocked }) => isBlocked);
     if (blocked.length > 0) return await this.#park(blocked, null);
+    for (const [topic, letters] of Map.groupBy(rows.filter(isDeadLetter), (row) => row.topic))
+      try {
+        await this.#parts.ottla.context.ensureDeadLetterTopic(topic, this.#signal);
+      } catch (error) {
+        if (!(error instanceof ProtocolError) || error.retriable || this.#signal.aborted) throw error;
+        return await this.#parkRejected(letters, error);
+      }
     const receipt = receiptOf(this.#progress, rows);
     const slowAtMs = this.#clock.monotonicMs() + this.#parts.settings.transactionTimeoutMs / 4;
     try {
@@ -145,7 +152,6 @@ export class Relay<Tx> {
    * @throws the error, unless rows are at fault
    */
   async #onRejected(rows: readonly OutboxRow[], error: unknown): Promise<void> {
-    const { ottla, sql } = this.#parts;
     const rejected = error instanceof ProduceError && error.topic !== this.#name ? error : null;
     const ofTopic = rejected !== null && TOPIC_ERRORS.includes(rejected.error) ? rows.filter(({ topic }) => topic === rejected.topic) : [];
     const wasEdited = error instanceof SyntaxError || error instanceof OptionError;
@@ -153,9 +159,13 @@ export class Relay<Tx> {
     // If a row names a partition, the error may only mean that this partition does not exist, so the topic's other rows are not parked.
     const isWholeTopic = ofTopic.length > 0 && ofTopic.every((row) => recordOf(row).partition === undefined);
     if (!isWholeTopic && rows.length > 1) return;
-    const parked = isWholeTopic ? ofTopic : rows;
-    await this.#park(parked, messageOf(error));
+    await this.#parkRejected(isWholeTopic ? ofTopic : rows, error);
     if (isWholeTopic) this.#parts.limit = BATCH_ROWS;
+  }
+
+  async #parkRejected(parked: readonly OutboxRow[], error: unknown): Promise<void> {
+    const { ottla, sql } = this.#parts;
+    await this.#park(parked, messageOf(error));
     ottla.context.cluster.logger.error(
       { rows: parked.length, firstId: String(parked[0]?.id) },
       `rows of ${sql.tables.outbox} are parked until you call outbox.retryParked(), as are later rows with their keys: ${messageOf(error)}`,

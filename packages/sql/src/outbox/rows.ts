@@ -204,6 +204,11 @@ export class OutboxRows<Tx> {
   }
 }
 
+/** Whether a consumer has written the row as a dead letter, which always has this header. */
+export function isDeadLetter({ details }: OutboxRow): boolean {
+  return details.includes('["dead-letter.topic",');
+}
+
 export function recordOf({ key, value, details }: OutboxRow): OutgoingRecord {
   if (details === "{}") return { key, value };
   const { headers = [], ...others }: Details = JSON.parse(details);

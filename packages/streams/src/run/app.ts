@@ -216,11 +216,14 @@ export class App implements AsyncDisposable {
 
   /** Runs sessions until the program is closed, starting a new one with backoff after each recoverable error. Throws any other error. */
   async #runSessions(): Promise<void> {
-    const { instanceId } = this.#dependencies.settings;
+    const { ottla, settings } = this.#dependencies;
+    const { instanceId, onError } = settings;
     let failures = 0;
     let slowTransactions = 0;
     while (!this.#closing.signal.aborted) {
       try {
+        // Each session checks this, because the last one may have failed when somebody deleted the topic to clear it.
+        if (typeof onError === "object") await ottla.context.ensureDeadLetterTopic(onError.deadLetterTopic, this.#closing.signal);
         await this.#session.join();
         this.#lastError = null;
         this.#state = "running";

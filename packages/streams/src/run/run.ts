@@ -48,7 +48,6 @@ export async function run(program: Program, options: RunOptions): Promise<App> {
     codecs = new TopicCodecs({ ottla, plan, clock: host.clock });
     await ottla.connect();
     const layout = await prepareTopics(ottla, host.clock, plan, id);
-    if (typeof settings.onError === "object") await ottla.context.ensureDeadLetterTopic(settings.onError.deadLetterTopic, options.signal);
     warnOfTombstones(layout, id, logger);
     warnOfLoops(plan, settings, logger);
     state = await openState(host, options, (text) => warnUser(logger, id, {}, text));

@@ -12,28 +12,27 @@ const DEAD_LETTER_TIMEOUT_MS = 120_000;
  * not create topics can use an existing one.
  */
 export async function ensureTopic(cluster: Cluster, name: string, configs: Record<string, string>, signal: AbortSignal): Promise<void> {
-  cluster.metadata.neverCreated.add(name);
   await createIfMissing(cluster, name, configs, { signal });
 }
 
 /** Implements `ClientContext.ensureDeadLetterTopic`. */
-export async function ensureDeadLetterTopic(cluster: Cluster, name: string, signal = cluster.closing): Promise<ProtocolError | null> {
+export async function ensureDeadLetterTopic(cluster: Cluster, name: string, signal = cluster.closing): Promise<void> {
   try {
     await createIfMissing(cluster, name, DEAD_LETTER_TOPIC_CONFIGS, { signal, timeoutMs: DEAD_LETTER_TIMEOUT_MS });
-    return null;
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.retriable || signal.aborted) throw error;
-    // A user without the permission to describe the topic cannot tell whether it exists, so a warning could be a false alarm.
-    if (!error.error.endsWith("_AUTHORIZATION_FAILED"))
-      cluster.warnOnce(
-        { topic: name },
-        `cannot create the dead-letter topic "${name}", so its records may expire. Create it with retention.ms=-1: ${error.message}`,
-      );
-    return error;
+    const fix = error.error.endsWith("_AUTHORIZATION_FAILED")
+      ? "Let this user create and write it, or create it yourself with retention.ms=-1"
+      : "Create it yourself, with retention.ms=-1 or the longest retention that the cluster allows";
+    throw new ProtocolError(error.error, `Cannot find or create the dead-letter topic "${name}": ${error.message}. ${fix}`, {
+      cause: error,
+    });
   }
 }
 
 async function createIfMissing(cluster: Cluster, name: string, configs: Record<string, string>, options: CallOptions): Promise<void> {
+  // A send would otherwise create the topic with the broker's defaults, if this call fails or the topic is deleted later.
+  cluster.metadata.neverCreated.add(name);
   const admin = new Admin(cluster);
   await admin.describeTopics([name], options).catch(async (error: unknown) => {
     if (!(error instanceof AdminError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;

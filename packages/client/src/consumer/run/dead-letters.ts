@@ -46,7 +46,7 @@ export class DeadLetterWriter {
     const added = deadLetterHeaders(record, this.#group, attempts, error);
     try {
       // Check each time, because deleting the topic is a common way to clear it.
-      await (this.#ensuring ??= this.#ensureTopic().finally(() => (this.#ensuring = null)));
+      await (this.#ensuring ??= this.#client.ensureDeadLetterTopic(this.#topic).finally(() => (this.#ensuring = null)));
       await this.#send(record, added).catch((failure: unknown) => {
         if (!isTooLarge(failure)) throw failure;
         // The added headers can push a record over the size limit. Try again without the error text, which is logged below anyway.
@@ -73,15 +73,6 @@ export class DeadLetterWriter {
 
   close(): Promise<void> {
     return this.#producer.close();
-  }
-
-  async #ensureTopic(): Promise<void> {
-    const { cluster } = this.#client;
-    const rejection = await this.#client.ensureDeadLetterTopic(this.#topic);
-    if (rejection?.error.endsWith("_AUTHORIZATION_FAILED") === true) throw rejection;
-    // A managed service that rejects the topic's settings may still create the topic automatically.
-    if (rejection === null) cluster.metadata.neverCreated.add(this.#topic);
-    else cluster.metadata.neverCreated.delete(this.#topic);
   }
 
   /**

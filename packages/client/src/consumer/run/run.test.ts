@@ -96,7 +96,7 @@ describe("a callback that fails", () => {
     cluster.onCall = (name) => (name === "createTopics" ? "POLICY_VIOLATION" : undefined);
     const error = await failure(cluster, consumer.run({ deadLetterTopic: "missing", eachRecord }));
     expect(error.message).toMatch(
-      /^Cannot put the record of t-0 at offset 0 into the dead-letter topic "missing": .*there is no topic "missing".*; processing it failed with: broken$/,
+      /^Cannot put the record of t-0 at offset 0 into the dead-letter topic "missing": .*as scripted\. Create it yourself, with retention\.ms=-1.*; processing it failed with: broken$/,
     );
     await cluster.run(consumer.close());
     expect(committed(cluster)).toEqual([0]);
