@@ -225,3 +225,29 @@ test("a share group that another client has created skips the records of aborted
   await clock.advance(2_000);
   expect(seen).toEqual(["mail"]);
 });
+
+test.each([
+  ["grpc", "consumer"],
+  ["grpc", "classic"],
+  ["kafka", "consumer"],
+  ["kafka", "classic"],
+] as const)(
+  "over %s, a pattern of a %s group reads default dead-letter topics only if it names them",
+  { tags: "slow" },
+  async (protocol, groupProtocol) => {
+    await using jobs = await queue();
+    const { clock } = jobs;
+    await clock.run(jobs.admin.createTopic({ name: "ottla-dead-letters-emails", partitions: 1 }));
+    await clock.run(jobs.ottla.producer().send("ottla-dead-letters-emails", { value: "dead" }));
+    const client = jobs.nodes.client([protocol === "grpc" ? BOOTSTRAP : "node-1:9092"], { protocol });
+    const read = [/emails/, /^.*s$/, /^x|emails/, /^x?\w/, /^ottla-dead-letters-/].map((topics, at) => {
+      const values: string[] = [];
+      void client.consumer({ group: `g${at}`, topics, groupProtocol }).run({ eachRecord: ({ value }) => void values.push(String(value)) });
+      return values;
+    });
+    await clock.advance(20_000);
+    expect(read).toEqual([["mail"], ["mail"], ["mail"], ["mail"], ["dead"]]);
+    const toTheEnd = client.consumer({ group: "all", topics: /emails/, groupProtocol, until: "end" });
+    expect((await clock.run(Array.fromAsync(toTheEnd))).map(({ topic }) => topic)).toEqual(["emails"]);
+  },
+);

@@ -14,6 +14,14 @@ export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
   "max.message.bytes": String(8 * 1024 * 1024),
 };
 
+/**
+ * Whether a subscription's pattern leaves out a topic even if it matches the name. A pattern such as /orders/ is meant for ordinary records,
+ * so it reads default dead-letter topics only if it spells out "dead-letter", however the hyphen is escaped.
+ */
+export function patternSkipsTopic(pattern: string, topic: string): boolean {
+  return topic.startsWith(DEAD_LETTER_TOPIC_PREFIX) && !/dead.{1,4}letter/i.test(pattern);
+}
+
 /** With the prefix and the hash, this many characters of a group's name stay within the 249 of a topic's name. */
 const MAX_GROUP_CHARACTERS = 200;
 const HASH_SUFFIX = /--[\da-f]{16}$/;

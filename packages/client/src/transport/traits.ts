@@ -42,6 +42,8 @@ function columnOf(protocol: Protocol) {
       grpc: new Set(),
       kafka: new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]),
     }),
+    /** Whether the cluster is known to leave default dead-letter topics out when it evaluates a subscription's pattern. */
+    patternsSkipDeadLetters: grpcOnly,
     /** Whether metadata says that it includes all that the controllers had committed. Otherwise a missing topic may just be new. */
     tellsIfMetadataIsCurrent: grpcOnly,
     /** Without a topic's size limit and cleanup policy, a producer learns them from rejected batches. */

@@ -1,4 +1,5 @@
 import { isRegExp } from "node:util/types";
+import { patternSkipsTopic } from "@ottla/protocol";
 import type { Consumer, ConsumerConfig } from "../api/consumer.ts";
 import { KafkaJSNonRetriableError } from "../api/errors.ts";
 import { describeGroup } from "../session/describe-group.ts";
@@ -111,5 +112,7 @@ async function matchingTopics({ cluster }: Connection, patterns: readonly RegExp
   const value = { names: [], topicIds: [], allTopics: true, allowAutoCreation: false };
   const { topics } = await cluster.call("metadata", { case: "metadata", value });
   // Unlike `test`, `search` keeps no state in an expression with the flag g.
-  return topics.map(({ name }) => name).filter((name) => patterns.some((pattern) => name.search(pattern) >= 0));
+  return topics
+    .map(({ name }) => name)
+    .filter((name) => patterns.some((pattern) => name.search(pattern) >= 0 && !patternSkipsTopic(pattern.source, name)));
 }

@@ -8,6 +8,7 @@ import { offsetsAt } from "../locate.ts";
 import { Partition } from "../partition.ts";
 import type { Partitions } from "../partitions.ts";
 import { findReadEnds } from "../stable-ends.ts";
+import { matchesTopic } from "../topic-pattern.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const LOG_INTERVAL_MS = 60_000;
@@ -128,7 +129,7 @@ export class GroupEndDetector {
     if (expression === null) return names;
     const value = { names: [], topicIds: [], allTopics: true, allowAutoCreation: false };
     const { topics } = await cluster.call("metadata", { case: "metadata", value }, { signal });
-    const found = topics.map(({ name }) => name).filter((name) => expression.test(name) && !cluster.traits.internalTopics.has(name));
+    const found = topics.map(({ name }) => name).filter((name) => matchesTopic(expression, name, cluster.traits));
     if (found.length > 0) return found;
     const why = `Cannot consume ${String(expression)} until the end: no topic name matches`;
     throw new ConsumeError("UNKNOWN_TOPIC_OR_PARTITION", String(expression), null, why);

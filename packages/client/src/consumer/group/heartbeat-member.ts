@@ -4,6 +4,7 @@ import { untilSilentFor } from "../../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../../transport/pending-requests.ts";
 import type { Traits } from "../../transport/traits.ts";
 import type { Committer } from "../commits.ts";
+import { clusterMayMatchMore } from "../topic-pattern.ts";
 import { Confirmation } from "./confirmation.ts";
 import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
 import { watchMatchedTopics } from "./matched-topics.ts";
@@ -140,8 +141,8 @@ export class HeartbeatMember implements Member {
     let secondFullAtMs = Number.POSITIVE_INFINITY;
     let failures = 0;
     let refusedSinceMs: number | null = null;
-    // The cluster would assign its own topics too.
-    if ([...this.#traits.internalTopics].some((name) => this.#options.settings.expression?.test(name)))
+    const { expression } = this.#options.settings;
+    if (expression !== null && clusterMayMatchMore(expression, this.#traits))
       await abortable(this.#matchTopics(signal), signal).catch(() => {});
     while (!signal.aborted) {
       const startedMs = clock.monotonicMs();

@@ -1,5 +1,5 @@
 import { messageOf } from "@ottla/runtime";
-import { DELIVER_AT, limits, ProtocolError } from "@ottla/protocol";
+import { DELIVER_AT, limits, patternSkipsTopic, ProtocolError } from "@ottla/protocol";
 import type { ClientContext } from "../../client-context.ts";
 import { ConsumeError, OptionError } from "../../errors.ts";
 import { Producer } from "../../producer/producer.ts";
@@ -103,7 +103,7 @@ export class DeadLetterWriter {
  * @throws OptionError
  */
 export function rejectMatchedDeadLetterTopic(expression: RegExp | null, topic: string | null): void {
-  if (topic === null || expression?.test(topic) !== true) return;
+  if (topic === null || expression?.test(topic) !== true || patternSkipsTopic(expression.source, topic)) return;
   throw new OptionError(
     "deadLetterTopic",
     `Cannot consume: topics: ${String(expression)} matches the dead-letter topic "${topic}", so failed records would be read again. Choose a name that the pattern does not match, or narrow the pattern`,

@@ -1,6 +1,6 @@
 import { messageOf } from "@ottla/host";
 import { type Acls, decideAccess } from "@ottla/metadata";
-import { accessOperations, kafka, type pb, ProtocolError, resourceTypes, type Uuid } from "@ottla/protocol";
+import { accessOperations, kafka, patternSkipsTopic, type pb, ProtocolError, resourceTypes, type Uuid } from "@ottla/protocol";
 import { RE2JS } from "re2js";
 import type { Group } from "../../state/groups.ts";
 import type { State } from "../../state/state.ts";
@@ -10,7 +10,7 @@ const NO_SUPER_USERS: ReadonlySet<string> = new Set();
 
 /**
  * The topics that a consumer subscribes to and that exist, by name or by pattern. A pattern does not match topics that the consumer may not
- * describe.
+ * describe, nor default dead-letter topics unless it names them.
  */
 export function subscribedTopics({ topics, acls }: State, { subscription, reader }: pb.ConsumerState): Set<Uuid> {
   const subscribed = new Set<Uuid>();
@@ -20,9 +20,11 @@ export function subscribedTopics({ topics, acls }: State, { subscription, reader
     if (topic) subscribed.add(topic.id);
   }
   if (pattern === "") return subscribed;
-  // Without a reader, whose ACLs limit the matches, every matching topic counts.
-  for (const id of topics.matching(pattern, compilePattern))
-    if (reader === undefined || mayDescribe(acls, reader, topics.get(id)?.name ?? "")) subscribed.add(id);
+  for (const id of topics.matching(pattern, compilePattern)) {
+    const name = topics.get(id)?.name ?? "";
+    // Without a reader, whose ACLs limit the matches, every matching topic counts.
+    if (!patternSkipsTopic(pattern, name) && (reader === undefined || mayDescribe(acls, reader, name))) subscribed.add(id);
+  }
   return subscribed;
 }
 
