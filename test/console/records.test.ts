@@ -71,6 +71,7 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await expect.poll(() => dialog.locator("code").textContent()).toBe(command);
     await dialog.getByRole("button", { name: "Load file" }).click();
     await page.getByText("2 records").waitFor();
+    await page.getByText("was read as the header: id, tea").waitFor();
     expect(await valuesOf("teas")).toEqual([
       ["7", '{"id":"7","tea":"assam"}'],
       ["8", '{"id":"8","tea":"sencha"}'],

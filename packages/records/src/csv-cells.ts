@@ -6,8 +6,8 @@ import { EXACT_DIGITS, isExact } from "./number-notation.ts";
 export interface NamedCells {
   readonly columns: readonly string[];
   readonly cells: readonly string[];
-  /** Whether commas separate several columns. */
-  readonly hasCommas: boolean;
+  /** The text between the columns; null if there is only one. */
+  readonly delimiter: string | null;
   /** The source and line of the row, for error messages. */
   readonly place: string;
 }

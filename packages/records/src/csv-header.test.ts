@@ -32,11 +32,12 @@ test.each([
   "ID,Country\nUS,United States\n",
   "source_word,translation\ntea,thé\n",
   "Name,Mail\nAnn,ann@example.com\n",
-])("the header of %j is recognized without a hint", async (text) => {
-  expect(await readInput(csv, text)).toMatchObject({ lines: [2], hints: [] });
+  "Ann,user\nBob,admin\n",
+])("the first row of %j is taken as the header, and a hint says so", async (text) => {
+  expect(await readInput(csv, text)).toMatchObject({ lines: [2], hints: [expect.stringContaining("line 1 was read as the header")] });
 });
 
-test("if nothing shows whether the first row of CSV is a header, a hint says that it was read as one", async () => {
+test("the hint about the header has its names, and the option for a file without one", async () => {
   const { hints } = await readInput(csv, "Ann,Oslo\nBob,Rome\n");
   expect(hints).toEqual([expect.stringMatching(/line 1 was read as the header: Ann, Oslo.*--columns/)]);
 });
@@ -53,6 +54,10 @@ test.each([
   "Employee,1,2,3,4,5,6,7\nAnn,8,8,8,8,4,0,0\n",
 ])("a header that numbers its columns, as in %j, is accepted with a hint", async (text) => {
   expect(await readInput(csv, text)).toMatchObject({ lines: [2], hints: [expect.stringContaining("read as the header")] });
+});
+
+test("a column named ISO above codes of three letters is not mistaken for data", async () => {
+  expect((await readInput(csv, "ISO,Country\nNOR,Norway\nFRA,France\n")).lines).toEqual([2, 3]);
 });
 
 test("--header-row reads a first row that looks like data as the header, and --columns then renames its columns", async () => {

@@ -1,4 +1,4 @@
-// Judges whether the first row of a table names its columns, by comparing each of its cells with the cells below.
+// Finds out whether the first row of a table is data, by comparing each of its cells with the cells below.
 
 /** The kinds of value that a cell can hold, each with its pattern. A cell has the kind of the first pattern that matches. */
 const VALUE_KINDS = Object.entries({
@@ -10,10 +10,8 @@ const VALUE_KINDS = Object.entries({
   id: /^[\da-f-]{16,}$/i,
 });
 const MISSING = /^(?:|null|none|unknown|undefined|nan|n\/?a|\\n|-|\?)$/i;
-/** Words that often end the name of a column, and are seldom data. After a space, most of them may be data: `Kansas City`. */
-const COLUMN_WORD =
-  /(?:(?:^|_)(?:key|value|type|code|title|text|description|category|status|label|word|user|e?mail|address|city|country|iso)|(?:^|[\s_-])(?:id|name))$/i;
-const LOWER_CASE = /^\p{Ll}\D*$/u;
+/** Names of columns that have the form of the codes below them. */
+const NAME_LIKE_CODE = /^(?:ID|ISO|KEY)$/;
 /** Only this much of a cell is examined, which bounds the work of the patterns above. */
 const EXAMINED_BYTES = 100;
 export const EXAMINED_ROWS = 50;
@@ -28,15 +26,13 @@ const WEIGHTS = {
   nameAboveValues: -6,
   /** A text that a later row repeats, `US` above `DE`, a year above years, or a number above texts. A header has these too, but rarely. */
   likeData: 2,
-  /** `Name`, `town` above `Oslo`, or `2019` beside `2020`. */
-  likeName: -1,
 } as const;
 
 /** @param below the first rows after it, perhaps none */
-export function judgeFirstRow(first: readonly Buffer[], below: readonly (readonly Buffer[])[]): "header" | "data" | "unknown" {
+export function looksLikeData(first: readonly Buffer[], below: readonly (readonly Buffer[])[]): boolean {
   const names = first.map(textOf);
   // pandas numbers the columns that have no names, after a nameless column of row numbers.
-  if (names.length > 1 && names.every((name, at) => name === (at === 0 ? "" : String(at - 1)))) return "header";
+  if (names.length > 1 && names.every((name, at) => name === (at === 0 ? "" : String(at - 1)))) return false;
   // Files that were joined repeat their header.
   const rows = below
     .map((row) => row.map(textOf))
@@ -44,11 +40,10 @@ export function judgeFirstRow(first: readonly Buffer[], below: readonly (readonl
   let score = 0;
   for (const [at, name] of names.entries()) {
     const cells = rows.map((row) => row[at] ?? "").filter((cell) => !MISSING.test(cell));
-    const isBesideYear = [names[at - 1], names[at + 1]].some((other) => kindOf(other ?? "") === "year");
-    if (!MISSING.test(name)) score += weigh(name, cells, isBesideYear);
+    if (!MISSING.test(name)) score += weigh(name, cells);
   }
-  if (score > 0) return rows.length > 0 && isNumbered(names) && !rows.some(isNumbered) ? "unknown" : "data";
-  return score < 0 ? "header" : "unknown";
+  const numbersItsColumns = rows.length > 0 && isNumbered(names) && !rows.some(isNumbered);
+  return score > 0 && !numbersItsColumns;
 }
 
 function isNumbered(row: readonly string[]): boolean {
@@ -60,23 +55,18 @@ function isNumbered(row: readonly string[]): boolean {
   return false;
 }
 
-function weigh(name: string, cells: readonly string[], isBesideYear: boolean): number {
+function weigh(name: string, cells: readonly string[]): number {
   const kind = kindOf(name);
   const kinds = cells.map(kindOf);
-  if (kind === "year") {
-    if (kinds.length > 0 && kinds.every((each) => each === "year")) return WEIGHTS.likeData;
-    return isBesideYear ? WEIGHTS.likeName : 0;
-  }
+  if (kind === "year") return kinds.length > 0 && kinds.every((each) => each === "year") ? WEIGHTS.likeData : 0;
   if (kind !== null && (cells.length === 0 || kinds.some((each) => (each === "year" ? "number" : each) === kind)))
     return WEIGHTS.valueAboveItsKind;
-  const isWordedLikeName = COLUMN_WORD.test(name) || (LOWER_CASE.test(name) && !cells.some((cell) => LOWER_CASE.test(cell)));
-  if (cells.length === 0) return isWordedLikeName ? WEIGHTS.likeName : 0;
+  if (cells.length === 0) return 0;
   if (kinds.every((each) => each !== null)) return WEIGHTS.nameAboveValues;
   if (/\d/.test(name) && cells.every((cell) => withoutDigits(cell) === withoutDigits(name))) return WEIGHTS.valueAboveItsKind;
   if (kind !== null || cells.includes(name)) return WEIGHTS.likeData;
-  if (isWordedLikeName) return WEIGHTS.likeName;
   const isCode = (cell: string): boolean => cell.length === name.length && /^[A-Z]{2,3}$/.test(cell);
-  return cells.length > 1 && isCode(name) && cells.every(isCode) ? WEIGHTS.likeData : 0;
+  return cells.length > 1 && isCode(name) && !NAME_LIKE_CODE.test(name) && cells.every(isCode) ? WEIGHTS.likeData : 0;
 }
 
 function kindOf(cell: string): string | null {

@@ -2,7 +2,7 @@ import { isUtf8 } from "node:buffer";
 import { escapeControlCharacters, limits } from "@ottla/protocol";
 import { InputError } from "./errors.ts";
 import { asStrings, type CellWriter } from "./csv-cells.ts";
-import { EXAMINED_ROWS, judgeFirstRow } from "./csv-header.ts";
+import { EXAMINED_ROWS, looksLikeData } from "./csv-header.ts";
 import { isFirstRowIncomplete, detectCsvLayout, shorten } from "./csv-layout.ts";
 import { type CsvRow, csvRows, tooManyColumnsError } from "./csv-rows.ts";
 import type { ParsedRecord, Reader } from "./input.ts";
@@ -37,7 +37,8 @@ export interface CsvInput {
 /**
  * Turns each row into a JSON object with a member for each column. Empty lines are skipped, and so are rows of empty cells, which
  * spreadsheets leave below a table. A row of empty cells becomes a record only if at least one cell is quoted.
- * @param warn called for the first row of empty cells, for quotes that may belong to the text, and for a table without rows
+ * @param warn called for a header that the options do not confirm, for the first row of empty cells,
+ *   for quotes that may belong to the text, and for a table without rows
  */
 export function csvReader(
   { columns, hasHeaderRow, keyColumn, delimiter, hasQuotes, numbers }: CsvInput,
@@ -71,7 +72,7 @@ export function csvReader(
       if (missing !== undefined)
         throw new InputError(`${nameOf(source)} has no column "${missing}" for numbers; it has ${header.join(", ")}`);
       return rowParser(header, keyColumn, { source, number: headerLine }, (names, cells, place) =>
-        write({ columns: names, cells, place, hasCommas: layout.delimiter === "," && names.length > 1 }),
+        write({ columns: names, cells, place, delimiter: names.length > 1 ? layout.delimiter : null }),
       );
     };
     const placeOf = ({ line }: CsvRow): string => lineLocation({ source, number: line });
@@ -85,18 +86,18 @@ export function csvReader(
       const place = placeOf(header);
       const names = textsOf(header, place);
       const sample = below.slice(0, EXAMINED_ROWS).map(({ cells }) => cells);
-      const verdict = hasHeaderRow === true ? "header" : judgeFirstRow(header.cells, sample);
       const shown = escapeControlCharacters(shorten(names.join(", ")));
-      if (verdict === "data")
+      if (hasHeaderRow !== true && looksLikeData(header.cells, sample))
         throw new InputError(
           advice`${place} looks like data, not like a header: ${shown}. If the file has no header row, name its columns, such as ${option("columns", "id,name")}; if this row is the header, add ${option("header-row")}`,
         );
       const parser = parserOf(names, header.line);
       if (below.length === 0)
         warn(
-          advice`Warning: ${nameOf(source)} has only one row, which was read as the header; if it is data, give the names with ${option("columns")}\n`,
+          advice`Warning: ${nameOf(source)} has only one row, which was read as the header: ${shown}. If it is data, give the names with ${option("columns")}\n`,
         );
-      else if (verdict === "unknown")
+      // A row of plain words may be data, and nothing in the file shows that.
+      else if (hasHeaderRow !== true)
         warn(
           advice`Hint: ${place} was read as the header: ${shown}. If it is data, give the names with ${option("columns")}; ${option("header-row")} suppresses this hint\n`,
         );

@@ -28,7 +28,9 @@ async function read(format: InputFormat, ...contents: (string | Uint8Array)[]): 
   const files = contents.map((_, at) => join(directory, `in${at + 1}.txt`));
   for (const [at, file] of files.entries()) await writeFile(file, contents[at] ?? "");
   const found: [number, OutgoingRecord][] = [];
-  for await (const { line, record } of inputRecords(files, format, never, (text) => warnings.push(text))) found.push([line, record]);
+  // Every table gets the hint about its header, which csv-header.test.ts checks.
+  const warn = (text: string): void => void (text.includes("line 1 was read as the header") || warnings.push(text));
+  for await (const { line, record } of inputRecords(files, format, never, warn)) found.push([line, record]);
   return found;
 }
 

@@ -1,6 +1,6 @@
 import { getOrCreate } from "@ottla/host";
 import { escapeControlCharacters } from "@ottla/protocol";
-import { advice, option } from "./advice.ts";
+import { type Advice, advice, option } from "./advice.ts";
 import type { NamedCells } from "./csv-cells.ts";
 import { InputError } from "./errors.ts";
 import { type DecimalMark, EXACT_DIGITS, isExact, jsonNumber } from "./number-notation.ts";
@@ -12,6 +12,9 @@ const MARKS: readonly DecimalMark[] = [".", ","];
 const WHOLE_NUMBER = /^-?(?:0|[1-9]\d{0,14})$/;
 /** A number such as `1.200`: three digits follow its only separator, and the last is 0. */
 const ROUND_THOUSANDS = /^-?[1-9]\d{0,2}([.,])\d\d0$/;
+
+/** A number such as `3,4` or `101,102`, which may as well be a list of whole numbers. `3,05` and `1,050` are none. */
+const LIST = /^-?\d+(?:,(?:0|[1-9]\d*))+$/;
 
 /** Amounts as spreadsheets format them: with a decimal comma, separators between thousands, or a currency or percent sign. */
 const FORMATTED_NUMBER =
@@ -36,6 +39,8 @@ interface ColumnContent {
   marks: readonly DecimalMark[];
   /** The first number that has a point or a comma, and its place in the input. */
   firstWithMark: { readonly cell: string; readonly place: string } | null;
+  /** Whether a number with a point or a comma cannot be a list. */
+  hasSureNumber: boolean;
   hasWholeNumbers: boolean;
   /** The separator in a cell such as `1.200`; null if there is no such cell. */
   roundSeparator: string | null;
@@ -52,7 +57,11 @@ export class NumberColumns {
   readonly #givenMark: DecimalMark | undefined;
   /** For each mark, the numeric columns that can be read only with it. */
   readonly #shownBy = { ".": new Set<ColumnContent>(), ",": new Set<ColumnContent>() };
+  /** The marks that more than a possible list has shown. */
+  readonly #sureMarks = new Set<DecimalMark>();
   #hasCommas = true;
+  /** Spreadsheets put semicolons between the columns where the comma is the decimal mark. */
+  #hasSemicolons = true;
 
   /** @param givenMark the decimal mark, if the user has named it */
   constructor(givenMark: DecimalMark | undefined) {
@@ -68,8 +77,9 @@ export class NumberColumns {
     return this.#columns.get(column)?.textCount === 0;
   }
 
-  observe({ columns, cells, hasCommas, place }: NamedCells): void {
-    this.#hasCommas &&= hasCommas;
+  observe({ columns, cells, delimiter, place }: NamedCells): void {
+    this.#hasCommas &&= delimiter === ",";
+    this.#hasSemicolons &&= delimiter === ";";
     for (const [at, cell] of cells.entries()) {
       if (cell === "") continue;
       const content = getOrCreate(this.#columns, columns[at] ?? "", () => emptyColumn(this.#givenMark));
@@ -78,6 +88,7 @@ export class NumberColumns {
       if (mark === undefined || other !== undefined) continue;
       if (looksNumeric(content)) this.#shownBy[mark].add(content);
       else this.#shownBy[mark].delete(content);
+      if (looksNumeric(content) && (content.hasSureNumber || this.#hasSemicolons)) this.#sureMarks.add(mark);
     }
   }
 
@@ -95,9 +106,23 @@ export class NumberColumns {
 
   /** @throws InputError if a column with only numbers can be read in two ways */
   requireKnownMarks(): void {
+    const list = this.#hasSemicolons ? null : this.#possibleList;
+    if (list !== null)
+      throw new InputError(
+        advice`${list}, which may be a number or a list; add ${option("decimal", "point")} for numbers such as 1,200.50, or ${option("decimal", "comma")} for 1.200,50. A column that does not fit that notation stays text, and without ${option("numbers")} all columns do`,
+      );
     for (const [column, content] of this.#columns)
       if (content.textCount === 0 && content.firstWithMark !== null && this.#markOf(content) === null)
         throw ambiguousNumberError(content.firstWithMark.place, column, content.firstWithMark.cell);
+  }
+
+  /** Describes the first cell that would become a number although its column may hold lists; null if there is none. */
+  get #possibleList(): string | null {
+    if (this.#givenMark !== undefined) return null;
+    for (const [column, { textCount, firstWithMark, hasSureNumber }] of this.#columns)
+      if (textCount === 0 && firstWithMark !== null && !hasSureNumber)
+        return `${firstWithMark.place} has ${quoteShortened(firstWithMark.cell)} in column ${quoteShortened(column)}`;
+    return null;
   }
 
   /** Null if the input does not show it. */
@@ -108,13 +133,25 @@ export class NumberColumns {
     // Beside decimal points, "1,2" may well be a list.
     if (shown.length > 1) return null;
     if (!marks.includes(".")) return ",";
-    const mark = shown[0] ?? (this.#hasCommas ? "." : null);
+    const usual = this.#hasCommas ? "." : null;
+    const mark = shown[0] ?? usual;
+    if (mark !== null && mark !== usual && !this.#sureMarks.has(mark)) return null;
     // A program that writes 1.2 as 1.200 writes 950 as 950.000.
     return hasWholeNumbers && mark === roundSeparator ? null : mark;
   }
 
+  /** The warnings about columns that may not get the type that the user expects. */
+  get warnings(): (string | Advice)[] {
+    const list = this.#possibleList;
+    if (list === null) return this.#warningsOfStrings;
+    return [
+      advice`Hint: ${list}, which is stored as a number. If it is a list, leave out ${option("numbers")}; ${option("decimal", "comma")} or ${option("decimal", "point")} suppresses this hint\n`,
+      ...this.#warningsOfStrings,
+    ];
+  }
+
   /** The warnings about columns that the user probably expects to become numbers, but that stay strings. */
-  get warnings(): string[] {
+  get #warningsOfStrings(): string[] {
     const mixed = [...this.#columns].flatMap(([column, content]) =>
       content.firstText !== null && looksNumeric(content) ? [{ column, textCount: content.textCount, ...content.firstText }] : [],
     );
@@ -142,6 +179,7 @@ function emptyColumn(mark: DecimalMark | undefined): ColumnContent {
     placeholder: null,
     marks: mark === undefined ? MARKS : [mark],
     firstWithMark: null,
+    hasSureNumber: false,
     hasWholeNumbers: false,
     roundSeparator: null,
     usedMark: null,
@@ -160,6 +198,7 @@ function observeCell(content: ColumnContent, cell: string, place: string): void 
   const marks = content.marks.filter((mark) => jsonNumber(digits, mark) !== null);
   const [mark] = marks;
   if (mark !== undefined) content.marks = marks;
+  content.hasSureNumber ||= mark !== undefined && /[.,]/.test(cell) && !LIST.test(cell);
   if (mark !== undefined && isExact(jsonNumber(cell, mark))) {
     content.numberCount++;
     if (/[.,]/.test(cell)) content.firstWithMark ??= { cell, place };
