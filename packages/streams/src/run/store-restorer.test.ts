@@ -28,6 +28,23 @@ test("the restorer of a revoked partition cannot overwrite the state after the p
   expect(state.committedEntries(part).get(key)).toEqual(newer);
 });
 
+test("an interrupted restore does not make an old state count as recent, which would let it miss tombstones", async () => {
+  const { clock } = memoryHost();
+  const state = new MemoryState();
+  const write = { key: Buffer.from("a"), value: Buffer.from("1") };
+  const beginAfter = async (hours: number, end: number): Promise<StoreRestorer> => {
+    clock.shiftWall(hours * 3_600_000);
+    const copy = new StoreRestorer({ clock, state, part, ...cluster });
+    await copy.begin(endingAt(end));
+    return copy;
+  };
+  await (await beginAfter(0, 1)).applyRecords(recordsUntil([write], 1));
+  const interrupted = await beginAfter(11, 10);
+  expect(interrupted.offset).toBe(1);
+  await interrupted.applyRecords(recordsUntil([write], 2));
+  expect((await beginAfter(11, 10)).offset).toBe(0);
+});
+
 for (let seed = 1; seed <= 20; seed++)
   test(`a copy equals the changelog, however often the process is killed or the power fails (seed ${seed})`, async () => {
     const random = new SeededRandom(seed);

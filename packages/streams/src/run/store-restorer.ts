@@ -49,6 +49,8 @@ export class StoreRestorer {
   readonly #admin: StoreRestorerOptions["admin"];
   readonly #signal: AbortSignal;
   #history = { leaderEpoch: -1, endOffset: 0 };
+  /** The time that positions before {@link end} carry. The tombstones that the state has yet to apply may be as old as this. */
+  #behindSinceMs = 0;
 
   constructor(options: StoreRestorerOptions) {
     const { clock, state, part, changelog, admin, signal } = options;
@@ -87,6 +89,7 @@ export class StoreRestorer {
     if (localPosition !== null && !isUsable) await this.#state.clear(this.part);
     this.offset = isUsable ? localPosition.offset : 0;
     this.end = end;
+    this.#behindSinceMs = isUsable ? localPosition.writtenMs : this.#clock.wallMs();
     // A restore from offset 0: the state learns how far it will go, so that it can choose a layout for a large store. The records follow in
     // `applyRecords`.
     if (!isUsable) await this.#state.prepareRestore(this.part, this.#positionAt(0), end);
@@ -146,7 +149,7 @@ export class StoreRestorer {
       changelog: this.changelog.id,
       cluster: this.changelog.cluster,
       offset,
-      writtenMs: this.#clock.wallMs(),
+      writtenMs: offset < this.end ? this.#behindSinceMs : this.#clock.wallMs(),
       history: this.#history,
     };
   }

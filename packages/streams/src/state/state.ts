@@ -19,7 +19,7 @@ export interface ChangelogPosition {
   readonly cluster?: string | undefined;
   /** The next offset to apply. */
   readonly offset: number;
-  /** When the position was stored, in wall-clock time. */
+  /** When the position was stored, in wall-clock time. During a restore, it stays the time of the state from which that began. */
   readonly writtenMs: number;
   /**
    * The changelog reached `endOffset` in this leader epoch, with the commit markers of everything applied. If it does not any more, the
