@@ -90,7 +90,9 @@ tests:
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, group: billing }
-            exp_annotations: { summary: "The group billing is 10m 0s behind" }
+            exp_annotations:
+              summary: "The group billing is 10m 0s behind"
+              description: "The lag may be in a topic that the group has given up, or in partitions where a consumer with auto.offset.reset=latest has never committed. `ottla group describe` points out both."
       - alertname: OttlaJobsWithoutWorkers
         eval_time: 90m
         exp_alerts:

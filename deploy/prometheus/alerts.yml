@@ -105,6 +105,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
+          description: "The lag may be in a topic that the group has given up, or in partitions where a consumer with auto.offset.reset=latest has never committed. `ottla group describe` points out both."
 
       # The second line is for a counter that appears above 0, as it does for a group without members.
       - alert: OttlaJobsRemoved

@@ -100,3 +100,33 @@ test("a consumer that assigns itself a whole topic has a lag in a partition that
   await nodes.clock.run(ottla.consumer({ group: GROUP, assign: ["orders"], count: 1 }).run({ eachRecord() {} }));
   expect(await lagsOf(nodes)).toEqual([5, 5, 5, 5]);
 });
+
+async function hintsOf(nodes: SimulatedNodes, address = "node-1:9093"): Promise<string[]> {
+  const rows = await nodes.clock.run(nodes.client(address).admin().groupLag(GROUP));
+  return rows.flatMap(({ topic, partition, hint }) => (hint === undefined ? [] : `${topic}-${partition}: ${hint}`));
+}
+
+test("a lag where the group has never committed has a hint, and an ordinary lag has none", async () => {
+  await using nodes = new SimulatedNodes();
+  const admin = (await start(nodes)).admin();
+  await nodes.clock.run(admin.commitGroupOffsets(GROUP, [{ topic: "orders", partition: 0, offset: 1 }]));
+  for (const address of ["node-1:9093", "node-1:9092"])
+    expect(await hintsOf(nodes, address)).toEqual([expect.stringMatching(/^orders-1: .*auto.offset.reset=latest/)]);
+});
+
+test("a lag in a topic that the group seems to have given up has a hint, while its members run and after they stop", async () => {
+  await using nodes = new SimulatedNodes();
+  const ottla = await start(nodes);
+  await nodes.clock.run(ottla.admin().createTopic({ name: "former", partitions: 1 }));
+  await nodes.clock.run(ottla.producer().send("former", { value: "unread" }));
+  await nodes.clock.run(ottla.admin().resetGroupOffsets(GROUP, ["former"], "beginning"));
+  const consumer = ottla.consumer({ group: GROUP, topics: ["orders"], autoCommitIntervalMs: 100 });
+  void consumer.run({ eachRecord() {} });
+  await nodes.clock.advance(1_000);
+  const expected = [expect.stringMatching(/^former-0: .*ottla group delete/)];
+  for (const address of ["node-1:9093", "node-1:9092"]) expect(await hintsOf(nodes, address)).toEqual(expected);
+  await nodes.clock.run(consumer.close());
+  nodes.clock.shiftWall(2 * 86_400_000);
+  await nodes.clock.run(ottla.admin().resetGroupOffsets(GROUP, ["orders"], "beginning"));
+  expect(await hintsOf(nodes)).toEqual(expected);
+});

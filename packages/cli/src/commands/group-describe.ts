@@ -116,6 +116,7 @@ function describe(group: GroupDescription & { readonly partitions: readonly Part
     `${escapeControlCharacters(`${group.group}  ${facts.join(", ")}`)}\n`,
     rows.length === 0 ? "It has committed nothing\n" : table(columns, rows),
     ...(idle.length === 0 ? [] : [`Without partitions: ${idle.join(", ")}\n`]),
+    ...new Set(partitions.flatMap(({ hint }) => (hint === undefined ? [] : `Hint: ${hint}\n`))),
   ].join("");
 }
 

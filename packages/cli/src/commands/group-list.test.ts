@@ -37,6 +37,8 @@ test("the lag counts partitions without a commit, in every command that shows it
   await using consumer = node.ottla.consumer({ group: "new", topics: ["refunds"], autoCommit: false });
   await new Promise((resolve) => void consumer.run({ eachRecord: resolve }));
   const behind: unknown = JSON.parse((await run("group", "list", "--behind", "--json")).output);
+  expect((await run("group", "list", "--behind")).errors).toContain("Hint: the lag of group new and 1 more");
+  expect((await run("group", "describe", "new")).output).toContain("auto.offset.reset=latest");
   for (const group of ["stopped", "new"]) {
     expect(behind).toContainEqual(expect.objectContaining({ group, lag: 1 }));
     expect((await run("group", "describe", group)).output).toContain("1 offset behind");

@@ -1,4 +1,5 @@
 import type { PartitionLag } from "@ottla/client";
+import { escapeControlCharacters } from "@ottla/protocol";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { commitTime, listGroups, withoutClutter, withoutUnknownGroups } from "../groups/listed-groups.ts";
@@ -40,8 +41,13 @@ export function listCommand(context: CommandContext): Command {
         const lags = new Map<string, number>();
         // `ages: false` leaves out the lag in time, which costs a read for each partition.
         const lagOf = (some: readonly string[]): Promise<PartitionLag[]> => admin.groupLag(some, { ages: false, signal: context.signal });
-        for (let from = 0; from < measured.length; from += GROUPS_AT_ONCE)
-          addTotals(lags, await withoutUnknownGroups(measured.slice(from, from + GROUPS_AT_ONCE), lagOf));
+        const hinted = new Set<string>();
+        for (let from = 0; from < measured.length; from += GROUPS_AT_ONCE) {
+          const partitions = await withoutUnknownGroups(measured.slice(from, from + GROUPS_AT_ONCE), lagOf);
+          addTotals(lags, partitions);
+          for (const { group, hint } of partitions) if (hint !== undefined) hinted.add(group);
+        }
+        if (hinted.size > 0) context.terminal.error(hintAbout([...hinted]));
         const shareGroups = groups.filter(({ type }) => type === "share").map(({ group }) => group);
         const hasProgress = (await ottla.protocol()) === "grpc";
         const progress = hasProgress ? await admin.shareProgress(shareGroups.slice(0, SHARE_GROUPS_MAX), { signal: context.signal }) : [];
@@ -70,6 +76,11 @@ export function listCommand(context: CommandContext): Command {
         });
       });
     });
+}
+
+function hintAbout([first = "", ...others]: readonly string[]): string {
+  const groups = `group ${escapeControlCharacters(first)}${others.length === 0 ? "" : ` and ${others.length} more`}`;
+  return `Hint: the lag of ${groups} may include records that no consumer is meant to read; "ottla group describe" says why\n`;
 }
 
 /** Adds up the lag of each group over all partitions; partitions whose lag is unknown are left out. */

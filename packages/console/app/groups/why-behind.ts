@@ -30,8 +30,18 @@ export interface GroupFacts {
 const good = (title: string, text: string): Verdict => ({ tone: "good", title, text });
 const bad = (title: string, text: string): Verdict => ({ tone: "bad", title, text });
 
-/** Says in a sentence why a consumer group is behind, or that it is not. The more specific causes come first. */
+/** A verdict ends with at most this many hints. Each is about one topic. */
+const HINTS_MAX = 2;
+
+/** Says why a consumer group is behind, or that it is not. */
 export function whyBehind(facts: GroupFacts): Verdict {
+  const verdict = causeOf(facts);
+  const hints = verdict.tone === "good" ? [] : [...new Set(facts.lags.flatMap(({ hint }) => hint ?? []))];
+  return { ...verdict, text: [verdict.text, ...hints.slice(0, HINTS_MAX)].join(" ") };
+}
+
+/** The more specific causes come first. */
+function causeOf(facts: GroupFacts): Verdict {
   const { described, lags, blocked, progress, isGrowing } = facts;
   const lag = totalLag(lags);
   const behind = lags.filter((each) => (each.lag ?? 0) > 0);

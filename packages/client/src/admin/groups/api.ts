@@ -80,6 +80,8 @@ export interface PartitionLag extends TopicPartition {
   readonly lagMs: number | null;
   /** null if no member reads the partition. */
   readonly owner: PartitionOwner | null;
+  /** Present if the group may have no work to do here although it has a lag. Says why, in sentences for people. */
+  readonly hint?: string;
 }
 
 /** The total lag of a group over time. For a share group, its unfinished records. */

@@ -9,6 +9,7 @@ import type { GroupDescription, PartitionLag, PartitionOwner } from "./api.ts";
 import { findCaughtUp } from "./caught-up.ts";
 import { withMaxSilence } from "../call-options.ts";
 import { describeGroups } from "./groups.ts";
+import { withHints } from "./lag-hints.ts";
 
 /** The offsets of a partition whose leader is silent for this long are shown as unknown. */
 const LEADER_SILENCE_MS = 5_000;
@@ -28,6 +29,7 @@ interface Position extends TopicPartition {
 interface Committed extends TopicPartition {
   readonly offset: number;
   readonly leaderEpoch: number;
+  readonly commitTimeMs: number;
 }
 
 /** Computes the lag of groups from their committed offsets and the end offsets of the partitions.
@@ -67,7 +69,7 @@ export async function computeGroupLag(
     const sorted = [...positions.values()].sort(
       (one, other) => (order.get(one.group) ?? 0) - (order.get(other.group) ?? 0) || byTopicAndPartition(one, other),
     );
-    return await withLag(cluster, topics, sorted, { ages, ofWholeTopics }, limits);
+    return withHints(await withLag(cluster, topics, sorted, { ages, ofWholeTopics }, limits), described, committed);
   });
 }
 
@@ -98,9 +100,9 @@ async function committedOffsets(cluster: Cluster, groups: readonly string[], lim
   const names = await topicNames(cluster, ids, limits);
   const committed = new Map<string, Committed[]>(groups.map((group) => [group, []]));
   for (const { group, offset: fetched } of found) {
-    const { topicId, partition, offset, leaderEpoch } = fetched;
+    const { topicId, partition, offset, leaderEpoch, commitTimeMs } = fetched;
     const topic = names.get(uuidFromBytes(topicId));
-    if (topic !== undefined) committed.get(group)?.push({ topic, partition, offset, leaderEpoch });
+    if (topic !== undefined) committed.get(group)?.push({ topic, partition, offset, leaderEpoch, commitTimeMs });
   }
   return committed;
 }
