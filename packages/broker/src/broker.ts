@@ -207,6 +207,7 @@ export class Broker implements AsyncDisposable {
       ...taskOptions,
       random: host.random,
       codecs,
+      controllerLink,
       memory: host.memory,
       defaultMapBytes: memoryBudget(config, "compactionMap"),
     });

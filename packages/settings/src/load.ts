@@ -77,6 +77,7 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
     ...(values as unknown as NodeConfig),
     ofListeners,
     hasDefaultRetention: !setBy.has("logRetentionMs"),
+    hasDefaultDeleteRetention: !setBy.has("logCleanerDeleteRetentionMs"),
   });
   const config = withDerivedSecurity(given, (key) => setBy.get(key)?.value);
   const whereOf = (key: NodeKey): string => setBy.get(key)?.where ?? "default";

@@ -33,6 +33,8 @@ export interface NodeConfig extends ValuesOf<typeof nodeSettings> {
   readonly inheritsLogin: { readonly http: boolean; readonly node: boolean };
   /** Whether nobody has set log.retention.ms, in any unit. */
   readonly hasDefaultRetention: boolean;
+  /** Whether nobody has set log.cleaner.delete.retention.ms. */
+  readonly hasDefaultDeleteRetention: boolean;
 }
 
 export type NodeKey = keyof typeof nodeSettings;
@@ -41,5 +43,5 @@ export function nodeDefaults(): NodeConfig {
   const defaults = Object.fromEntries(
     Object.entries(nodeSettings).map(([key, setting]) => [key, setting.default]),
   ) as unknown as NodeConfig;
-  return withDerivedDefaults({ ...defaults, ofListeners: new Map(), hasDefaultRetention: true });
+  return withDerivedDefaults({ ...defaults, ofListeners: new Map(), hasDefaultRetention: true, hasDefaultDeleteRetention: true });
 }

@@ -157,6 +157,8 @@ export const topicSettingTable = {
 export interface TopicSettings extends ValuesOf<typeof topicSettingTable> {
   /** Whether nobody has set retention.ms for the topic, the cluster or the node. It then spares what share groups have not finished. */
   readonly hasDefaultRetention: boolean;
+  /** Whether nobody has set delete.retention.ms. Compaction then keeps the tombstones that a consumer group has yet to read. */
+  readonly hasDefaultDeleteRetention: boolean;
 }
 
 export type TopicKey = keyof typeof topicSettingTable;
@@ -174,6 +176,7 @@ export function inheritedSettings(config: NodeConfig): TopicSettings {
     deleteRetentionMs: config.logCleanerDeleteRetentionMs,
     retentionMs: config.logRetentionMs,
     hasDefaultRetention: config.hasDefaultRetention,
+    hasDefaultDeleteRetention: config.hasDefaultDeleteRetention,
     retentionBytes: config.logRetentionBytes,
     remoteStorageEnable: topicSettingTable.remoteStorageEnable.default,
     localRetentionMs: config.logLocalRetentionMs,

@@ -30,6 +30,7 @@ test("a topic uses the settings of its node unless it has its own", () => {
   );
   expect(settings).toEqual({
     hasDefaultRetention: false,
+    hasDefaultDeleteRetention: true,
     cleanupPolicy: ["delete"],
     remoteStorageEnable: false,
     localRetentionMs: -2,

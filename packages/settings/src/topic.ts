@@ -85,6 +85,7 @@ export function topicSettings(node: NodeConfig, overrides: ReadonlyMap<string, s
   settings.messageTimestampBeforeMaxMs = Math.min(differenceMs, node.logMessageTimestampBeforeMaxMs);
   settings.messageTimestampAfterMaxMs = Math.min(differenceMs, node.logMessageTimestampAfterMaxMs);
   if (overrides.has("retention.ms")) settings.hasDefaultRetention = false;
+  if (overrides.has("delete.retention.ms")) settings.hasDefaultDeleteRetention = false;
   // The second argument of `parse` receives warnings, which are ignored here.
   for (const [name, value] of overrides) {
     const key = keys.get(name);

@@ -287,6 +287,8 @@ export class StandInController {
       }
       case "listShareTopics":
         return { case: "listShareTopics", value: { topicIds: [] } };
+      case "readLeastOffset":
+        return { case: "readLeastOffset", value: { offset: undefined } };
       case "readShareBacklogs":
         return { case: "readShareBacklogs", value: { backlogs: [] } };
       case "writeShareProgress": {

@@ -28,6 +28,7 @@ import { awaitGroup, joinGroup } from "../groups/join-group.ts";
 import { describeGroups } from "../groups/describe-groups.ts";
 import { leaveGroup } from "../groups/leave-group.ts";
 import { heartbeatGroup, syncGroup } from "../groups/sync-group.ts";
+import { readLeastOffset } from "../groups/least-offset.ts";
 import { listShareTopics, readShareBacklogs } from "../groups/share/backlogs.ts";
 import { shareHeartbeat } from "../groups/share/heartbeat.ts";
 import { alterShareOffsets, describeShareOffsets } from "../groups/share/offsets.ts";
@@ -109,6 +110,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   writeShareProgress,
   listShareTopics,
   readShareBacklogs, // where the unfinished records of all share groups of a topic begin
+  readLeastOffset, // which tombstones compaction must keep for consumer groups
   describeShareOffsets,
   alterShareOffsets,
   createAcls,

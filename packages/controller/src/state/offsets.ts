@@ -54,6 +54,11 @@ export class Offsets {
     return facts && offsetsIn(facts.values());
   }
 
+  /** The groups that have an offset in a topic. */
+  groupsOf(topicId: Uuid): Set<string> {
+    return new Set(Array.from(this.#byTopic.get(topicId)?.values() ?? [], ({ group }) => group));
+  }
+
   /** The keys of all facts with offsets for a topic. */
   keysOf(topicId: Uuid): Iterable<FactKey> {
     return this.#byTopic.get(topicId)?.keys() ?? [];

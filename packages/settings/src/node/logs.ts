@@ -138,7 +138,7 @@ export const logSettings = {
   }),
   logCleanerDeleteRetentionMs: long({
     default: 24 * hour,
-    doc: "How long a compacted log keeps a tombstone, in milliseconds, so that readers learn of the deletion. A reader must get from the log's start to its end within this time.",
+    doc: "How long a compacted log keeps a tombstone, in milliseconds, so that readers learn of the deletion. A reader must get from the log's start to its end within this time. While this is not set, a tombstone also stays until the consumer groups that are in use have passed it.",
   }),
   logRetentionCheckIntervalMs: long({
     default: 5 * minute,

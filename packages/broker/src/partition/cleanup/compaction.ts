@@ -34,6 +34,8 @@ function compactionLimits(replica: Replica, leader: Leader | null, nowMs: number
 /** The memory and I/O rate that a compaction may use, and the codecs for reading compressed batches. */
 export interface CompactionResources extends Pick<CompactionOptions, "mapBytes" | "secret" | "pace"> {
   readonly codecs: Codecs;
+  /** Tombstones from this offset on stay, however old they are. */
+  readonly keepsTombstonesFrom?: number;
 }
 
 /**
@@ -59,6 +61,7 @@ export function compactLog(
     producers: producerFacts,
     // A tombstone may be removed only after every connected follower has it: a follower may still have the record that the tombstone
     // deletes.
-    mayRemoveTombstone: (offset) => offset < (leader()?.inSync.leastAttachedEnd ?? Infinity),
+    mayRemoveTombstone: (offset) =>
+      offset < Math.min(leader()?.inSync.leastAttachedEnd ?? Infinity, resources.keepsTombstonesFrom ?? Infinity),
   });
 }

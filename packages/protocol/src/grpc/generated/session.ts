@@ -149,6 +149,7 @@ export interface Command {
     | { case: "alterBackup"; value: AlterBackupCall }
     | { case: "readShareBacklogs"; value: ReadShareBacklogsCommand }
     | { case: "listShareTopics"; value: ListShareTopicsCommand }
+    | { case: "readLeastOffset"; value: ReadLeastOffsetCommand }
     | { case: undefined };
 }
 export const Command: MessageType<Command> = messageType<Command>({
@@ -349,6 +350,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         case 538:
           m.command = { case: "listShareTopics", value: r.message(ListShareTopicsCommand, "Command.listShareTopics") };
           break;
+        case 546:
+          m.command = { case: "readLeastOffset", value: r.message(ReadLeastOffsetCommand, "Command.readLeastOffset") };
+          break;
         default:
           r.skip(tag, "Command");
       }
@@ -529,6 +533,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         break;
       case "listShareTopics":
         w.message(m.command.value, ListShareTopicsCommand, "Command.listShareTopics").tag(538);
+        break;
+      case "readLeastOffset":
+        w.message(m.command.value, ReadLeastOffsetCommand, "Command.readLeastOffset").tag(546);
         break;
       case undefined:
     }
@@ -908,6 +915,7 @@ export interface CommandReply {
     | { case: "alterBackup"; value: AlterBackupAnswer }
     | { case: "readShareBacklogs"; value: ReadShareBacklogsReply }
     | { case: "listShareTopics"; value: ListShareTopicsReply }
+    | { case: "readLeastOffset"; value: ReadLeastOffsetReply }
     | { case: undefined };
 }
 export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>({
@@ -1108,6 +1116,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         case 538:
           m.reply = { case: "listShareTopics", value: r.message(ListShareTopicsReply, "CommandReply.listShareTopics") };
           break;
+        case 546:
+          m.reply = { case: "readLeastOffset", value: r.message(ReadLeastOffsetReply, "CommandReply.readLeastOffset") };
+          break;
         default:
           r.skip(tag, "CommandReply");
       }
@@ -1288,6 +1299,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         break;
       case "listShareTopics":
         w.message(m.reply.value, ListShareTopicsReply, "CommandReply.listShareTopics").tag(538);
+        break;
+      case "readLeastOffset":
+        w.message(m.reply.value, ReadLeastOffsetReply, "CommandReply.readLeastOffset").tag(546);
         break;
       case undefined:
     }
@@ -3023,6 +3037,58 @@ export const ListShareTopicsReply: MessageType<ListShareTopicsReply> = messageTy
   },
   write: (w, m) => {
     w.byteStrings(m.topicIds, 10);
+  },
+});
+
+/** Asks for the lowest offset that a consumer group has committed in a partition. Unused offsets do not count. Older controllers answer
+ * UNSUPPORTED_VERSION. */
+export interface ReadLeastOffsetCommand {
+  topicId: Uint8Array;
+  partition: number;
+}
+export const ReadLeastOffsetCommand: MessageType<ReadLeastOffsetCommand> = messageType<ReadLeastOffsetCommand>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ReadLeastOffsetCommand");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("ReadLeastOffsetCommand.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("ReadLeastOffsetCommand.partition");
+          break;
+        default:
+          r.skip(tag, "ReadLeastOffsetCommand");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.partition !== 0) w.uint32(m.partition, "ReadLeastOffsetCommand.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+export interface ReadLeastOffsetReply {
+  /** Absent if no group has such an offset. */
+  offset: number | undefined;
+}
+export const ReadLeastOffsetReply: MessageType<ReadLeastOffsetReply> = messageType<ReadLeastOffsetReply>({
+  empty: () => ({ offset: undefined }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ReadLeastOffsetReply");
+      switch (tag) {
+        case 8:
+          m.offset = r.uint64("ReadLeastOffsetReply.offset");
+          break;
+        default:
+          r.skip(tag, "ReadLeastOffsetReply");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.offset !== undefined) w.uint64(m.offset, "ReadLeastOffsetReply.offset").tag(8);
   },
 });
 
