@@ -107,3 +107,78 @@ describe.each([
     expect(await drain("mail")).toEqual(["tea", "jam"]);
   });
 });
+
+test("a consumer without a group skips a copy that is meant for a group", { tags: "slow" }, async () => {
+  const { ottla, run } = await shop(["tea"]);
+  await run(send(ottla));
+  const records = await run(Array.fromAsync(ottla.consumer({ assign: ["orders"], until: "end" })));
+  expect(records.map(({ offset }) => offset)).toEqual([0]);
+});
+
+test("a dead letter is not sent back to a deleted group, which would start over and read both", { tags: "slow" }, async () => {
+  const { ottla, run, drain } = await shop(["tea"]);
+  await run(ottla.admin().deleteGroups(["mail", "billing"]));
+  await expect(run(send(ottla))).rejects.toThrow(/^Nothing was sent back.*"mail", which does not exist/);
+  expect(await drain("mail")).toEqual(["tea"]);
+});
+
+describe.each([
+  ["gRPC", "node-1:9093"],
+  ["Kafka's protocol", "node-1:9092"],
+])("a reset after a send-back, over %s", { tags: "slow" }, (_, bootstrap) => {
+  const ORDERS = { topic: "orders", partition: 0 };
+  const REFUSAL = /"mail" would process.*twice.*offset 2 of orders-0/;
+
+  /** The originals have the offsets 0 and 1, and their copies 2 and 3. The later one is sent back first. */
+  async function repairedShop() {
+    const { nodes, ottla, run, drain } = await shop(["tea", "jam"]);
+    const { signal } = new AbortController();
+    for (const place of ["0/1", "0/0"]) await run(sendBack(ottla, "failed", { records: [place], again: false, force: false, signal }));
+    await drain("mail");
+    return { admin: nodes.client(bootstrap).admin(), run, drain };
+  }
+
+  test("is refused if the group would read an original and its copy, unless it is forced", async () => {
+    const { admin, run, drain } = await repairedShop();
+    await expect(run(admin.planGroupReset("mail", ["orders"], "beginning"))).rejects.toThrow(REFUSAL);
+    await expect(run(admin.resetGroupOffsets("mail", ["orders"], 1))).rejects.toThrow(REFUSAL);
+    await expect(run(admin.commitGroupOffsets("mail", [{ ...ORDERS, offset: 0 }]))).rejects.toThrow(REFUSAL);
+    expect(await drain("mail")).toEqual([]);
+    await run(admin.resetGroupOffsets("mail", ["orders"], "beginning", { force: true }));
+    expect(await drain("mail")).toEqual(["tea", "jam", "jam", "tea"]);
+  });
+
+  test("replays each record once from the offset that the refusal names, or in a new group", async () => {
+    const { admin, run, drain } = await repairedShop();
+    await run(admin.resetGroupOffsets("mail", ["orders"], 2));
+    expect(await drain("mail")).toEqual(["jam", "tea"]);
+    expect(await drain("mail-2")).toEqual(["tea", "jam"]);
+  });
+
+  test("replays the copies once the originals are deleted", async () => {
+    const { admin, run, drain } = await repairedShop();
+    await run(admin.deleteRecords([{ ...ORDERS, before: 2 }]));
+    await run(admin.commitGroupOffsets("mail", [{ ...ORDERS, offset: 0 }]));
+    expect(await drain("mail")).toEqual(["jam", "tea"]);
+  });
+
+  test("is not refused for another group", async () => {
+    const { admin, run, drain } = await repairedShop();
+    await run(admin.resetGroupOffsets("billing", ["orders"], "beginning"));
+    expect(await drain("billing")).toEqual(["tea", "jam"]);
+  });
+});
+
+test("a user who may not read what was sent back can still reset a group", { tags: "slow" }, async () => {
+  const { nodes, ottla, run, drain } = await shop(["tea"], SECURED);
+  const resources = [
+    { resourceType: "topic", resource: "orders" },
+    { resourceType: "group", resource: "billing" },
+  ] as const;
+  await run(ottla.admin().createAcls(resources.map((each) => ({ ...each, principal: "User:support", operation: "read" }))));
+  await run(send(ottla));
+  await run(
+    nodes.client("node-1:9093", { user: "support", password: "crayon" }).admin().resetGroupOffsets("billing", ["orders"], "beginning"),
+  );
+  expect(await drain("billing")).toEqual(["tea"]);
+});

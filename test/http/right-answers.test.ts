@@ -37,6 +37,16 @@ test("a lookup by key finds the key in every partition: in a search, on a page, 
   expect(await valuesOf(await get("keyed", "key=ann&follow&limit=3"))).toHaveLength(3);
 });
 
+test("a reader gets the copy of a dead letter that was sent back to a group only if it asks for it", async () => {
+  await ottla.admin().createTopic({ name: "mails", partitions: 1 });
+  const copy = { value: "copy", headers: { "ottla-only-for": "mails senders" } };
+  await ottla.producer().sendAll("mails", [{ value: "a" }, copy, { value: "b" }, copy]);
+  for (const query of ["from=beginning", "page=newer", "follow&limit=2"])
+    expect(await valuesOf(await get("mails", query))).toEqual(["a", "b"]);
+  for (const query of ["from=beginning", "page=newer", "follow&limit=4"])
+    expect(await valuesOf(await get("mails", `${query}&sent-back`))).toEqual(["a", "copy", "b", "copy"]);
+});
+
 test.each([
   ["topics/t/records?delimiter=;", "application/json", "delimiter has no effect"],
   ["topics/t/records?key-column=id", "text/plain", "key-column has no effect"],

@@ -1,6 +1,7 @@
 import { type Address, errorLogger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
+import { checkReplay } from "./admin/groups/sent-back-originals.ts";
 import { ensureDeadLetterTopic } from "./admin/topics/ensure-topic.ts";
 import { guardAgainstOutage, type OutageGuardOptions } from "./admin/cluster/outage-guard.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
@@ -228,7 +229,8 @@ export class Ottla implements AsyncDisposable {
 
   admin(): Admin {
     this.#checkOpen("create an admin");
-    return new Admin(this.#cluster);
+    const howToForce = "force the reset: ottla group reset-offsets --force";
+    return new Admin(this.#cluster, (group, offsets, options) => checkReplay(this.#client, { group, offsets, howToForce }, options));
   }
 
   /** For the thread that acts for a share consumer while the consumer's event loop is blocked.

@@ -13,6 +13,6 @@ export {
   streamTopic,
   withStreamState,
 } from "./stream-topics.ts";
-export { ONLY_FOR } from "./batch/only-for.ts";
+export { COPY_STAYS_NOTICE, ONLY_FOR } from "./batch/only-for.ts";
 export { defaultDeadLetterTopic } from "./dead-letter-topic.ts";
 export { withoutManyUnused } from "./unused-groups.ts";

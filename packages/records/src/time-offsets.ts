@@ -30,7 +30,14 @@ export async function offsetsAtTime(
   const searching = new Map(found.filter(({ offset, end }) => offset < end).map((one) => [`${one.topic}/${one.partition}`, one]));
   if (searching.size === 0) return found;
   const assign = Array.from(searching.values(), ({ topic, partition, offset }) => ({ topic, partition, offset }));
-  await using consumer = ottla.consumer({ assign, until: "end", expectsOpenTransactions: true, ...FETCH, ...options });
+  await using consumer = ottla.consumer({
+    assign,
+    until: "end",
+    expectsOpenTransactions: true,
+    includesSentBack: true,
+    ...FETCH,
+    ...options,
+  });
   for await (const { topic, partition, records } of consumer.batches()) {
     const result = searching.get(`${topic}/${partition}`);
     if (result === undefined) continue;

@@ -1,9 +1,9 @@
 import type {
-  CallOptions,
   DatabaseRunOptions,
   OffsetDatabase,
   Ottla,
   PartitionToReset,
+  ResetOptions,
   SeekTarget,
   TopicPartitionOffset,
 } from "@ottla/client";
@@ -64,14 +64,15 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
    * @param partitions the name of a topic stands for all its partitions
    * @param to "beginning", `{ timestamp }`, `{ offset }` or "end"; "given" for the offset that comes with each partition
    * @returns the new offsets
-   * @throws SqlError INVALID_STATE if the group does not use this database
+   * @throws SqlError INVALID_STATE if the group does not use this database; ProtocolError POLICY_VIOLATION if it would apply both a dead
+   *   letter that was sent back to it and the original, unless `force` is set
    */
   async rewind(
     ottla: Ottla,
     group: string,
     partitions: readonly PartitionToReset[],
     to: SeekTarget | "given",
-    options: CallOptions = {},
+    options: ResetOptions = {},
   ): Promise<TopicPartitionOffset[]> {
     requireMatchingClient(ottla.context);
     return await rewind(this.executor, ottla, { group, partitions, to }, options);

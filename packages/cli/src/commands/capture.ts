@@ -160,7 +160,7 @@ async function* readSpans(
   const labelOf = ({ topic, partition }: TopicPartition): string => `${topic}/${partition}`;
   const unfinishedEnds = new Map(spans.map((span) => [labelOf(span), span.end]));
   const assign = spans.map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
-  await using consumer = ottla.consumer({ assign, until: "end", expectsOpenTransactions: true, signal });
+  await using consumer = ottla.consumer({ assign, until: "end", expectsOpenTransactions: true, includesSentBack: true, signal });
   for await (const record of consumer) {
     const end = unfinishedEnds.get(labelOf(record)) ?? 0;
     if (record.offset < end) yield record;

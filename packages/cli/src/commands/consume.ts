@@ -300,7 +300,13 @@ async function openConsumer(
   // Assigning a topic by name makes --follow include partitions that are added later.
   const followedTopics = to === null && partitions.length === 0 ? topics : [];
   return {
-    consumer: ottla.consumer({ ...options, ...commits, assign: [...assign, ...followedTopics], offsetReset: "earliest" }),
+    consumer: ottla.consumer({
+      ...options,
+      ...commits,
+      assign: [...assign, ...followedTopics],
+      offsetReset: "earliest",
+      includesSentBack: true,
+    }),
     isMember: false,
   };
 }

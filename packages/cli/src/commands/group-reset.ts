@@ -57,7 +57,11 @@ export function resetOffsetsCommand(context: CommandContext): Command {
     .option("--from-file <path>", "the offsets in a CSV file with topic,partition,offset")
     .option("--execute", "apply the new offsets without asking", false)
     .addOption(new Option("--dry-run", "only show the new offsets, and do not ask").default(false))
-    .option("--force", "also where it replays nothing (@ottla/sql), or may count records twice (@ottla/streams)", false)
+    .option(
+      "--force",
+      "also where it replays nothing (@ottla/sql), or may count records twice (@ottla/streams, dead letters that were sent back)",
+      false,
+    )
     .option("--export", "print the new offsets as CSV, as --from-file reads them", false)
     .option("--to-file <path>", "write the new offsets to a CSV file")
     .addHelpText("after", `\n${examples}`)
@@ -84,7 +88,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         if (options.export) await context.terminal.write(offsetsCsv(plan));
         else if (!cluster.json) await showTable(plan, context);
         const executed = options.execute || (shouldPrompt(options) && (await isConfirmed(group, obstacle, context)));
-        if (executed && isShareGroup) await admin.resetShareGroup(group, plan, { signal: context.signal });
+        if (executed && isShareGroup) await admin.resetShareGroup(group, plan, reset);
         else if (executed) await admin.commitGroupOffsets(group, plan, reset);
         // The JSON says whether the offsets were set, so unlike the table it comes last.
         if (cluster.json && !options.export)

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { Admin } from "@ottla/client";
+import { checkReplay } from "@ottla/client/internal";
 import { ProtocolError, streamTopic } from "@ottla/protocol";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
@@ -11,6 +12,7 @@ import { isYes } from "../terminal.ts";
 interface Options extends ClusterFlags {
   readonly execute: boolean;
   readonly dryRun: boolean;
+  readonly force?: boolean;
 }
 
 const actions = {
@@ -36,49 +38,55 @@ export function streamsCommand(context: CommandContext): Command {
 
 function deletingCommand(action: keyof typeof actions, context: CommandContext): Command {
   const { terminal, signal } = context;
-  return new Command(action)
+  const command = new Command(action)
     .description(actions[action].description)
     .argument("<id>", "the option id of the application")
     .option("--execute", "delete without asking", false)
     .option("--dry-run", "only show what would be deleted", false)
-    .addHelpText("after", help)
-    .action(async (id: string, options: Options) => {
-      const cluster = clusterOptions(options, context);
-      if (options.execute && options.dryRun) throw new UsageError("--execute and --dry-run exclude each other; give one");
-      await withClient(cluster, async (ottla) => {
-        const admin = ottla.admin();
-        const application = await findStreamApplication(ottla, id, signal);
-        if (application === null) {
-          if (cluster.json) await showJson(terminal, []);
-          return terminal.error(`There is no stream application ${id}, so there is nothing to delete\n`);
-        }
-        const { members, topics, programTopic } = application;
-        if (members !== null && members > 0)
-          throw new Error(
-            `The application ${id} is running: stop all its processes first. A process that was killed, or has an instanceId, counts until its session has expired`,
-          );
-        const settings = action === "remove" ? await groupSettings(admin, id, signal) : [];
-        const rows = [
-          ...(members === null ? [] : [{ kind: "group", name: id }]),
-          ...settings.map((name) => ({ kind: "group setting", name })),
-          ...[...topics, programTopic ?? []].flat().map((name) => ({ kind: "topic", name })),
-        ];
-        if (!cluster.json)
-          await printTable(terminal, rows, { columns: [{ title: "KIND" }, { title: "NAME" }], row: (one) => [one.kind, one.name] });
-        if (programTopic === null)
-          terminal.error(
-            `The list of its topics, ${streamTopic(id, "program")}, is lost. If some of them remain, start the application once: it lists them again, and stops with an error\n`,
-          );
-        const deleted = options.execute || (!options.dryRun && !cluster.json && (await isConfirmed(id, context)));
-        if (deleted) await deleteApplication(admin, id, application, settings, signal);
-        if (cluster.json)
-          await showJson(
-            terminal,
-            rows.map((row) => ({ ...row, deleted })),
-          );
-        terminal.error(deleted ? `Deleted. ${actions[action].outcome}\n` : "Nothing was deleted; do it with --execute\n");
-      });
+    .addHelpText("after", help);
+  if (action === "reset") command.option("--force", "also if the application then reads dead letters that were sent back twice", false);
+  return command.action(async (id: string, options: Options) => {
+    const cluster = clusterOptions(options, context);
+    if (options.execute && options.dryRun) throw new UsageError("--execute and --dry-run exclude each other; give one");
+    await withClient(cluster, async (ottla) => {
+      const admin = ottla.admin();
+      const application = await findStreamApplication(ottla, id, signal);
+      if (application === null) {
+        if (cluster.json) await showJson(terminal, []);
+        return terminal.error(`There is no stream application ${id}, so there is nothing to delete\n`);
+      }
+      const { members, topics, programTopic } = application;
+      if (members !== null && members > 0)
+        throw new Error(
+          `The application ${id} is running: stop all its processes first. A process that was killed, or has an instanceId, counts until its session has expired`,
+        );
+      if (action === "reset" && options.force !== true) {
+        const inputs = (await admin.fetchGroupOffsets(id, [], { signal })).filter(({ topic }) => !topics.includes(topic));
+        const offsets = inputs.map(({ topic, partition }) => ({ topic, partition, offset: 0 }));
+        await checkReplay(ottla.context, { group: id, offsets, howToForce: "add --force" }, { signal });
+      }
+      const settings = action === "remove" ? await groupSettings(admin, id, signal) : [];
+      const rows = [
+        ...(members === null ? [] : [{ kind: "group", name: id }]),
+        ...settings.map((name) => ({ kind: "group setting", name })),
+        ...[...topics, programTopic ?? []].flat().map((name) => ({ kind: "topic", name })),
+      ];
+      if (!cluster.json)
+        await printTable(terminal, rows, { columns: [{ title: "KIND" }, { title: "NAME" }], row: (one) => [one.kind, one.name] });
+      if (programTopic === null)
+        terminal.error(
+          `The list of its topics, ${streamTopic(id, "program")}, is lost. If some of them remain, start the application once: it lists them again, and stops with an error\n`,
+        );
+      const deleted = options.execute || (!options.dryRun && !cluster.json && (await isConfirmed(id, context)));
+      if (deleted) await deleteApplication(admin, id, application, settings, signal);
+      if (cluster.json)
+        await showJson(
+          terminal,
+          rows.map((row) => ({ ...row, deleted })),
+        );
+      terminal.error(deleted ? `Deleted. ${actions[action].outcome}\n` : "Nothing was deleted; do it with --execute\n");
     });
+  });
 }
 
 async function isConfirmed(id: string, { terminal, signal }: CommandContext): Promise<boolean> {

@@ -2,6 +2,9 @@ import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { command } from "./command.test.kit.ts";
 
+const NOTICE =
+  "Each copy stays in its topic, so a Kafka client other than Ottla's that reads the topic later gets both the original and the copy\n";
+
 let node: TestNode;
 
 beforeAll(async () => void (node = await TestNode.start()));
@@ -34,7 +37,7 @@ test("dead letters go back once, as they were", { tags: "slow" }, async () => {
   expect(await run("topic", "send-back", "mails-failed")).toEqual({
     code: 0,
     output: "TOPIC  SENT BACK\nmails          2\n",
-    errors: "Records skipped because no header says where they come from: 1\n",
+    errors: `${NOTICE}Records skipped because no header says where they come from: 1\n`,
   });
   const originals = ["good", "bad", "worse"].map((value) => `a=${value} language=en\n`);
   const copies = ["bad", "worse"].map((value) => `a=${value} language=en,ottla-only-for=mails senders\n`);
@@ -61,7 +64,7 @@ test(
     expect(await run("topic", "send-back", "dlq.jobs")).toEqual({
       code: 1,
       output: "TOPIC  SENT BACK\njobs           1\n",
-      errors: "Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: 1\n",
+      errors: `${NOTICE}Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: 1\n`,
     });
     expect(await read("jobs")).toBe("=new size=7\n=new size=7\n");
   },
@@ -104,10 +107,10 @@ async function failIn(topic: string, values: readonly string[], configs: Record<
 test("a dead letter reaches only the group that failed, also after it has failed again", { tags: "slow" }, async () => {
   await failIn("orders", ["tea"]);
   expect(await drain("orders", "billing")).toEqual(["tea"]);
-  expect(await run("topic", "send-back", "orders-failed")).toMatchObject({ code: 0, errors: "" });
+  expect(await run("topic", "send-back", "orders-failed")).toMatchObject({ code: 0, errors: NOTICE });
   await drain("orders", "orders-mail", { isBroken: true });
   expect(await drain("orders", "billing")).toEqual([]);
-  expect(await run("topic", "send-back", "orders-failed")).toMatchObject({ code: 0, errors: "" });
+  expect(await run("topic", "send-back", "orders-failed")).toMatchObject({ code: 0, errors: NOTICE });
 
   expect(await drain("orders", "orders-mail")).toEqual(["tea"]);
   expect(await drain("orders", "billing")).toEqual([]);
@@ -136,11 +139,26 @@ test("a share group gets its own dead letter, and not that of another group", { 
     return offsets;
   };
   await work("packers", 1, { isBroken: true });
-  expect(await run("topic", "send-back", "parcels-failed")).toMatchObject({ code: 0, errors: "" });
+  expect(await run("topic", "send-back", "parcels-failed")).toMatchObject({ code: 0, errors: NOTICE });
   await node.ottla.producer().send("parcels", { value: "vase" });
   // Offset 1 is for the consumer group, 2 for the packers, and 3 is a transaction marker.
   expect(await work("packers", 2)).toEqual([2, 4]);
   expect(await work("labelers", 2)).toEqual([0, 4]);
+
+  const reset = ["group", "reset-offsets", "packers", "--topic", "parcels", "--to-earliest", "--execute"];
+  expect(await run(...reset)).toMatchObject({ code: 1, errors: expect.stringMatching(/twice.*offset 1 of parcels-0.*--force/s) });
+  await expect(node.ottla.admin().resetShareGroup("packers", [{ topic: "parcels", partition: 0, offset: 0 }])).rejects.toThrow("twice");
+  expect(await run(...reset, "--force")).toMatchObject({ code: 0 });
+  expect(await work("packers", 3)).toEqual([0, 2, 4]);
+});
+
+test("a dead letter without a copy of its record is sent back again after its copy has failed", { tags: "slow" }, async () => {
+  await failIn("faxes", ["hello"]);
+  await run("topic", "send-back", "faxes-failed");
+  const origin = { topic: "faxes", partition: "0", offset: "1", group: "faxes-mail" };
+  const headers = Object.fromEntries(Object.entries(origin).map(([name, value]) => [`__dlq.errors.${name}`, value]));
+  await node.ottla.producer().send("faxes-failed", { value: null, headers });
+  expect(await run("topic", "send-back", "faxes-failed")).toMatchObject({ code: 0, output: "TOPIC  SENT BACK\nfaxes          1\n" });
 });
 
 test("send-back names a group whose client may not skip the record, and continues with --force", { tags: "slow" }, async () => {

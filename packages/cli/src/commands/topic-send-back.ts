@@ -1,3 +1,4 @@
+import { COPY_STAYS_NOTICE } from "@ottla/protocol";
 import { sendBack } from "@ottla/records";
 import { Command } from "commander";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
@@ -32,6 +33,7 @@ export function sendBackCommand(context: CommandContext): Command {
         columns: [{ title: "TOPIC" }, { title: "SENT BACK", align: "right" }],
         row: (one) => [one.topic, one.records],
       });
+      if (sent.length > 0) terminal.error(`${COPY_STAYS_NOTICE}\n`);
       for (const risk of risks) terminal.error(`Sent because of --force: ${risk}\n`);
       if (sentBefore > 0)
         terminal.error(`Dead letters left out because they were sent back before: ${formatCount(sentBefore)}. Add --again to send them\n`);

@@ -74,7 +74,7 @@ export async function copyPartition(copy: PartitionCopy, signal: AbortSignal): P
 
 async function hasRecordAt({ ottla, topic }: PartitionCopy, offset: number, expected: SourceRecord, signal: AbortSignal): Promise<boolean> {
   const assign = [{ topic, partition: expected.partition, offset: { offset } }];
-  await using consumer = ottla.consumer({ assign, until: "end", offsetReset: "earliest", signal });
+  await using consumer = ottla.consumer({ assign, until: "end", offsetReset: "earliest", includesSentBack: true, signal });
   for await (const { records } of consumer.batches()) {
     const [found] = records;
     if (found === undefined) continue;

@@ -86,6 +86,8 @@ import type { TransactionDescription, TransactionListing, TransactionResolution 
 import { resolveTransaction } from "./transactions/resolve-transaction.ts";
 import { abortTransaction, describeTransactions, listTransactions } from "./transactions/transactions.ts";
 
+type ReplayCheck = (group: string, offsets: readonly TopicPartitionOffset[], options: CallOptions) => Promise<void>;
+
 /**
  * Manages topics with their settings and records, groups, transactions, the cluster itself, and access to it. Created by `Ottla.admin`.
  *
@@ -99,10 +101,13 @@ import { abortTransaction, describeTransactions, listTransactions } from "./tran
 export class Admin {
   // Each method checks its options; a function in one of the subfolders (topics/, groups/, …) does the work.
   readonly #cluster: Cluster;
+  readonly #checkReplay: ReplayCheck | null;
 
-  /** @internal */
-  constructor(cluster: Cluster) {
+  /** @param checkReplay needs a consumer, so it comes from the client. An admin that resets no group needs none.
+   * @internal */
+  constructor(cluster: Cluster, checkReplay: ReplayCheck | null = null) {
     this.#cluster = cluster;
+    this.#checkReplay = checkReplay;
   }
 
   /** Undefined until a broker has named it.
@@ -264,8 +269,9 @@ export class Admin {
   }
 
   /** Commits offsets for a group without members. While a group has members, only they may commit.
-   * @throws ProtocolError UNKNOWN_MEMBER_ID: stop the members first; POLICY_VIOLATION: its offsets are in a database */
+   * @throws ProtocolError UNKNOWN_MEMBER_ID: stop the members first; POLICY_VIOLATION: see {@link ResetOptions.force} */
   async commitGroupOffsets(group: string, offsets: readonly OffsetToCommit[], options: ResetOptions = {}): Promise<void> {
+    if (options.force !== true) await this.#checkReplay?.(group, offsets, options);
     await commitGroupOffsets(this.#cluster, group, offsets, { force: options.force === true }, callLimits(options));
   }
 
@@ -276,7 +282,9 @@ export class Admin {
     to: ResetTarget,
     options: ResetOptions = {},
   ): Promise<PlannedOffset[]> {
-    return await planGroupReset(this.#cluster, group, partitions, to, { force: options.force === true }, callLimits(options));
+    const planned = await planGroupReset(this.#cluster, group, partitions, to, { force: options.force === true }, callLimits(options));
+    if (options.force !== true) await this.#checkReplay?.(group, planned, options);
+    return planned;
   }
 
   /** Returns the progress of share groups in each partition.
@@ -289,17 +297,18 @@ export class Admin {
   /**
    * Resets a share group without members to these offsets: all records from there on are delivered, even those that were acknowledged
    * before.
-   * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
+   * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; POLICY_VIOLATION: see {@link ResetOptions.force}
    */
-  async resetShareGroup(group: string, offsets: readonly TopicPartitionOffset[], options: CallOptions = {}): Promise<void> {
+  async resetShareGroup(group: string, offsets: readonly TopicPartitionOffset[], options: ResetOptions = {}): Promise<void> {
     await requireExtensions(this.#cluster, "resetShareGroup", callLimits(options));
+    if (options.force !== true) await this.#checkReplay?.(group, offsets, options);
     await resetShareGroup(this.#cluster, group, offsets, callLimits(options));
   }
 
   /**
    * Commits where the group resumes: at an offset, the beginning, the end, the first record at or after a time, or shifted by a number of
    * records. Offsets outside of the log are clamped to its start or end. Returns the committed offsets.
-   * @throws ProtocolError UNKNOWN_MEMBER_ID: the group has members, stop them first; POLICY_VIOLATION: its offsets are in a database
+   * @throws ProtocolError UNKNOWN_MEMBER_ID: the group has members, stop them first; POLICY_VIOLATION: see {@link ResetOptions.force}
    */
   async resetGroupOffsets(
     group: string,
@@ -307,7 +316,7 @@ export class Admin {
     to: ResetTarget,
     options: ResetOptions = {},
   ): Promise<TopicPartitionOffset[]> {
-    const planned = await planGroupReset(this.#cluster, group, partitions, to, { force: options.force === true }, callLimits(options));
+    const planned = await this.planGroupReset(group, partitions, to, options);
     await commitGroupOffsets(this.#cluster, group, planned, { force: options.force === true }, callLimits(options));
     return planned.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
   }

@@ -57,6 +57,9 @@ interface ReadOptions {
   /** For a reader that deals with open transactions itself: `until: "end"` neither waits for them nor logs them.
    * @internal */
   readonly expectsOpenTransactions?: boolean;
+  /** For a reader without a group that shows or copies the log: it also gets the dead letters that were sent back to a group.
+   * @internal */
+  readonly includesSentBack?: boolean;
   /** @internal */
   readonly dropInMember?: DropInMember;
   /** @internal */

@@ -19,7 +19,7 @@ export const MAX_DECODED_BYTES = 64 << 20;
 interface ReadyPartitionsOptions {
   readonly cluster: Cluster;
   readonly topicCodecs: TopicCodecs;
-  readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes" | "maxBytes" | "maxPartitionBytes" | "membership" | "group">;
+  readonly settings: Pick<ConsumerSettings, "maxDecompressedBytes" | "maxBytes" | "maxPartitionBytes" | "membership" | "addressee">;
   /** Aborts when the consumer closes. */
   readonly signal: AbortSignal;
 }
@@ -50,7 +50,7 @@ export class ReadyPartitions {
   ) {
     this.#topicCodecs = topicCodecs;
     const wantedBytes = settings.membership?.dropIn ? Math.min(settings.maxBytes, settings.maxPartitionBytes) : null;
-    this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes, wantedBytes, settings.group);
+    this.#decoder = new BatchDecoder(cluster.host.codecs, settings.maxDecompressedBytes, wantedBytes, settings.addressee);
     this.#clock = cluster.host.clock;
     this.#closing = signal;
     this.#onDecodable = onDecodable;

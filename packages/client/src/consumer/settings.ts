@@ -33,6 +33,8 @@ export interface ConsumerSettings {
   readonly failsOnLostRecords: boolean;
   readonly expectsDeletedRecords: boolean;
   readonly expectsOpenTransactions: boolean;
+  /** Records that are addressed to another group than this one are skipped. The empty name skips them all, and null skips none. */
+  readonly addressee: string | null;
   readonly autoCommit: boolean;
   readonly autoCommitIntervalMs: number;
   /** 0: `read_uncommitted`, 1: `read_committed`. */
@@ -91,6 +93,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     failsOnLostRecords = false,
     expectsDeletedRecords = false,
     expectsOpenTransactions = false,
+    includesSentBack = false,
     dropInMember: _dropIn,
     streamMember: _stream,
     ...publicOptions
@@ -118,6 +121,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     failsOnLostRecords,
     expectsDeletedRecords,
     expectsOpenTransactions,
+    addressee: group ?? (includesSentBack ? null : ""),
     autoCommit,
     autoCommitIntervalMs: wholeNumberOption("autoCommitIntervalMs", options.autoCommitIntervalMs, 5_000, {
       min: 10,

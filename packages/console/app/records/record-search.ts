@@ -73,6 +73,7 @@ export function useSearch(topic: string, query: RecordQuery, round: number): [Se
     const selection = searchParameters(query.find);
     if (query.partition !== "") selection.set("partition", query.partition);
     if (hasRegistry) selection.set("decode", "try");
+    selection.set("sent-back", "true");
     let result = initialResult;
     let collect = (): void => {};
     const show = (): void => {

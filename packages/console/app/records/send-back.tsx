@@ -1,3 +1,4 @@
+import { COPY_STAYS_NOTICE } from "@ottla/protocol";
 import { createContext, type JSX } from "preact";
 import { useState } from "preact/hooks";
 import { post, request } from "../api.ts";
@@ -98,6 +99,7 @@ export function SendBackDialog({
       close={close}
     >
       <p>Each record is written to its original topic again, for the group that failed to process it. It also stays in this topic.</p>
+      <p>{COPY_STAYS_NOTICE}.</p>
       {checkbox}
     </Dialog>
   );

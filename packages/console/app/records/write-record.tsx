@@ -1,3 +1,4 @@
+import { COPY_STAYS_NOTICE } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import { messageOf } from "../api.ts";
@@ -101,6 +102,7 @@ export function WriteRecordDialog({
       close={close}
     >
       {again ? <p class="reason">This dead letter has been sent back before. Its group will get it once more.</p> : null}
+      {isReturned ? <p class="quiet">{COPY_STAYS_NOTICE}.</p> : null}
       {typeof key === "string" || key === null ? (
         <label>
           Key; may be empty

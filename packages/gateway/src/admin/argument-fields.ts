@@ -81,7 +81,7 @@ const argumentFields: { readonly [Method in PublicMethod]: FieldsOfEach<Required
   repairBackup: [call],
   replaceVoter: [unchecked, call],
   resetGroupOffsets: [unchecked, unchecked, unchecked, forced],
-  resetShareGroup: [unchecked, unchecked, call],
+  resetShareGroup: [unchecked, unchecked, forced],
   resolveTransaction: [unchecked, call],
   setPasswords: [{ name: true, password: true, iterations: true }, call],
   shareProgress: [unchecked, call],

@@ -22,6 +22,7 @@ export interface PagePlan {
   readonly openTransaction: string | null;
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
+  readonly includesSentBack: boolean;
   readonly limit: number;
   readonly hasProgress: boolean;
 }
@@ -34,7 +35,7 @@ export async function planPage(
   { direction, cursor }: { direction: string; cursor: string | undefined },
   signal: AbortSignal,
 ): Promise<PagePlan> {
-  const { topic, filter, decode = [], progress = false } = wanted;
+  const { topic, filter, decode = [], progress = false, includesSentBack = false } = wanted;
   if (direction !== "newer" && direction !== "older")
     throw new UsageError(`page is ${JSON.stringify(direction)}; it must be newer or older`);
   const limit = wanted.limit === Infinity ? DEFAULT_RECORDS : wanted.limit;
@@ -67,7 +68,19 @@ export async function planPage(
   const previous = hasPrevious
     ? withTopic(writeCursor(logs.map(({ partition, from }) => ({ partition, offset: from }))), described.id)
     : null;
-  return { topic, topicId: described.id, direction, logs, previous, openTransaction, filter, decode, limit, hasProgress: progress };
+  return {
+    topic,
+    topicId: described.id,
+    direction,
+    logs,
+    previous,
+    openTransaction,
+    filter,
+    decode,
+    includesSentBack,
+    limit,
+    hasProgress: progress,
+  };
 }
 
 async function baseOffsets(

@@ -27,6 +27,7 @@ const parameterNames = [
   "after",
   "progress",
   "decode",
+  "sent-back",
   "page",
   "cursor",
 ];
@@ -73,6 +74,7 @@ export async function readRecords(
     decode: partsToDecode(given.text("decode")),
     limit: resumed.left ?? given.integer("limit", 1) ?? Infinity,
     progress: given.flag("progress"),
+    includesSentBack: given.flag("sent-back"),
     resumed,
   };
   const output: ResponseOutput = {

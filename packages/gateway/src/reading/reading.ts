@@ -43,6 +43,8 @@ export interface RecordSelection {
   readonly limit: number;
   /** Whether to report progress. */
   readonly progress?: boolean | undefined;
+  /** Whether to return the dead letters that were sent back to a group too, and not only their originals. */
+  readonly includesSentBack?: boolean | undefined;
   /** Where an earlier request stopped. It overrides `from`. */
   readonly resumed?: ResumePosition;
 }
@@ -62,6 +64,7 @@ export interface ReadPlan {
   readonly openTransaction: string | null;
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
+  readonly includesSentBack: boolean;
   readonly limit: number;
   /** The offset range of each partition against which progress is measured; null if no progress was requested. */
   readonly progressRanges: readonly (Offset & { readonly end: number })[] | null;
@@ -89,7 +92,7 @@ export interface ReadBatch {
 /** Resolves a selection to the partitions to read, with their start and end offsets.
  * @throws UsageError, ProtocolError */
 export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: AbortSignal): Promise<ReadPlan> {
-  const { topic, partition, from, until, follow, limit, filter, resumed, decode = [], progress = false } = wanted;
+  const { topic, partition, from, until, follow, limit, filter, resumed, decode = [], progress = false, includesSentBack = false } = wanted;
   // The filter is compiled here only so that an invalid condition throws before anything is read.
   compileFilter(filter);
   const [fromPosition, untilPosition] = [parsePosition("from", from), parsePosition("until", until ?? "end")];
@@ -119,6 +122,7 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
     openTransaction: follow ? null : (found?.openTransaction ?? null),
     filter,
     decode,
+    includesSentBack,
     limit,
     progressRanges: progress ? ranges : null,
   };
@@ -136,7 +140,7 @@ export function partitionsOf({ partitions }: TopicDescription, { topic, partitio
  * @param onProgress called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
-  { followedTopic, starts, ends: endOffsets, filter, limit, progressRanges }: ReadPlan,
+  { followedTopic, starts, ends: endOffsets, filter, limit, progressRanges, includesSentBack }: ReadPlan,
   signal: AbortSignal,
   onProgress: (progress: ReadProgress) => void = () => {},
   decoder: RecordDecoder | null = null,
@@ -155,6 +159,7 @@ export async function* readBatches(
     offsetReset: "earliest",
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,
+    includesSentBack,
     signal,
     ...until,
   });

@@ -1,9 +1,13 @@
 /**
- * The record header that addresses a record to one group, as when a dead letter is sent back. Other groups skip the record; a consumer
- * without a group reads it. The value names the topic too, so the header has no effect on a record that a program derives from this one
+ * The record header that addresses a record to one group, as when a dead letter is sent back. Other groups skip the record, and so
+ * do consumers without a group. The value names the topic too, so the header has no effect on a record that a program derives from this one
  * and writes to another topic with the same headers.
  */
 export const ONLY_FOR = "ottla-only-for";
+
+/** What the command and the console tell somebody who sends dead letters back. */
+export const COPY_STAYS_NOTICE =
+  "Each copy stays in its topic, so a Kafka client other than Ottla's that reads the topic later gets both the original and the copy";
 
 /** The value of the header {@link ONLY_FOR}. A topic's name has no spaces. */
 export function onlyForValue(topic: string, group: string): string {

@@ -52,6 +52,8 @@ export async function originalOf(
     assign: [{ topic, partition, offset: { offset } }],
     until: "end",
     expectsOpenTransactions: true,
+    // The record that failed may itself be a copy.
+    includesSentBack: true,
     offsetReset: "none",
     signal,
   });

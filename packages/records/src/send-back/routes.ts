@@ -10,6 +10,7 @@ const MAX_NAMED_GROUPS = 20;
 export interface Route {
   /** The only group that gets them; null if every group does. */
   readonly onlyFor: string | null;
+  readonly topicId: string;
   readonly partitionCount: number;
   /** The harm that sending them may do, in whole sentences. */
   readonly risks: readonly string[];
@@ -41,7 +42,7 @@ export class Routes {
 
   async #find(topic: string, group: string | null): Promise<Route> {
     const signal = this.#signal;
-    const partitionCount = (await describeTopic(this.#ottla, topic, signal)).partitions.length;
+    const { id: topicId, partitions } = await describeTopic(this.#ottla, topic, signal);
     const readers = (this.#readers ??= await findTopicReaders(this.#ottla.context.cluster, { signal }));
     const others = readers.of(topic).filter((reader) => reader.group !== group && reader.group !== senderIdOf(topic));
     const risks: string[] = [];
@@ -66,11 +67,14 @@ export class Routes {
             ? ""
             : ` The dead letters name ${group === null ? "no group" : `group "${group}", which does not exist`}, so they would go to every group.`;
       risks.push(`These other groups may process the records of "${topic}" a second time: ${names}.${why}`);
-    }
+    } else if (group !== null && !isListed && !isHidden)
+      risks.push(
+        `The dead letters name group "${group}", which does not exist. If it starts over, as after a reset, it reads the originals in "${topic}" anyway, and would process them twice.`,
+      );
     // Only an ACL for all groups covers the name "*".
     if (isHidden || (await this.#isHidden("*")))
       risks.push("Groups that you cannot see may process the records a second time: you lack the permission Describe on all groups.");
-    return { onlyFor, partitionCount, risks };
+    return { onlyFor, topicId, partitionCount: partitions.length, risks };
   }
 
   /** Whether the user may not describe a group, so that the list of groups leaves it out without an error. */

@@ -1,6 +1,6 @@
 // Sends dead letters back to their topics, for `ottla topic send-back` and the console (ADR 0033).
 import type { Ottla, OutgoingRecord, Producer, ReceivedRecord } from "@ottla/client";
-import { ensureTopic } from "@ottla/client/internal";
+import { ensureTopic, type LastOriginal, SEND_BACK_TOPIC } from "@ottla/client/internal";
 import { limits, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError } from "@ottla/protocol";
 import { advice, option } from "../advice.ts";
 import { InputError, UsageError } from "../errors.ts";
@@ -11,7 +11,7 @@ import {
   type DeadLetterTopic,
   describeTopic,
   firstUnsentOffset,
-  MEMORY_TOPIC,
+  lastOriginalKey,
   memoryRecord,
   readMemory,
   senderIdOf,
@@ -96,6 +96,7 @@ class Sending {
   readonly #routes: Routes;
   readonly #counts = new Map<string, number>();
   #sent: SentRanges = new Map();
+  #lastOriginals = new Map<string, number>();
   #skipped = 0;
   #lost = 0;
 
@@ -114,7 +115,7 @@ class Sending {
       await this.#ensureMemoryTopic();
       await using producer = this.#ottla.producer({ transactionalId: senderIdOf(this.#topic.name) });
       // This transaction fences any other sender for the topic. What the memory says after it stays true until we are fenced ourselves.
-      const barrier = await producer.transaction((tx) => tx.send(MEMORY_TOPIC, BARRIER));
+      const barrier = await producer.transaction((tx) => tx.send(SEND_BACK_TOPIC, BARRIER));
       for (const partition of await this.#readMemory(barrier.offset)) await this.#commit(producer, partition, [], []);
       sentBefore = this.#countSentBefore();
       for await (const part of this.#unsent()) await this.#send(producer, part);
@@ -125,7 +126,9 @@ class Sending {
 
   /** @returns the partitions in which release 0.1.0 has sent back dead letters that the memory topic does not list yet */
   async #readMemory(barrier: number | null): Promise<number[]> {
-    this.#sent = await readMemory(this.#ottla, this.#topic, barrier, this.#options.signal);
+    const memory = await readMemory(this.#ottla, this.#topic, barrier, this.#options.signal);
+    this.#sent = memory.sent;
+    this.#lastOriginals = memory.lastOriginals;
     return await addGroupOffsets(this.#ottla, this.#topic, this.#sent, this.#options.signal);
   }
 
@@ -160,11 +163,11 @@ class Sending {
 
   async #ensureMemoryTopic(): Promise<void> {
     const { signal } = this.#options;
-    await ensureTopic(this.#ottla.context.cluster, MEMORY_TOPIC, { "cleanup.policy": "compact" }, signal);
-    const policy = await cleanupPolicyOf(this.#ottla, MEMORY_TOPIC, signal);
+    await ensureTopic(this.#ottla.context.cluster, SEND_BACK_TOPIC, { "cleanup.policy": "compact" }, signal);
+    const policy = await cleanupPolicyOf(this.#ottla, SEND_BACK_TOPIC, signal);
     if (policy === null || policy === "compact") return;
-    const fix = ottlaCommand("topic alter", [MEMORY_TOPIC], ["--set", "cleanup.policy=compact"]);
-    throw new InputError(`Nothing was sent back: topic "${MEMORY_TOPIC}" remembers what was sent, and must not expire. Run ${fix}`);
+    const fix = ottlaCommand("topic alter", [SEND_BACK_TOPIC], ["--set", "cleanup.policy=compact"]);
+    throw new InputError(`Nothing was sent back: topic "${SEND_BACK_TOPIC}" remembers what was sent, and must not expire. Run ${fix}`);
   }
 
   /** Reads the records that are to be sent, up to the present end of each partition. */
@@ -190,18 +193,38 @@ class Sending {
 
   async #send(producer: Producer, { partition, letters }: Part): Promise<void> {
     const outgoing: [string, OutgoingRecord][] = [];
+    const notes = new Map<string, LastOriginal>();
     for (const { record, letter } of letters) {
       const copy = letter && (await this.#copyOf(record, letter));
       if (letter === null) this.#skipped++;
       else if (copy === null) this.#lost++;
-      else outgoing.push([letter.topic, copy]);
+      else {
+        outgoing.push([letter.topic, copy]);
+        await this.#noteOriginal(letter, notes);
+      }
     }
     this.#requireNoRisk("Dead letters that arrived just now were not sent back.");
     // Unless single records were chosen, all earlier offsets have been handled too. So the range begins at 0, and also covers the
     // transaction markers between the dead letters.
     const ranges = letters.map(({ record: { offset } }): OffsetRange => [this.#chosen === null ? 0 : offset, offset + 1]);
-    await this.#commit(producer, partition, ranges, outgoing);
+    const noted = Array.from(notes, ([key, note]): [string, OutgoingRecord] => [
+      SEND_BACK_TOPIC,
+      { partition: 0, key, value: JSON.stringify(note) },
+    ]);
+    await this.#commit(producer, partition, ranges, [...outgoing, ...noted]);
     for (const [topic] of outgoing) this.#counts.set(topic, (this.#counts.get(topic) ?? 0) + 1);
+  }
+
+  /** Adds the original to `notes` if it is the last of its partition so far. A reset of the group reads these notes. */
+  async #noteOriginal(letter: DeadLetter, notes: Map<string, LastOriginal>): Promise<void> {
+    const { onlyFor: group, topicId } = await this.#routes.of(letter);
+    const { partition, offset } = letter;
+    if (group === null || partition === null || offset === null) return;
+    const original = { group, topicId, partition, offset };
+    const key = lastOriginalKey(this.#topic, original);
+    if (offset <= (this.#lastOriginals.get(key) ?? -1)) return;
+    this.#lastOriginals.set(key, offset);
+    notes.set(key, original);
   }
 
   /** @returns null if the original is lost */
@@ -223,7 +246,7 @@ class Sending {
   /** Writes the records, and in the same transaction remembers their dead letters as sent. */
   async #commit(producer: Producer, partition: number, added: readonly OffsetRange[], records: [string, OutgoingRecord][]): Promise<void> {
     const ranges = mergeRanges(this.#sent.get(partition) ?? [], added);
-    const all = [...records, [MEMORY_TOPIC, memoryRecord(this.#topic, partition, ranges)] as const];
+    const all = [...records, [SEND_BACK_TOPIC, memoryRecord(this.#topic, partition, ranges)] as const];
     await producer.transaction((tx) => Promise.all(all.map(([topic, record]) => tx.send(topic, record))));
     this.#sent.set(partition, ranges);
   }

@@ -60,7 +60,11 @@ async function readFingerprint(
   signal: AbortSignal,
 ): Promise<string> {
   const options = { assign: [{ topic, partition, offset }], until: "end", isolation: "read_uncommitted", count: 1, signal } as const;
-  await using consumer = new Consumer<RawRecord>({ ...client, telemetry: null }, { ...options, expectsDeletedRecords: true }, () => {});
+  await using consumer = new Consumer<RawRecord>(
+    { ...client, telemetry: null },
+    { ...options, expectsDeletedRecords: true, includesSentBack: true },
+    () => {},
+  );
   for await (const record of consumer) if (record.offset === offset) return fingerprintOf(record);
   signal.throwIfAborted();
   return NO_RECORD;

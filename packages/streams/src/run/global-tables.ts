@@ -1,5 +1,4 @@
 import type { Consumer, Ottla, ReceivedRecord, TopicPartitionOffset } from "@ottla/client";
-import { isForAnotherGroup, ONLY_FOR } from "@ottla/protocol";
 import type { GlobalTable } from "../program/global-table.ts";
 import { GlobalValues } from "../program/global-values.ts";
 import { ProcessError } from "../errors.ts";
@@ -77,8 +76,6 @@ export class GlobalTables {
 async function applyAll(values: GlobalValues, table: AnyTable, consumer: Consumer<ReceivedRecord>, codecs: TopicCodecs): Promise<void> {
   for await (const { records } of consumer.batches())
     for (const record of records) {
-      // A dead letter that was sent back to some group is an old value, which must not replace a newer one. No group has the empty name.
-      if (isForAnotherGroup(record.header(ONLY_FOR)?.toString() ?? null, record.topic, "")) continue;
       const preparing = codecs.prepare(record);
       if (preparing !== null) await preparing;
       try {

@@ -48,7 +48,13 @@ export async function awaitTableCopy({ ottla, clock, id, source, input, signal }
 }
 
 async function hasRecordsFrom(ottla: Ottla, positions: TopicPartitionOffset[]): Promise<boolean> {
-  await using consumer = ottla.consumer({ assign: positions, until: "end", expectsOpenTransactions: true, expectsDeletedRecords: true });
+  await using consumer = ottla.consumer({
+    assign: positions,
+    until: "end",
+    expectsOpenTransactions: true,
+    expectsDeletedRecords: true,
+    includesSentBack: true,
+  });
   for await (const { records } of consumer.batches()) if (records.length > 0) return true;
   return false;
 }

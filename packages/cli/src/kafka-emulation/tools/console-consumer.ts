@@ -102,6 +102,7 @@ async function openConsumer(
   const common = {
     isolation,
     signal,
+    includesSentBack: true,
     ...(maxMessages === undefined ? {} : { count: maxMessages }),
     offsetReset: isFromBeginning ? "earliest" : "latest",
   } as const;

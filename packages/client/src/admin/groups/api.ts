@@ -157,7 +157,8 @@ export type PartitionToReset = string | (TopicPartition & { readonly offset?: nu
 export interface ResetOptions extends CallOptions {
   /**
    * Changes the committed offsets even if they are only a copy of those in a database of `@ottla/sql`. That replays nothing: use
-   * `Database.rewind` for that. Also moves the offsets of a stream application back, although its state may then count records twice.
+   * `Database.rewind` for that. Also moves the offsets of a stream application back, although its state may then count records twice,
+   * and moves a group back before a dead letter that was sent back to it, although it then reads both the original and the copy.
    */
   readonly force?: boolean;
 }
