@@ -3,7 +3,7 @@ import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { OutgoingRecord } from "@ottla/client";
+import type { Admin, OutgoingRecord } from "@ottla/client";
 import { loadNodeConfig } from "@ottla/settings";
 import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
@@ -234,9 +234,32 @@ describe("a damaged object", () => {
     await run(...args);
     await repair();
     await node.ottla.producer().send("clicks-used", { value: "foreign" });
-    expect(await run(...args)).toMatchObject({ code: 1, errors: expect.stringContaining("something else has written to clicks-used-0") });
+    const { code, errors } = await run(...args);
+    expect(code).toBe(1);
+    expect(errors).toMatch(/something else has written to clicks-used-0.*may lack records of the backup/);
+    // The topic has the only copy of the foreign record.
+    expect(errors).not.toContain("topic delete");
     expect((await values("clicks-used")).at(-1)).toBe("foreign");
   });
+});
+
+test("a restore fails if someone else writes to a partition that it has already copied", { tags: "slow" }, async () => {
+  await createWith("visits", [{ value: "restored", partition: 0 }], {}, 2);
+  await backedUp("visits", 1);
+  // The restore saves its progress once before the copy, and again after the last record of a partition.
+  const { commitGroupOffsets } = Object.getPrototypeOf(node.ottla.admin()) as Admin;
+  using _ = vi.spyOn(Object.getPrototypeOf(node.ottla.admin()) as Admin, "commitGroupOffsets").mockImplementation(async function (
+    this: Admin,
+    ...args
+  ) {
+    if ((await values("visits-back")).length > 0) await node.ottla.producer().send("visits-back", { value: "foreign", partition: 0 });
+    return await commitGroupOffsets.apply(this, args);
+  });
+  expect(await restore("visits", "visits-back")).toMatchObject({
+    code: 1,
+    errors: expect.stringContaining("something else has written to visits-back-0"),
+  });
+  expect(await values("visits-back")).toEqual(["restored", "foreign"]);
 });
 
 test("the startup banner shows the backup's store, or a warning if another cluster has claimed that store", async () => {

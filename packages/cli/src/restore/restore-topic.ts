@@ -97,7 +97,11 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
   } catch (error) {
     if (error instanceof ForeignRecordsError) {
       await checkpoints.remove();
-      throw refuse(`something else has written to ${error.message}`);
+      // The advice to delete the topic would cost the only copy of the other records.
+      throw new BackupError(
+        "UNUSABLE_TARGET",
+        `Cannot restore "${restore.topic}" as "${as}": something else has written to ${error.message}. The topic ${as} keeps what was written, may lack records of the backup, and does not have its final settings. Restore again with --as and a name that no producer uses`,
+      );
     }
     const isTooLarge = error instanceof Error && error.cause instanceof ProduceError && error.cause.error === "MESSAGE_TOO_LARGE";
     const advice = isTooLarge
@@ -177,7 +181,9 @@ async function copyTopic(
   const read = blobReader(store, signal);
   const isCommitted = outcomesAt(point);
   const queries = topic.partitions.map(({ partition }) => ({ topic: as, partition, at: "latest" as const }));
-  const ends = new Map((await ottla.admin().listOffsets(queries, { signal })).map(({ partition, offset }) => [partition, offset]));
+  const listEnds = async (): Promise<Map<number, number>> =>
+    new Map((await ottla.admin().listOffsets(queries, { signal })).map(({ partition, offset }) => [partition, offset]));
+  const ends = await listEnds();
   const saved = new Map(checkpoints.map((checkpoint) => [checkpoint.partition, checkpoint]));
   const partitions = topic.partitions.map(({ partition, stored }) => {
     if (stored === undefined)
@@ -195,7 +201,7 @@ async function copyTopic(
     return getOrCreate(producers, compression, () => ottla.producer({ compression, lingerMs: 0 }));
   };
 
-  let records = 0;
+  const counts = new Map<number, number>();
   try {
     await forEachConcurrently(partitions, CONCURRENT_PARTITIONS, async ({ partition, stored, checkpoint, from }) => {
       let next = from;
@@ -207,7 +213,7 @@ async function copyTopic(
       const endOffset = ends.get(partition) ?? 0;
       try {
         const copied = await copyPartition({ ottla, topic: as, checkpoint, endOffset, chunks, producerFor, save, onCopied }, signal);
-        records += copied;
+        counts.set(partition, copied);
       } catch (error) {
         // The other partitions end with this reason.
         stop.abort(
@@ -222,6 +228,14 @@ async function copyTopic(
     });
   } finally {
     await Promise.all(Array.from(producers.values(), (producer) => producer.close()));
+  }
+  // A partition's copy notices only the writes that come before its own last one.
+  let records = 0;
+  for (const [partition, endOffset] of await listEnds()) {
+    const copied = counts.get(partition) ?? 0;
+    if (endOffset > copied)
+      throw new ForeignRecordsError(`${as}-${partition}: it ends at offset ${endOffset}, and the backup has only ${copied} records`);
+    records += copied;
   }
   return records;
 }
