@@ -140,6 +140,8 @@ function startNode(directory: string): Promise<Node> {
       "node.listeners": "127.0.0.1:0",
       "http.api.enable": "local",
       "http.listeners": "127.0.0.1:0",
+      // The directory has users and ACLs, which the test reads without a login.
+      "authorizer.class.name": "",
       // The directory was written long ago; by default its producers and committed offsets would be forgotten by now, and its
       // compacted topic would be compacted again.
       "log.cleaner.max.compaction.lag.ms": Number.MAX_SAFE_INTEGER,

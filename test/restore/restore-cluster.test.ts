@@ -186,22 +186,50 @@ describe("the cluster", () => {
   });
 });
 
-test("a restore of a cluster with ACLs says that they need the authorizer, unless the node's settings have it", async () => {
+describe("a cluster that is restored from a secured one", () => {
   const rule = { resourceType: resourceTypes.topic, resource: "orders", prefixed: false, principal: "User:alice", host: "*", deny: false };
   const acl: Fact = { case: "acl", value: { acl: { ...rule, operation: accessOperations.read } } };
-  const warningsWith = async (flags: Record<string, string>): Promise<readonly string[]> => {
-    await using at = new Machines();
-    await writeBackup(at.stores, [orders], { facts: [acl] });
-    return (await at.restore({ config: loadNodeConfig({ flags }).config })).warnings;
+  const key = new Uint8Array(32);
+  const user: Fact = {
+    case: "credential",
+    value: { user: "alice", mechanism: 1, salt: key, storedKey: key, serverKey: key, iterations: 4096 },
   };
-  expect(await warningsWith({})).toEqual([expect.stringContaining("authorizer.class.name")]);
-  expect(await warningsWith({ "authorizer.class.name": "acl" })).toEqual([]);
+  const LOGIN = { "grpc.security.protocol": "SASL_PLAINTEXT" };
+  const AUTHORIZER = { "authorizer.class.name": "acl" };
+
+  test("is announced by the restore, unless the node's settings have the authorizer", async () => {
+    const warningsWith = async (flags: Record<string, string>): Promise<readonly string[]> => {
+      await using at = new Machines();
+      await writeBackup(at.stores, [orders], { facts: [acl] });
+      return (await at.restore({ config: loadNodeConfig({ flags }).config })).warnings;
+    };
+    expect(await warningsWith({})).toEqual([expect.stringContaining("authorizer.class.name")]);
+    expect(await warningsWith(AUTHORIZER)).toEqual([]);
+  });
+
+  test.each([
+    { has: "ACLs", facts: [acl, user], refused: [{}, LOGIN], accepted: [AUTHORIZER] },
+    { has: "users", facts: [user], refused: [{}], accepted: [LOGIN, AUTHORIZER] },
+  ])("with $has starts open only if the operator says so, also at a later start", async ({ has, facts, refused, accepted }) => {
+    await using at = new Machines();
+    await writeBackup(at.stores, [orders], { facts });
+    await at.restore();
+    for (const settings of accepted) {
+      for (const open of refused)
+        await expect(at.start([1], [1], open)).rejects.toThrow(new RegExp(`a cluster with ${has}.*--authorizer-class-name=`));
+      await at.start([1], [1], settings);
+      at.crash(1);
+    }
+    await expect(at.start([1])).rejects.toThrow("security settings");
+    await at.start([1], [1], { "authorizer.class.name": "" });
+    expect(await at.read("orders")).toEqual(ORDERS);
+  });
 });
 
 describe.each([undefined, "memory://new"])("records past their retention, with the new store %s,", (remoteStorageUrl) => {
-  test("get a warning, whose advice keeps them", async () => {
+  test("are kept until the operator sets the retention again", async () => {
     await using at = new Machines();
-    const configs = { "retention.ms": "60000" };
+    const configs = { "retention.ms": "60000", "retention.bytes": "1000000" };
     await writeBackup(at.stores, [
       orders,
       { ...orders, name: "compacted", configs: { ...configs, "cleanup.policy": "compact" } },
@@ -211,11 +239,37 @@ describe.each([undefined, "memory://new"])("records past their retention, with t
     ]);
     await at.clock.advance(120_000);
     const { warnings } = await at.restore({ remoteStorageUrl });
-    expect(warnings).toEqual([expect.stringContaining("Some records of plain, tiered are past their retention")]);
-    await at.start([1], [1], { "remote.storage.url": remoteStorageUrl ?? "", "log.retention.check.interval.ms": 86_400_000 });
+    await at.start([1], [1], { "remote.storage.url": remoteStorageUrl ?? "" });
     await at.clock.advance(400_000);
     expect([await at.read("plain"), await at.read("tiered")]).toEqual([ORDERS, ORDERS]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/plain .* now has retention.ms=-1\. .*: ottla topic alter plain --set retention.ms=60000$/),
+      expect.stringMatching(/ottla topic alter tiered --set retention.ms=60000$/),
+    ]);
+    await at.clock.run(
+      at
+        .client()
+        .admin()
+        .alterConfigs([{ resource: { topic: "plain" }, set: configs }]),
+    );
+    await at.clock.advance(400_000);
+    expect(await at.read("plain")).toEqual([]);
   });
+});
+
+test("records past the default retention or beyond retention.bytes are kept too", { tags: "slow" }, async () => {
+  await using at = new Machines();
+  const configs = { "retention.ms": "-1", "retention.bytes": "1", "segment.bytes": "1048576" };
+  await writeBackup(at.stores, [orders, { ...large, configs }]);
+  await at.clock.advance(30 * 86_400_000);
+  const { warnings } = await at.restore();
+  await at.start([1]);
+  await at.clock.advance(400_000);
+  expect([await at.read("orders"), await at.read("large")]).toEqual([ORDERS, LARGE]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/ottla topic alter large --set retention.bytes=1$/),
+    expect.stringMatching(/ottla topic alter orders --delete retention.ms$/),
+  ]);
 });
 
 describe("an interrupted restore", () => {

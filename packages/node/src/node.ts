@@ -10,6 +10,7 @@ import type { Health } from "./http/http-listener.ts";
 import { type NodeInspector, NodeComponents } from "./components.ts";
 import { checkPrincipalRules } from "./tls/principal-rules.ts";
 import { restrictDataDirectory } from "./private-data.ts";
+import { rejectOpenStart } from "./restore/source-security.ts";
 
 /** Settings by their dotted names, as in a file: `{ "data.dir": "/var/lib/ottla", "grpc.listeners": "127.0.0.1:0" }`. */
 export type Settings = Readonly<Record<string, string | number | boolean>>;
@@ -111,6 +112,7 @@ export class Node implements AsyncDisposable {
     let components: NodeComponents;
     try {
       if (options.host === undefined) await restrictDataDirectory(host.disk, directory.path, logger);
+      await rejectOpenStart(host.disk, directory.path, loaded);
       const isNewNode = directory.clusterId === null;
       checkPrincipalRules(loaded, isNewNode, logger);
       components = await NodeComponents.start({ host, loaded, logger, logLevel, fatal, directory, processId }, options.inspector ?? {});

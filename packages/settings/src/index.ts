@@ -6,7 +6,7 @@ export { brokerSettings, checkBrokerConfig, perBrokerLogSettings, type BrokerSet
 export { openSslCiphers } from "./cipher-suites.ts";
 export { ConfigError, type ConfigProblem } from "./config-error.ts";
 export { foundsAlone } from "./derived-defaults.ts";
-export { clientListeners, isOnNetwork } from "./derived-security.ts";
+export { clientListeners, isOnNetwork, loginListener } from "./derived-security.ts";
 export { describeBrokerConfig, describeGroupConfig, describeNodeConfig, describeTopicConfig } from "./describe.ts";
 export type { FlushPolicy } from "./flush-policy.ts";
 export { checkGroupConfig, groupConfig, type GroupConfig, shareGroupStartMs } from "./group-config.ts";

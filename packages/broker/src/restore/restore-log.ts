@@ -1,10 +1,11 @@
 import type { Clock } from "@ottla/host";
-import type { Log } from "@ottla/log";
+import type { Log, LogSettings } from "@ottla/log";
 import { assert, encodeEndMarker, type pb } from "@ottla/protocol";
 import { BackupError, type BlobReader, type Downloads, extentsFrom, type IsCommitted } from "@ottla/remote";
 import type { TopicSettings } from "@ottla/settings";
 import type { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
 import { startAfterRetention } from "../partition/cleanup/tiered-retention.ts";
+import { logSettings } from "../partition/settings.ts";
 import { ExtentAppender } from "./extent-appender.ts";
 
 export interface LogToRestore {
@@ -28,6 +29,12 @@ export interface LogSource {
   readonly signal: AbortSignal;
   /** Called with the size of each extent that was written. */
   onWritten(bytes: number): void;
+}
+
+export type RetentionLimit = "retention.ms" | "retention.bytes";
+
+export function settingsWhileRestoring(settings: TopicSettings): LogSettings {
+  return { ...logSettings(settings), flush: { kind: "commit" } };
 }
 
 /** Fills one log up to its cut, and ends its open transactions. It continues where an earlier attempt has stopped. */
@@ -86,15 +93,26 @@ export class LogRestore {
     await log.flush();
   }
 
-  /** Whether the first check of retention will delete some of the restored records. */
-  async hasExpiredRecords(): Promise<boolean> {
+  /** The settings by which the first check of retention would delete some of the restored records. */
+  async exceededLimits(): Promise<RetentionLimit[]> {
+    const { settings } = this.#wanted;
+    const exceeded: RetentionLimit[] = [];
+    if (await this.#wouldShorten({ ...settings, retentionBytes: -1 })) exceeded.push("retention.ms");
+    if (await this.#wouldShorten({ ...settings, retentionMs: -1 })) exceeded.push("retention.bytes");
+    return exceeded;
+  }
+
+  async #wouldShorten(settings: TopicSettings): Promise<boolean> {
     const log = this.#log;
-    const { cut, chain, startOffset, settings } = this.#wanted;
+    const { cut, chain, startOffset } = this.#wanted;
     const nowMs = this.#source.clock.wallMs();
-    if (startOffset <= cut.startOffset) return log.startAfterRetention(nowMs, log.endOffset) > log.startOffset;
+    if (startOffset <= cut.startOffset) {
+      log.configure(settingsWhileRestoring(settings));
+      return log.startAfterRetention(nowMs, log.endOffset) > log.startOffset;
+    }
     // The oldest records stay in the object store.
-    const limits = { ms: settings.retentionMs, bytes: settings.retentionBytes };
-    return (await startAfterRetention(this.#source.read, chain.extents, cut.startOffset, limits, nowMs)) > cut.startOffset;
+    const { retentionMs: ms, retentionBytes: bytes } = logSettings(settings);
+    return (await startAfterRetention(this.#source.read, chain.extents, cut.startOffset, { ms, bytes }, nowMs)) > cut.startOffset;
   }
 
   /** A transaction whose records are all deleted needs no marker. One that the cut does not list has lost its marker, and is aborted (B3). */

@@ -9,8 +9,7 @@ import { writeHighWatermarks } from "../partition/high-watermarks.ts";
 import { ProducerLimit } from "../partition/producers/producer-limit.ts";
 import { ProducerSnapshotFiles } from "../partition/producers/producer-snapshot-files.ts";
 import { ProducerStateManager } from "../partition/producers/producer-state-manager.ts";
-import { logSettings } from "../partition/settings.ts";
-import { LogRestore, type LogSource, type LogToRestore } from "./restore-log.ts";
+import { LogRestore, type LogSource, type LogToRestore, type RetentionLimit, settingsWhileRestoring } from "./restore-log.ts";
 
 export type { LogToRestore };
 
@@ -31,7 +30,8 @@ export interface LogsRestoreOptions {
   /** Called before the first download, with the size of the extents that an earlier attempt has not written. May throw. */
   onPlanned(missingBytes: number): Promise<void>;
   onWritten(bytes: number): void;
-  onLogRestored(log: LogToRestore, hasExpiredRecords: boolean): void;
+  /** @param exceeded the settings by which retention would delete some of its records at once */
+  onLogRestored(log: LogToRestore, exceeded: readonly RetentionLimit[]): void;
 }
 
 /** Writes the log directory of a broker from a restore point, as if that broker had shut down cleanly.
@@ -88,7 +88,7 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
   const opened = await forEach(options.logs, async (wanted) => {
     const { name, cut, chain, startOffset, settings } = wanted;
     const topicId = uuidFromBytes(cut.topicId);
-    const log = await directory.openLog(logName(topicId, cut.partition), { ...logSettings(settings), flush: { kind: "commit" } }, () => {});
+    const log = await directory.openLog(logName(topicId, cut.partition), settingsWhileRestoring(settings), () => {});
     const account = producerLimit.openAccount();
     const files = new ProducerSnapshotFiles(disk, directory, logger, () => account.newProducers());
     const restore = new LogRestore(log, await ProducerStateManager.open(log, files, snapshotSlots, logger, clock.wallMs()), wanted, source);
@@ -103,7 +103,7 @@ async function fillLogs(options: LogsRestoreOptions, directory: LogDirectory, st
     opened.toSorted((one, other) => other.missingBytes - one.missingBytes),
     async ({ wanted, restore }) => {
       await restore.run();
-      options.onLogRestored(wanted, await restore.hasExpiredRecords());
+      options.onLogRestored(wanted, await restore.exceededLimits());
     },
   );
   // Without these, consumers could read nothing until min.insync.replicas brokers have copied a partition.

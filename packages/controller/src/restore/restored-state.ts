@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Address, Host } from "@ottla/host";
 import { type Fact, metadataVersions, replicationFactor, type Topic } from "@ottla/metadata";
-import { assert, ownerOfStreamTopic, pb, streamTopic, type Uuid, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
+import { assert, ottlaCommand, ownerOfStreamTopic, pb, streamTopic, type Uuid, uuidFromBytes, uuidToBytes, version } from "@ottla/protocol";
 import { BackupError, cutOf } from "@ottla/remote";
 import { mergeTopicSettings } from "@ottla/settings";
 import { lastLostSchemaId, leaderEpochAfterRestore, producerIdAfterRestore } from "../cluster/clock-counters.ts";
@@ -129,6 +129,28 @@ export class RestoredState {
 
   get topicCount(): number {
     return this.#entry.state.topics.count;
+  }
+
+  /**
+   * Turns off the limits by which a topic would delete restored records at the first start. Somebody who restores an old point often wants
+   * exactly those records, and only the operator can tell.
+   * @param limits names of topic settings
+   */
+  liftRetention(name: string, limits: readonly string[]): void {
+    const topic = this.#entry.state.topics.byName(name);
+    assert(topic !== undefined, `the restored state lacks the topic ${name}`);
+    const undo = limits.flatMap((limit) => {
+      const was = topic.configs.get(limit);
+      return was === undefined ? ["--delete", limit] : ["--set", `${limit}=${was}`];
+    });
+    for (const limit of limits)
+      this.#entry.write({
+        case: "config",
+        value: { resourceType: pb.ResourceType.RESOURCE_TOPIC, resource: topic.id, name: limit, value: "-1" },
+      });
+    this.warnings.push(
+      `Retention would delete restored records of ${name} at once, so the topic now has ${limits.map((limit) => `${limit}=-1`).join(" and ")}. When it may delete them, run: ${ottlaCommand("topic alter", [name], undo)}`,
+    );
   }
 
   /** Completes the state, and writes the directory of a controller that is its only voter. */

@@ -1,7 +1,7 @@
 import { dirname, join, resolve } from "node:path";
 import { restoreLogs } from "@ottla/broker";
 import { newClusterId, type RestoredPartition, RestoredState } from "@ottla/controller";
-import { type Address, type Host, type Logger, nodeHost, type ObjectStore, ObjectStoreError, silentLogger } from "@ottla/host";
+import { type Address, getOrCreate, type Host, type Logger, nodeHost, type ObjectStore, ObjectStoreError, silentLogger } from "@ottla/host";
 import { type pb, resolveMinFreeBytes, uuidFromBytes } from "@ottla/protocol";
 import {
   BackupError,
@@ -24,6 +24,7 @@ import { checkNewStore, copyObjects, objectsOf, skipCopied } from "./new-store.t
 import { overlapOf } from "./overlap.ts";
 import { planLogs, type PlannedLog } from "./plan-logs.ts";
 import { markRestoreFinished, readUnfinishedRestore, type UnfinishedRestore, writeUnfinishedRestore } from "./restore-file.ts";
+import { markIfSecured, securityWarnings } from "./source-security.ts";
 
 export interface RestoreOptions {
   /** The URL of the backup. Nothing is written there. */
@@ -154,8 +155,7 @@ class Restore {
       if ((await readUnfinishedRestore(host.disk, dataDir))?.clusterId !== earlier?.clusterId)
         throw new BackupError("UNUSABLE_TARGET", `Cannot restore into ${dataDir}: another restore has begun there meanwhile`);
       const { clusterId, storeId } = earlier ?? (await this.#begin(point));
-      const { tieredBytes, expiring } = await this.#write({ point, state, logs, clusterId, storeId, isResumed: earlier !== null });
-      const hasAcls = point.facts.some(({ record }) => record.case === "acl");
+      const tieredBytes = await this.#write({ point, state, logs, clusterId, storeId, isResumed: earlier !== null });
       return {
         clusterId,
         sourceClusterId: point.clusterId,
@@ -165,12 +165,7 @@ class Restore {
         bytes,
         tieredBytes,
         missing,
-        warnings: [
-          ...storeWarnings,
-          ...state.warnings,
-          ...(hasAcls && config.authorizerClassName === "" ? [OPEN_WARNING] : []),
-          ...(expiring.size === 0 ? [] : [retentionWarning([...expiring])]),
-        ],
+        warnings: [...storeWarnings, ...state.warnings, ...securityWarnings(point, config)],
       };
     } finally {
       await lock.release();
@@ -241,8 +236,8 @@ class Restore {
     return restore;
   }
 
-  /** @returns the size of the objects in the new store, and the topics that retention is about to shorten */
-  async #write({ point, state, logs, clusterId, storeId, isResumed }: Plan): Promise<{ tieredBytes: number; expiring: Set<string> }> {
+  /** @returns the size of the objects in the new store */
+  async #write({ point, state, logs, clusterId, storeId, isResumed }: Plan): Promise<number> {
     const { host, config, logger, dataDir, nodeId, signal } = this.#options;
     const [source, store] = [this.#source, this.#store];
     const tiered = state.partitions.filter((each) => this.#staysTiered(each));
@@ -263,7 +258,7 @@ class Restore {
     };
     // A store that cannot be written should fail before hours of downloads.
     if (store !== null) await writeClaim(store, { clusterId, storeId }, signal);
-    const expiring = new Set<string>();
+    const exceeded = new Map<string, Set<string>>();
     const identity = await restoreLogs({
       host,
       config,
@@ -279,17 +274,19 @@ class Restore {
         advance("totalBytes", missingBytes + lengthOf([...objects.values()].flat()));
       },
       onWritten: (bytes) => advance("doneBytes", bytes),
-      onLogRestored: ({ topic }, hasExpiredRecords) => {
-        if (hasExpiredRecords) expiring.add(topic);
+      onLogRestored: ({ topic }, limits) => {
+        for (const limit of limits) getOrCreate(exceeded, topic, () => new Set()).add(limit);
         advance("donePartitions", 1);
       },
     });
     if (store !== null) storedBytes += await copyObjects(source, store, objects, signal, (blobs) => advance("doneBytes", lengthOf(blobs)));
+    for (const topic of [...exceeded.keys()].toSorted()) state.liftRetention(topic, [...(exceeded.get(topic) ?? [])].toSorted());
     const directory = join(dataDir, CONTROLLER);
     await state.install({ directory, clusterId, from: source.url, logs: identity, store: store && { storeId, storedBytes } });
+    await markIfSecured(host.disk, dataDir, point);
     await writeMetaProperties(host.disk, dataDir, { nodeId, clusterId });
     await markRestoreFinished(host.disk, dataDir);
-    return { tieredBytes: storedBytes, expiring };
+    return storedBytes;
   }
 }
 
@@ -298,14 +295,6 @@ interface Plan extends Pick<UnfinishedRestore, "clusterId" | "storeId"> {
   readonly state: RestoredState;
   readonly logs: readonly PlannedLog[];
   readonly isResumed: boolean;
-}
-
-const OPEN_WARNING =
-  "The backup has ACLs, which apply only with authorizer.class.name=acl. Start every node with the security settings of the old cluster, or every client that reaches a node can read all restored records";
-
-function retentionWarning(topics: readonly string[]): string {
-  const named = `${topics.toSorted().slice(0, 5).join(", ")}${topics.length > 5 ? ` and ${topics.length - 5} more topics` : ""}`;
-  return `Some records of ${named} are past their retention, and will be deleted soon after the start. To keep them, start every node with --log-retention-check-interval-ms 86400000, and within that day run: ottla topic alter TOPIC --set retention.ms=-1 --set retention.bytes=-1`;
 }
 
 function lengthOf(blobs: readonly pb.BlobRef[]): number {
