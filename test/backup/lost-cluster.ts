@@ -20,6 +20,8 @@ import type { Store } from "./store.ts";
 
 const WITHIN_MS = 90_000;
 const REGISTRY = { "http.api.enable": "local" };
+/** The shop has an ACL, but its programs do not log in. */
+const RESTORED = { ...REGISTRY, "authorizer.class.name": "" };
 
 export interface LossOptions {
   readonly kills: number;
@@ -113,7 +115,7 @@ async function runAndLose(directory: string, store: Store, kills: number, random
 
 /** Restores the newest point for three nodes, and lets the programs continue there. */
 async function restoreCluster(directory: string, store: Store, lost: Lost): Promise<string[]> {
-  await using cluster = await ClusterProcesses.plan({ directory: join(directory, "restored"), settings: REGISTRY });
+  await using cluster = await ClusterProcesses.plan({ directory: join(directory, "restored"), settings: RESTORED });
   const args = ["restore", "--from", store.url, "--data-dir", cluster.dataDir(1), "--node-id", "1"];
   args.push("--controller-quorum-voters", cluster.voters);
   await killHalfway(store, args, cluster.dataDir(1));
@@ -136,7 +138,7 @@ async function restoreEarlier(directory: string, store: Store, lost: Lost, until
   const dataDir = join(directory, `until-${untilMs}`);
   const pointMs = await restore(store, ["restore", "--from", store.url, "--data-dir", dataDir, "--until", new Date(untilMs).toISOString()]);
   console.log(`The point ${lost.lostMs - pointMs} ms before the loss, on one node:`);
-  await using node = await NodeProcess.start({ dataDir, settings: { ...REGISTRY, "grpc.listeners": "127.0.0.1:0" } });
+  await using node = await NodeProcess.start({ dataDir, settings: { ...RESTORED, "grpc.listeners": "127.0.0.1:0" } });
   const findings = await checkRestored(node.bootstrap, node.http, lost, pointMs);
   if (pointMs > untilMs) findings.push(`the restored point is from ${pointMs}`);
   return findings.map((finding) => `until ${untilMs}: ${finding}`);

@@ -88,7 +88,9 @@ export class RestoredCluster {
       onReplayed: () => {},
       onEnded: (nodeId, error) => this.#report(`node ${nodeId} ended by itself: ${messageOf(error)}`),
     });
-    if (this.#hasStore) for (const machine of this.#cluster.machines) machine.ownSettings = remoteSettings(remote, NEW_STORE_URL);
+    // The source may have a user, but the checks read the restored cluster without a login.
+    const settings = { "authorizer.class.name": "", ...(this.#hasStore && remoteSettings(remote, NEW_STORE_URL)) };
+    for (const machine of this.#cluster.machines) machine.ownSettings = settings;
   }
 
   /** @throws Violation */
