@@ -52,6 +52,20 @@ test.concurrent("subscriptions add up, by name and by pattern, each with its own
   expect(result).toEqual(["0:0", "new"]);
 });
 
+test.concurrent("a pattern reads no default dead-letter topic that it does not name", async () => {
+  const result = await onOttla(async (scene) => {
+    const topic = await scene.topic("t", { records: 1 });
+    await scene.native.admin().createTopic({ name: `ottla-dead-letters-${topic}`, partitions: 1 });
+    const consumer = await subscriber(scene, topic);
+    await consumer.subscribe({ topic: new RegExp(topic), fromBeginning: true });
+    const joins = payloadsOf<{ memberAssignment: object }>(consumer, "GROUP_JOIN");
+    const seen = await collect(consumer);
+    await until(() => seen, ["0:0"]);
+    return Object.keys(joins[0]?.memberAssignment ?? {});
+  });
+  expect(result).toEqual(["t"]);
+});
+
 test.concurrent("a new group that starts at the end does not skip what arrives while it is stopped", async () => {
   const result = await onOttla(async (scene) => {
     const topic = await scene.topic("t", { records: 2 });
