@@ -17,6 +17,7 @@ import { Authentication } from "./authentication/authentication.ts";
 import { ClientConnections } from "./clients/client-connections.ts";
 import { ClientNetwork } from "./clients/grpc/client-network.ts";
 import type { RelayedClient } from "./clients/grpc/relayed-client.ts";
+import { neededTombstonesFrom } from "./membership/needed-tombstones.ts";
 import { GroupLag } from "./metrics/group-lag.ts";
 import { LagSampler } from "./metrics/lag-sampler.ts";
 import { shareSamples } from "./metrics/share-samples.ts";
@@ -207,7 +208,7 @@ export class Broker implements AsyncDisposable {
       ...taskOptions,
       random: host.random,
       codecs,
-      controllerLink,
+      neededTombstonesFrom: (partition, signal) => neededTombstonesFrom({ controllerLink, logger }, partition, signal),
       memory: host.memory,
       defaultMapBytes: memoryBudget(config, "compactionMap"),
     });

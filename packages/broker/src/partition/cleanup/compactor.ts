@@ -1,9 +1,7 @@
 import type { Codecs, ProcessMemory, Random, Timer } from "@ottla/host";
 import { type CompactionResult, CompactionStoppedError, dropSpareTable, Pace } from "@ottla/log";
 import { METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
-import { ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { type BrokerSettings, brokerSettings } from "@ottla/settings";
-import type { ControllerLink } from "../../membership/link.ts";
 import type { Partition } from "../partition.ts";
 import type { PartitionTaskOptions } from "../partitions.ts";
 
@@ -15,12 +13,12 @@ const SECRET_BYTES = 8;
 const PAUSE_STEP_MS = 5_000;
 /** A smaller map is not worth the pause of a garbage collection. */
 const WORTH_COLLECTING_BYTES = 4 << 20;
-const COMMAND_TIMEOUT_MS = 5_000;
 
 export interface CompactorOptions extends PartitionTaskOptions {
   readonly random: Random;
   readonly codecs: Codecs;
-  readonly controllerLink: Pick<ControllerLink, "command" | "contact">;
+  /** The offset from which consumer groups still need the tombstones of a partition. Never rejects. */
+  neededTombstonesFrom(partition: Partition, signal: AbortSignal): Promise<number>;
   readonly memory?: ProcessMemory | undefined;
   /** The default of log.cleaner.dedupe.buffer.size for this node's memory. */
   readonly defaultMapBytes: number;
@@ -138,7 +136,7 @@ export class Compactor {
    *   round.
    */
   async #compact(partition: Partition): Promise<boolean> {
-    const keepsTombstonesFrom = await this.#neededTombstonesFrom(partition);
+    const keepsTombstonesFrom = await this.#options.neededTombstonesFrom(partition, this.#stopping.signal);
     if (this.#stopped || !partition.mayCompact) return false;
     const { clock, random, codecs, logger } = this.#options;
     const { logCleanerDedupeBufferSize: mapBytes } = this.#settings;
@@ -163,26 +161,6 @@ export class Compactor {
       return false;
     } finally {
       this.#pace = null;
-    }
-  }
-
-  /**
-   * The offset from which consumer groups still need the tombstones: a group that missed one would keep the deleted key for ever. Every
-   * replica asks, because it may become the leader. Never rejects.
-   */
-  async #neededTombstonesFrom(partition: Partition): Promise<number> {
-    if (!partition.settings.hasDefaultDeleteRetention) return Infinity;
-    const { controllerLink, logger } = this.#options;
-    const command = { topicId: uuidToBytes(partition.topicId), partition: partition.index };
-    try {
-      controllerLink.contact.throwIfLost();
-      const { offset } = await controllerLink.command("readLeastOffset", command, COMMAND_TIMEOUT_MS, { signal: this.#stopping.signal });
-      return offset ?? Infinity;
-    } catch (error) {
-      // The active controller has yet to be upgraded, which an operator may put off for weeks.
-      if (error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION") return Infinity;
-      logger.debug({ partition: nameOf(partition), err: error }, "Cannot read the committed offsets; this compaction keeps all tombstones");
-      return 0;
     }
   }
 
