@@ -6,6 +6,7 @@ import { ClusterProcesses } from "../../test/rigs/cluster-processes.ts";
 import { KafkaCluster } from "../../test/rigs/kafka/kafka-cluster.ts";
 import { KafkaProcess } from "../../test/rigs/kafka/kafka-process.ts";
 import { command } from "../../test/rigs/node-process.ts";
+import { freePorts } from "../../test/rigs/ports.ts";
 import { usage } from "./process-usage.ts";
 
 /** `commit`: records are synced before their acknowledgement; `os`: they are not. */
@@ -55,7 +56,7 @@ export async function kafka(libs: string, { nodes, policy, directory }: SubjectO
   const topicConfigs: Record<string, string> = policy === "commit" ? { "flush.messages": "1" } : {};
   const place = join(directory, "kafka");
   if (nodes === 1) {
-    const node = await KafkaProcess.start(libs, place, { fresh: true });
+    const node = await KafkaProcess.start(libs, place, { fresh: true, ports: await freePorts(2) });
     return { bootstrap: node.bootstrap, pids: [node.pid], startMs: node.startMs, topicConfigs, [Symbol.asyncDispose]: () => node.kill() };
   }
   const cluster = await KafkaCluster.start(libs, place);
