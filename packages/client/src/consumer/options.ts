@@ -51,6 +51,10 @@ interface ReadOptions {
    * OFFSET_OUT_OF_RANGE whatever `offsetReset` says.
    * @internal */
   readonly failsOnLostRecords?: boolean;
+  /** For a reader that continues state which it can rebuild: called if compaction may have removed tombstones that it has not read. If
+   * this returns true, reading fails with OFFSET_OUT_OF_RANGE. Nothing is logged in either case.
+   * @internal */
+  readonly failsOnMissedTombstones?: (partition: TopicPartition) => boolean;
   /** For a reader that needs only what the log still has: a start offset whose record is deleted is not logged as an error.
    * @internal */
   readonly expectsDeletedRecords?: boolean;

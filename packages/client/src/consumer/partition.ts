@@ -78,6 +78,8 @@ export class Partition {
   readonly fetchState = new FetchState();
   /** Only for a topic without an id, from the first fetch after a seek. */
   logIdentity: LogIdentity | null = null;
+  /** The reader has no value that a tombstone below this offset deletes; null until the first fetch after the application's seek. */
+  needsTombstonesFrom: number | null = null;
   /** Whether the reader is still processing records. */
   readonly processing = new ProcessingState();
   /**

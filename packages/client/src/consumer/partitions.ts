@@ -303,6 +303,7 @@ export class Partitions {
   async seek(targets: readonly PartitionTarget[]): Promise<void> {
     for (const { partition } of targets) {
       this.#inherit(partition);
+      partition.needsTombstonesFrom = null;
       this.#fetcher.onBufferFreed(partition.clearPosition());
     }
     await this.moveToTargets(targets);

@@ -1,6 +1,7 @@
 import { MAX_DECOMPRESSED_BYTES } from "@ottla/protocol";
 import { OptionError } from "../errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
+import type { TopicPartition } from "../records.ts";
 import { checkedName, type Topic } from "../topic/topic.ts";
 import type { Assignable, OnDecodeError, SeekTarget } from "./api.ts";
 import { onDecodeErrorSetting } from "./bad-records.ts";
@@ -31,6 +32,7 @@ export interface ConsumerSettings {
   readonly membership: GroupSettings | null;
   readonly offsetReset: "earliest" | "latest" | "none";
   readonly failsOnLostRecords: boolean;
+  readonly failsOnMissedTombstones: ((partition: TopicPartition) => boolean) | null;
   readonly expectsDeletedRecords: boolean;
   readonly expectsOpenTransactions: boolean;
   /** Records that are addressed to another group than this one are skipped. The empty name skips them all, and null skips none. */
@@ -91,6 +93,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   // The internal options are taken out, so that the error for an unknown option does not list them.
   const {
     failsOnLostRecords = false,
+    failsOnMissedTombstones = null,
     expectsDeletedRecords = false,
     expectsOpenTransactions = false,
     includesSentBack = false,
@@ -119,6 +122,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     membership: isMember ? groupSettings(options) : null,
     offsetReset: enumOption("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     failsOnLostRecords,
+    failsOnMissedTombstones,
     expectsDeletedRecords,
     expectsOpenTransactions,
     addressee: group ?? (includesSentBack ? null : ""),

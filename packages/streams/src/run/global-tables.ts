@@ -63,11 +63,17 @@ export class GlobalTables {
           this.values.loaded = Promise.allSettled([this.values.loaded, loading]).then(() => {});
           assign = await loading;
         }
-        await using consumer = ottla.consumer({ assign, offsetReset: "earliest", failsOnLostRecords: true, ...this.#limits });
+        await using consumer = ottla.consumer({
+          assign,
+          offsetReset: "earliest",
+          failsOnLostRecords: true,
+          failsOnMissedTombstones: () => true,
+          ...this.#limits,
+        });
         return await applyAll(this.values, table, consumer, this.#codecs);
       } catch (error) {
         if (!isLostHistory(error)) throw error;
-        // Nothing in the topic undoes a record that it has lost, so the table is read again.
+        // Nothing in the topic undoes a record that it has lost, or replaces a missed tombstone, so the table is read again.
         assign = null;
       }
   }

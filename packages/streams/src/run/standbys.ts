@@ -8,6 +8,8 @@ import type { ProcessParts } from "../task/process-parts.ts";
 
 /** How often this process checks which tasks it should keep standby copies of, and measures their lag. */
 const CHECK_MS = 1_000;
+/** For this long after a check has found no lag, a copy counts as up to date. */
+const CAUGHT_UP_MAX_AGE_MS = 60_000;
 /** A standby is ready once its lag is below this many records, which take only a moment to read when this process takes the task over. */
 const READY_LAG = 10_000;
 
@@ -43,6 +45,8 @@ export class Standbys implements AsyncDisposable {
   #lastChange: Promise<void> = Promise.resolve();
   /** The tasks that were ready at the last call of `onReadyChanged`. */
   #reported: readonly string[] = [];
+  /** The wall-clock time at which the last check began that found no lag for the copy. */
+  readonly #caughtUpMs = new WeakMap<StoreRestorer, number>();
   #checking: Promise<void> = Promise.resolve();
 
   constructor(options: StandbysOptions) {
@@ -142,9 +146,15 @@ export class Standbys implements AsyncDisposable {
     // `begin` sets `copy.offset`: to the position of the local state if that state is still usable, else to 0.
     for (const [at, end] of ends.entries()) await copies[at]?.begin(end);
     const assign = copies.map(({ source, offset }) => ({ ...source, offset }));
-    const reader = ottla.consumer({ assign, failsOnLostRecords: true, expectsDeletedRecords: true });
+    const bySource = new Map(copies.map((copy) => [partitionName(copy.source), copy]));
+    const reader = ottla.consumer({
+      assign,
+      failsOnLostRecords: true,
+      failsOnMissedTombstones: (source) => bySource.get(partitionName(source))?.onTombstonesRemoved() === true,
+      expectsDeletedRecords: true,
+    });
     this.#reader = reader;
-    this.#reading = this.#read(reader, copies).catch((error: unknown) => {
+    this.#reading = this.#read(reader, bySource).catch((error: unknown) => {
       this.#logFailure(error);
       if (this.#reader === reader) this.#reader = null;
       return reader.close();
@@ -158,14 +168,18 @@ export class Standbys implements AsyncDisposable {
   }
 
   /** Applies the changelog records to the copies until `reader` is closed. */
-  async #read(reader: Consumer<ReceivedRecord>, copies: readonly StoreRestorer[]): Promise<void> {
-    const bySource = new Map(copies.map((copy) => [partitionName(copy.source), copy]));
-    await forEachPipelined(reader.batches(), async (batch) => {
-      await bySource.get(partitionName(batch))?.applyRecords(batch.records);
-    });
+  async #read(reader: Consumer<ReceivedRecord>, bySource: ReadonlyMap<string, StoreRestorer>): Promise<void> {
+    try {
+      await forEachPipelined(reader.batches(), async (batch) => {
+        await bySource.get(partitionName(batch))?.applyRecords(batch.records);
+      });
+    } finally {
+      for (const copy of bySource.values()) if (copy.isOutdated) await copy.advanceTo(copy.offset);
+    }
     // A position is stored with the time of writing, and `StoreRestorer.begin` discards a copy whose position is days old. So store each
-    // position again, or an up-to-date copy of a quiet changelog would be discarded.
-    for (const copy of copies) {
+    // position again, or an up-to-date copy of a quiet changelog would be discarded. The copy of a process that was cut off keeps its age.
+    for (const copy of bySource.values()) {
+      if (this.#options.clock.wallMs() - (this.#caughtUpMs.get(copy) ?? 0) > CAUGHT_UP_MAX_AGE_MS) continue;
       const offset = await reader.position(copy.source).catch(() => -1);
       await copy.advanceTo(Math.max(offset, copy.offset));
     }
@@ -181,6 +195,7 @@ export class Standbys implements AsyncDisposable {
   /** Updates the lag of each standby. */
   async #measureLag(): Promise<void> {
     const reader = this.#reader;
+    const beganMs = this.#options.clock.wallMs();
     const lag = await reader?.lag().catch((error: unknown) => {
       // The error of a reader that was stopped meanwhile is ignored.
       if (this.#reader === reader) throw error;
@@ -189,6 +204,7 @@ export class Standbys implements AsyncDisposable {
     const lags = new Map(lag.partitions.map((each) => [partitionName(each), each.lag]));
     for (const standby of this.#all) {
       standby.lag = standby.copies.reduce((sum, { source }) => sum + (lags.get(partitionName(source)) ?? Infinity), 0);
+      for (const copy of standby.copies) if (lags.get(partitionName(copy.source)) === 0) this.#caughtUpMs.set(copy, beganMs);
       standby.isReady ||= standby.lag < READY_LAG;
     }
   }

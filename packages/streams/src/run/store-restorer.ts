@@ -44,6 +44,8 @@ export class StoreRestorer {
   end = 0;
   /** Whether records of the changelog are on their way. */
   isReceiving = (): boolean => false;
+  /** Whether the state may have missed tombstones. The positions that are stored from then on make the next {@link begin} clear it. */
+  isOutdated = false;
   readonly #clock: Clock;
   readonly #state: LocalState;
   readonly #admin: StoreRestorerOptions["admin"];
@@ -76,9 +78,7 @@ export class StoreRestorer {
     const restorers = latestRestorers.get(this.#state) ?? new Map<string, StoreRestorer>();
     latestRestorers.set(this.#state, restorers.set(storePartitionId(this.part), this));
     const localPosition = this.#state.positionOf(this.part);
-    // Compaction removes old tombstones from the changelog: an old state could miss deletions.
-    const maxAgeMs = (this.changelog.tombstoneRetentionMs ?? DEFAULT_TOMBSTONE_RETENTION_MS) / 2;
-    const isRecent = localPosition !== null && this.#clock.wallMs() - localPosition.writtenMs < maxAgeMs;
+    const isRecent = localPosition !== null && this.#isRecent(localPosition.writtenMs);
     const { id, cluster } = this.changelog;
     const isSameLog = localPosition?.changelog === id && (localPosition.cluster ?? cluster) === cluster;
     const fits = isRecent && isSameLog && localPosition.offset > 0 && localPosition.offset <= end;
@@ -89,10 +89,18 @@ export class StoreRestorer {
     if (localPosition !== null && !isUsable) await this.#state.clear(this.part);
     this.offset = isUsable ? localPosition.offset : 0;
     this.end = end;
+    this.isOutdated = false;
     this.#behindSinceMs = isUsable ? localPosition.writtenMs : this.#clock.wallMs();
     // A restore from offset 0: the state learns how far it will go, so that it can choose a layout for a large store. The records follow in
     // `applyRecords`.
     if (!isUsable) await this.#state.prepareRestore(this.part, this.#positionAt(0), end);
+  }
+
+  /** Called when compaction has removed tombstones that were not read.
+   * @returns whether the state may have their keys. It has not while it is in a first pass that began recently. */
+  onTombstonesRemoved(): boolean {
+    this.isOutdated = this.offset >= this.end || !this.#isRecent(this.#behindSinceMs);
+    return this.isOutdated;
   }
 
   /** Applies records of the changelog.
@@ -124,6 +132,11 @@ export class StoreRestorer {
     await this.#write([], nextOffset);
   }
 
+  /** Compaction removes old tombstones from the changelog, so a state that is not recent could miss deletions. */
+  #isRecent(timeMs: number): boolean {
+    return this.#clock.wallMs() - timeMs < (this.changelog.tombstoneRetentionMs ?? DEFAULT_TOMBSTONE_RETENTION_MS) / 2;
+  }
+
   /** Whether the changelog, which has reached `leaderEpoch`, still has this history. Records are lost only between two epochs. */
   async #survives(history: History | undefined, leaderEpoch: number): Promise<boolean> {
     if (history === undefined || history.endOffset === 0 || history.leaderEpoch === leaderEpoch) return true;
@@ -145,11 +158,12 @@ export class StoreRestorer {
   }
 
   #positionAt(offset: number): ChangelogPosition {
+    const writtenMs = offset < this.end ? this.#behindSinceMs : this.#clock.wallMs();
     return {
       changelog: this.changelog.id,
       cluster: this.changelog.cluster,
       offset,
-      writtenMs: offset < this.end ? this.#behindSinceMs : this.#clock.wallMs(),
+      writtenMs: this.isOutdated ? 0 : writtenMs,
       history: this.#history,
     };
   }

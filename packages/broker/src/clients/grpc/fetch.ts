@@ -65,6 +65,8 @@ function fetchFrame(correlationId: number, requested: readonly pb.FetchPartition
       highWatermark: result.highWatermark,
       lastStableOffset: result.lastStableOffset,
       logStartOffset: result.logStartOffset,
+      tombstonesRemovedTo: result.compaction?.tombstonesRemovedTo ?? 0,
+      compactedTo: result.compaction?.compactedTo ?? 0,
       leaderEpoch: result.leaderEpoch,
       leader: result.leader,
       records: NO_BYTES,

@@ -64,6 +64,8 @@ export async function fetchFromKafka(
         highWatermark: answer.highWatermark,
         lastStableOffset: answer.lastStableOffset,
         logStartOffset: answer.logStartOffset,
+        tombstonesRemovedTo: 0,
+        compactedTo: 0,
         leaderEpoch: epochs.get(answer.partitionIndex) ?? -1,
         leader: leaderHint(answer.currentLeader),
         records: wholeBatches(answer.records ?? NO_RECORDS, cluster.producerIds),

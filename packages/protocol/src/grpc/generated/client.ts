@@ -762,9 +762,13 @@ export interface FetchedPartition {
   /** The broker in the client's rack to read from instead, because it has an in-sync replica. Then there are no records. */
   preferredReplica: number | undefined;
   errorDetails?: ErrorDetails | undefined;
+  /** Compaction may have removed tombstones below this offset. It is 0 if none is missing. Removed transaction markers raise it too. */
+  tombstonesRemovedTo: number;
+  /** The values that the tombstones below this offset delete are gone, so a reader that begins now does not need those tombstones. */
+  compactedTo: number;
 }
 export const FetchedPartition: MessageType<FetchedPartition> = messageType<FetchedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", highWatermark: 0, lastStableOffset: 0, logStartOffset: 0, leaderEpoch: 0, leader: undefined, records: NO_BYTES, aborted: [], divergesAt: undefined, preferredReplica: undefined, errorDetails: undefined }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, errorCode: 0, errorMessage: "", highWatermark: 0, lastStableOffset: 0, logStartOffset: 0, leaderEpoch: 0, leader: undefined, records: NO_BYTES, aborted: [], divergesAt: undefined, preferredReplica: undefined, errorDetails: undefined, tombstonesRemovedTo: 0, compactedTo: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FetchedPartition");
@@ -811,12 +815,20 @@ export const FetchedPartition: MessageType<FetchedPartition> = messageType<Fetch
         case 114:
           m.errorDetails = r.message(ErrorDetails, "FetchedPartition.errorDetails");
           break;
+        case 120:
+          m.tombstonesRemovedTo = r.uint64("FetchedPartition.tombstonesRemovedTo");
+          break;
+        case 128:
+          m.compactedTo = r.uint64("FetchedPartition.compactedTo");
+          break;
         default:
           r.skip(tag, "FetchedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.compactedTo !== 0) w.uint64(m.compactedTo, "FetchedPartition.compactedTo").tag(128);
+    if (m.tombstonesRemovedTo !== 0) w.uint64(m.tombstonesRemovedTo, "FetchedPartition.tombstonesRemovedTo").tag(120);
     if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "FetchedPartition.errorDetails").tag(114);
     if (m.preferredReplica !== undefined) w.sint32(m.preferredReplica, "FetchedPartition.preferredReplica").tag(104);
     if (m.divergesAt !== undefined) w.uint64(m.divergesAt, "FetchedPartition.divergesAt").tag(96);
