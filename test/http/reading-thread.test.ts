@@ -48,7 +48,14 @@ class Setup implements AsyncDisposable {
 }
 
 const registry = (): never => expect.unreachable();
-const wanted = { topic: "orders", from: "beginning", follow: false, filter: { where: ["value.id>=0"] }, limit: Infinity };
+const wanted = {
+  owner: "User:ann",
+  topic: "orders",
+  from: "beginning",
+  follow: false,
+  filter: { where: ["value.id>=0"] },
+  limit: Infinity,
+};
 
 test("a search's CPU time counts toward its user's quota, both on the main thread and on the reading thread", async () => {
   await using setup = await Setup.create();

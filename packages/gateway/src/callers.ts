@@ -1,5 +1,6 @@
 import { type Clock, type Host, type Network, silentLogger, type Timer } from "@ottla/host";
 import { Ottla, type OttlaOptions, type Producer, type SecurityOptions } from "@ottla/client";
+import { ownerOf } from "./fair-shares.ts";
 import { BodyBudget, type BodyMemory } from "./http/body-budget.ts";
 
 /** How a gateway outside of a node reaches its cluster. */
@@ -43,6 +44,8 @@ export interface ConnectedClient extends Disposable, Pick<Caller, "countWork" | 
   readonly ottla: Ottla;
   readonly producer: Producer;
   readonly network: Network;
+  /** Whose share of the node this request counts against. */
+  readonly owner: string;
   /** The share of this request in the memory for request bodies. */
   readonly bodyMemory: BodyMemory;
   /** The setting `grpc.max.message.bytes`, which bounds the records that the producer can send. */
@@ -91,12 +94,14 @@ export class ClientPool {
     const acquired = entry;
     acquired.requests++;
     acquired.idle?.cancel();
-    const bodyMemory = this.#budget.open();
+    const owner = ownerOf(caller);
+    const bodyMemory = this.#budget.open(owner);
     return {
       ottla,
       producer,
       network,
       ...(caller.remote !== undefined && { remote: caller.remote }),
+      owner,
       bodyMemory,
       maxMessageBytes: this.#maxMessageBytes,
       requirePermission: (operation, topic) => caller.requirePermission(operation, topic),

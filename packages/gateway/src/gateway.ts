@@ -9,10 +9,12 @@ import { AnswerCache } from "./admin/answer-cache.ts";
 import { closeIfBodyStalls, readJsonBody } from "./http/body.ts";
 import { callByName } from "./admin/calls.ts";
 import { type Caller, ClientPool, type ConnectedClient } from "./callers.ts";
+import { ownerOf } from "./fair-shares.ts";
 import { answerLogIn, type BrowserSession, shouldOpenPasswordDialog } from "./http/log-in.ts";
 import { crossOriginHeaders, crossOriginError } from "./http/origin.ts";
 import { sendPageFile } from "./http/page.ts";
 import { Parameters, rejectParameters } from "./http/parameters.ts";
+import { RequestPlaces } from "./http/request-places.ts";
 import { readRecords } from "./reading/read-records.ts";
 import { NODE_TARGET, type Target } from "./target.ts";
 import { limitHeldBatches } from "./reading/read-budget.ts";
@@ -61,11 +63,11 @@ interface GatewayOptions {
   failed(error: unknown): void;
 }
 
-/** The most HTTP requests that are in progress at a time; each may hold a consumer. */
+/** The most HTTP requests of one user that are in progress at a time; each may hold a consumer. */
 const MAX_REQUESTS = 200;
 /**
- * The most requests that may follow a topic (like `tail -f`) at a time. They can stay open for days, so they must leave room for other
- * requests.
+ * The most requests of one user that may follow a topic (like `tail -f`) at a time. They can stay open for days, so they must leave room
+ * for other requests.
  */
 const MAX_FOLLOWING_REQUESTS = 120;
 /** The connection is closed if a request body stalls for this long. */
@@ -91,8 +93,8 @@ export class Gateway {
   readonly #closed = new AbortController();
   /** The HTTP requests and gRPC calls in flight, which `close` waits for. The gRPC listener limits the number of calls. */
   readonly #running = new Set<Promise<void>>();
-  #requests = 0;
-  #following = 0;
+  readonly #requests: RequestPlaces;
+  readonly #followers: RequestPlaces;
 
   constructor({ target = NODE_TARGET, ...options }: GatewayOptions) {
     this.#options = options;
@@ -101,6 +103,15 @@ export class Gateway {
     if (options.memory !== undefined) limitHeldBatches(options.memory.readBytes);
     this.#target = target;
     this.#answers = target.hasOneCaller ? new AnswerCache(options.host.clock) : null;
+    const { self, fewerFollowers } = target.texts;
+    this.#requests = new RequestPlaces(
+      MAX_REQUESTS,
+      `${self} handles at most ${MAX_REQUESTS} requests of a user at a time, and fewer while other users have many; try again`,
+    );
+    this.#followers = new RequestPlaces(
+      MAX_FOLLOWING_REQUESTS,
+      `${self} lets at most ${MAX_FOLLOWING_REQUESTS} requests of a user follow topics at a time, and fewer while other users do; ${fewerFollowers}, or try again`,
+    );
   }
 
   async handle(received: GatewayRequest): Promise<void> {
@@ -117,20 +128,13 @@ export class Gateway {
     for (const [name, value] of Object.entries(crossOriginHeaders(request.headers, origins))) response.setHeader(name, value);
     if (file !== undefined) return sendPageFile(request, response, file);
     if (request.method === "OPTIONS") return void response.writeHead(204).end();
-    if (this.#requests >= MAX_REQUESTS)
-      return refuse(received, {
-        status: 503,
-        error: "BROKER_NOT_AVAILABLE",
-        message: `${this.#target.texts.self} handles at most ${MAX_REQUESTS} requests at a time; try again`,
-      });
     const answered = this.#answer(received).catch((error: unknown) => {
       if (response.destroyed) return;
       const failure = failureOf(error);
       if (failure === null) failed(error);
       refuse(received, failure ?? { ...unexpectedFailure, message: this.#target.texts.unexpected });
     });
-    this.#requests++;
-    await this.#track(answered).finally(() => this.#requests--);
+    await this.#track(answered);
   }
 
   /** Answers a call (`session`) of the gRPC service `ottla.v1.Records`.
@@ -161,8 +165,10 @@ export class Gateway {
     response.once("close", () => ended.abort(new Error("the client has gone")));
     const { signal } = ended;
     using _closing = forwardAbort(this.#closed.signal, ended);
-    if (request.method === "POST" && LOGIN_PATH.test(url.pathname)) return await answerLogIn(received, this.#options.host.clock, signal);
-    const caller = await received.authenticate();
+    if (request.method === "POST" && LOGIN_PATH.test(url.pathname))
+      return await this.#requests.whileLoggingIn(request, () => answerLogIn(received, this.#options.host.clock, signal));
+    const caller = await this.#requests.whileLoggingIn(request, () => received.authenticate());
+    using _place = this.#requests.take(ownerOf(caller));
     using client = this.#clients.connect(caller);
     // Only a body that stops arriving times out. A request that follows a topic may wait for the next record as long as it likes.
     if (request.method === "POST") closeIfBodyStalls(request, response, BODY_TIMEOUT_MS);
@@ -221,8 +227,8 @@ export class Gateway {
     if (request.method === "GET") {
       // The brokers would reject the fetch too, but by then status 200 may have been sent.
       caller.requirePermission("read", topic);
-      const read = (): Promise<void> => readRecords({ client, clock, thread: this.#thread }, topic, request, response, query, signal);
-      return await (mayFollow(request, query) ? this.#follow(read) : read());
+      using _place = mayFollow(request, query) ? this.#followers.take(client.owner) : null;
+      return await readRecords({ client, clock, thread: this.#thread }, topic, request, response, query, signal);
     }
     if (request.method !== "POST") return refuseMethod(response, request.url ?? "", "GET, POST");
     this.#requireWritable("Writing records");
@@ -266,20 +272,6 @@ export class Gateway {
   /** @throws ProtocolError POLICY_VIOLATION */
   #requireWritable(action: string): void {
     if (this.#options.isReadOnly) throw new ProtocolError("POLICY_VIOLATION", `${action} is refused: ${this.#target.texts.readOnly}`);
-  }
-
-  async #follow(read: () => Promise<void>): Promise<void> {
-    if (this.#following >= MAX_FOLLOWING_REQUESTS)
-      throw new ProtocolError(
-        "BROKER_NOT_AVAILABLE",
-        `${this.#target.texts.self} lets at most ${MAX_FOLLOWING_REQUESTS} requests follow topics at a time; ${this.#target.texts.fewerFollowers}, or try again`,
-      );
-    this.#following++;
-    try {
-      await read();
-    } finally {
-      this.#following--;
-    }
   }
 
   async #answerAdmin(method: string, { request, response, url, caller, client, signal }: Exchange): Promise<void> {

@@ -49,11 +49,11 @@ async function write(client: ConnectedClient, bytes: Uint8Array, session: Sessio
   await session.send([pb.WriteResponse.encode({ places: places.map(({ partition, offset }) => ({ partition, offset })) })]);
 }
 
-async function read({ ottla }: ConnectedClient, bytes: Uint8Array, session: Session, signal: AbortSignal): Promise<void> {
+async function read({ ottla, owner }: ConnectedClient, bytes: Uint8Array, session: Session, signal: AbortSignal): Promise<void> {
   const { topic, from, follow, partition, limit } = pb.ReadRequest.decode(bytes);
   const plan = await planRead(
     ottla,
-    { topic, from: from || "beginning", follow, partition, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
+    { owner, topic, from: from || "beginning", follow, partition, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
     signal,
   );
   let remaining = plan.limit;

@@ -1,14 +1,15 @@
 import { ProtocolError } from "@ottla/protocol";
+import { FairShares } from "../fair-shares.ts";
 
-/** The memory that all request bodies may take together, unless the node has little. It fits the largest JSON list. */
-const DEFAULT_TOTAL_BYTES = 160 << 20;
+/** The memory that the request bodies of one user may take together, unless the node has little. It fits the largest JSON list. */
+const DEFAULT_LIMIT_BYTES = 160 << 20;
 /** Each request may take this much besides, so that large uploads never keep small requests out. */
 const FREE_BYTES = 256 << 10;
 
 /** The share of one request. Dispose it when the request has ended. */
 export interface BodyMemory extends Disposable {
-  /** How many requests with a body are in progress, including this one. */
-  readonly requests: number;
+  /** This request gets one of this many parts of the room for records in flight, which is divided by user first, and then by request. */
+  readonly parts: number;
   /** Raises the share to `bytes`, unless it is larger already.
    * @throws ProtocolError BROKER_NOT_AVAILABLE if other requests have taken the memory; MESSAGE_TOO_LARGE if it can never fit */
   reserve(bytes: number): void;
@@ -20,41 +21,41 @@ export interface BodyMemory extends Disposable {
  * forever.
  */
 export class BodyBudget {
-  readonly #totalBytes: number;
-  #reservedBytes = 0;
-  #requests = 0;
+  readonly #bytes: FairShares;
+  readonly #requests = new FairShares(Infinity);
 
-  constructor(totalBytes = DEFAULT_TOTAL_BYTES) {
-    this.#totalBytes = totalBytes;
+  constructor(limitBytes = DEFAULT_LIMIT_BYTES) {
+    this.#bytes = new FairShares(limitBytes);
   }
 
-  open(): BodyMemory {
+  open(owner: string): BodyMemory {
     let ownBytes = 0;
-    const requests = (): number => this.#requests;
-    this.#requests++;
+    const { limit } = this.#bytes;
+    const requests = this.#requests;
+    requests.add(owner, 1);
     return {
-      get requests() {
-        return requests();
+      get parts() {
+        return requests.owners * requests.of(owner);
       },
       reserve: (bytes) => {
         const more = bytes - FREE_BYTES - ownBytes;
         if (more <= 0) return;
-        if (ownBytes + more > this.#totalBytes)
+        if (ownBytes + more > limit)
           throw new ProtocolError(
             "MESSAGE_TOO_LARGE",
-            `This request needs ${bytes} bytes of memory, and this node has ${this.#totalBytes} for request bodies; send smaller requests or one record per line, or give the node more memory`,
+            `This request needs ${bytes} bytes of memory, and this node has ${limit} for request bodies; send smaller requests or one record per line, or give the node more memory`,
           );
-        if (this.#reservedBytes + more > this.#totalBytes)
+        if (!this.#bytes.hasRoom(owner, more))
           throw new ProtocolError(
             "BROKER_NOT_AVAILABLE",
-            `This node holds at most ${this.#totalBytes} bytes of request bodies at a time, and has no room for this one; try again, or send smaller requests`,
+            `This node holds at most ${limit} bytes of a user's request bodies at a time, less while other users send some, and has no room for this one; try again, or send smaller requests`,
           );
         ownBytes += more;
-        this.#reservedBytes += more;
+        this.#bytes.add(owner, more);
       },
       [Symbol.dispose]: () => {
-        this.#reservedBytes -= ownBytes;
-        this.#requests--;
+        this.#bytes.add(owner, -ownBytes);
+        requests.add(owner, -1);
       },
     };
   }

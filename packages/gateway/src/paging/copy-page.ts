@@ -117,7 +117,7 @@ async function* readWindows({ ottla, plan, decoder, output, signal }: PageCopy, 
   const logEnds = new Map(plan.logs.map(({ partition, end }) => [partition, end]));
   const unfinished = new Map(windows.map(({ partition, end }) => [partition, end]));
   async function* inWindows(): AsyncGenerator<Part> {
-    for await (const part of decodeInParts(consumer.unread())) {
+    for await (const part of decodeInParts(consumer.unread(), plan.owner)) {
       const { partition } = part;
       const end = unfinished.get(partition);
       if (end === undefined) continue;

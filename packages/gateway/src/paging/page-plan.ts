@@ -11,6 +11,7 @@ const MAX_RECORDS = 1000;
 
 /** A request for a page, resolved to offsets. */
 export interface PagePlan {
+  readonly owner: string;
   readonly topic: string;
   readonly topicId: string;
   readonly direction: Direction;
@@ -69,6 +70,7 @@ export async function planPage(
     ? withTopic(writeCursor(logs.map(({ partition, from }) => ({ partition, offset: from }))), described.id)
     : null;
   return {
+    owner: wanted.owner,
     topic,
     topicId: described.id,
     direction,

@@ -65,6 +65,7 @@ export async function readRecords(
   if (direction !== undefined && (isEvents || until !== undefined || given.flag("follow") === true || given.text("after") !== undefined))
     throw new UsageError("page cannot be combined with until, follow, after or server-sent events; leave one of them out");
   const wanted = {
+    owner: client.owner,
     topic,
     from: given.text("from") ?? (direction === "older" ? "end" : "beginning"),
     until,

@@ -28,6 +28,8 @@ const DECODING_MS_PER_PART = 20;
 
 /** The records of a topic that a request asks for. */
 export interface RecordSelection {
+  /** Whose share of the memory for large batches the request counts against. */
+  readonly owner: string;
   readonly topic: string;
   /** The first record, in any form that `ottla consume --from` accepts. */
   readonly from: string;
@@ -53,6 +55,7 @@ type Offset = TopicPartition & { readonly offset: number };
 
 /** A {@link RecordSelection} resolved to partitions and offsets. */
 export interface ReadPlan {
+  readonly owner: string;
   readonly topicTag: number;
   /** The name of the topic if all its partitions are followed, including those added later; null otherwise. */
   readonly followedTopic: string | null;
@@ -115,6 +118,7 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   const starts = partitions.map((each, at) => ({ ...each, offset: resumedOffsets?.get(each.partition) ?? fromOffsets[at] ?? 0 }));
   const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, found?.ends.endOffsetOf(start) ?? 0) }));
   return {
+    owner: wanted.owner,
     topicTag,
     followedTopic: follow && partition === undefined ? topic : null,
     starts,
@@ -140,7 +144,7 @@ export function partitionsOf({ partitions }: TopicDescription, { topic, partitio
  * @param onProgress called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
-  { followedTopic, starts, ends: endOffsets, filter, limit, progressRanges, includesSentBack }: ReadPlan,
+  { owner, followedTopic, starts, ends: endOffsets, filter, limit, progressRanges, includesSentBack }: ReadPlan,
   signal: AbortSignal,
   onProgress: (progress: ReadProgress) => void = () => {},
   decoder: RecordDecoder | null = null,
@@ -165,7 +169,7 @@ export async function* readBatches(
   });
   using _ = progressRanges === null ? null : watchProgress(consumer, starts, progressRanges, onProgress);
   let remaining = limit;
-  const parts = decodeInParts(consumer.unread());
+  const parts = decodeInParts(consumer.unread(), owner);
   for await (const { topic, partition, records: all, beganMs } of decoder === null ? parts : decodeBySchema(parts, decoder, signal)) {
     const end = ends?.endOffsetOf({ topic, partition }) ?? Infinity;
     const records = all.filter((record) => record.offset < end && isWanted(record)).slice(0, remaining);
@@ -187,9 +191,12 @@ export interface Part extends TopicPartition {
   readonly beganMs: number;
 }
 
-export async function* decodeInParts(consumer: Consumer<UnreadBatch>): AsyncGenerator<Part> {
+export async function* decodeInParts(consumer: Consumer<UnreadBatch>, owner: string): AsyncGenerator<Part> {
   for await (const { topic, partition, records: batches } of consumer.batches()) {
-    using _ = holdBatches(batches.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+    using _ = holdBatches(
+      owner,
+      batches.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+    );
     const records: RecordView[] = [];
     let beganMs = performance.now();
     try {

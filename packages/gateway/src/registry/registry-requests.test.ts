@@ -19,7 +19,7 @@ async function postSlowly(pieceBytes: number): Promise<number> {
     path: "/subjects/orders-value/versions",
     isEncrypted: false,
     isReadOnly: false,
-    authenticate: async () => ({ registry: async () => ({ status: 200, body: { id: 1 } }) }),
+    authenticate: async () => ({ key: "ann", user: null, registry: async () => ({ status: 200, body: { id: 1 } }) }),
   });
   await clock.run(handled, 200_000);
   return status;

@@ -6,8 +6,10 @@ import { ProtocolError } from "@ottla/protocol";
 import { BodyBudget } from "../http/body-budget.ts";
 import { readJsonBody } from "../http/body.ts";
 import type { Caller } from "../callers.ts";
+import { ownerOf } from "../fair-shares.ts";
 import { crossOriginError, crossOriginHeaders } from "../http/origin.ts";
 import { failureOf } from "../http/reply.ts";
+import { RequestPlaces } from "../http/request-places.ts";
 
 const CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";
 /** Room for the largest schema, escaped or in base64. */
@@ -31,9 +33,10 @@ interface RegistryRequest {
   /** Whether requests that change something are rejected. */
   readonly isReadOnly: boolean;
   /** @throws ProtocolError SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE */
-  authenticate(): Promise<Pick<Caller, "registry">>;
+  authenticate(): Promise<RegistryCaller>;
 }
 
+type RegistryCaller = Pick<Caller, "key" | "user" | "registry">;
 type RegistryResponse = Awaited<ReturnType<Caller["registry"]>>;
 
 /** Passes HTTP requests to the schema registry, and responds in the forms of Confluent's API. */
@@ -41,7 +44,10 @@ export class RegistryRequests {
   readonly #clock: Clock;
   readonly #permittedOrigins: readonly string[];
   readonly #budget = new BodyBudget();
-  #requests = 0;
+  readonly #requests = new RequestPlaces(
+    MAX_REQUESTS,
+    `The registry handles at most ${MAX_REQUESTS} requests of a user at a time, and fewer while other users have many; try again`,
+  );
 
   constructor(clock: Clock, permittedOrigins: readonly string[]) {
     this.#clock = clock;
@@ -56,13 +62,12 @@ export class RegistryRequests {
     for (const [name, value] of Object.entries(crossOriginHeaders(request.headers, origins))) response.setHeader(name, value);
     if (request.method === "OPTIONS")
       return void response.writeHead(204, { "access-control-allow-methods": "GET, POST, PUT, DELETE" }).end();
-    if (this.#requests >= MAX_REQUESTS)
-      return send(received, failure(503, 503, `At most ${MAX_REQUESTS} requests to the registry are handled at a time; try again`));
     const disconnected = new AbortController();
     response.once("close", () => disconnected.abort(new Error("the client has gone")));
-    this.#requests++;
     try {
-      const answer = await this.#answer(received, disconnected.signal);
+      const caller = await this.#requests.whileLoggingIn(request, () => received.authenticate());
+      using _place = this.#requests.take(ownerOf(caller));
+      const answer = await this.#answer(received, caller, disconnected.signal);
       if (Array.isArray(answer.body)) await this.#sendList(received, answer.status, answer.body);
       else send(received, answer);
     } catch (error) {
@@ -70,8 +75,6 @@ export class RegistryRequests {
       const known = failureOf(error);
       if (known === null) throw error;
       send(received, failure(known.status, known.status === 403 ? 40301 : known.status, known.message));
-    } finally {
-      this.#requests--;
     }
   }
 
@@ -85,14 +88,13 @@ export class RegistryRequests {
     await pipeline(Readable.from(piecesOf(items), { highWaterMark: 1 }), response).finally(() => limit.cancel());
   }
 
-  async #answer(received: RegistryRequest, signal: AbortSignal): Promise<RegistryResponse> {
+  async #answer(received: RegistryRequest, caller: RegistryCaller, signal: AbortSignal): Promise<RegistryResponse> {
     const { request, path, isReadOnly } = received;
     const method = request.method === "HEAD" ? "GET" : (request.method ?? "");
-    const caller = await received.authenticate();
     if (isReadOnly && method !== "GET" && !(method === "POST" && READING_POST.test(path)))
       return failure(403, 40301, "Changing the registry is rejected: the HTTP API of this node is read-only (http.api.read.only)");
     if (method !== "POST" && method !== "PUT") return caller.registry(method, path, undefined, signal);
-    using memory = this.#budget.open();
+    using memory = this.#budget.open(ownerOf(caller));
     const limit = stallDeadline(this.#clock, BODY_STALL_MS, "Sending the request", signal);
     const reading = readJsonBody(request, limit.signal, memory, MAX_BODY_BYTES);
     let uncountedBytes = 0;

@@ -105,7 +105,7 @@ export async function writeRecords(
       signal: AbortSignal.any([signal, failed.signal]),
       onWarning: addHint,
       wording: urlWording,
-      imports: bodyMemory.requests,
+      imports: bodyMemory.parts,
     });
     const countRecord = guard.recordCounter();
     for await (const input of encoder?.encodeAll(guard.counted(inputs)) ?? inputs) {
@@ -113,7 +113,7 @@ export async function writeRecords(
       countRecord(record);
       valid++;
       if (isDryRun) continue;
-      await inFlight.waitForRoom(bodyMemory.requests);
+      await inFlight.waitForRoom(bodyMemory.parts);
       if (failed.signal.aborted || signal.aborted) break;
       const transfer = inFlight.add(record);
       unsent.sent(input);

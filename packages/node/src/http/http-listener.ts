@@ -71,7 +71,7 @@ interface RegistryListenerContext extends Pick<HttpListenerContext, "hostNames" 
 
 /** The connection limit, shared by probes, metrics and the API. The API's own limit on concurrent requests is lower. */
 const CONNECTIONS_MAX = 400;
-/** Leaves room for the API's 200 concurrent requests, and for probes. */
+/** Leaves room for the API's 240 concurrent requests, and for probes. */
 const IDLE_CONNECTIONS_MAX = 150;
 /**
  * Longer than proxies keep an idle connection (nginx: 60 s). If the node closed it first, a request that the proxy sends at that moment
