@@ -1,4 +1,4 @@
-import { memoryHost } from "@ottla/host";
+import { delay, memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { AttemptThrottle } from "./attempts.ts";
 import type { Identity } from "./identity.ts";
@@ -50,6 +50,13 @@ test("clients with a wrong password do not block other users at their address", 
   for (const user of ["bob", null]) expect(await clock.run(attempts.run("10.0.0.1", user, succeeds))).toEqual({ identity: alice });
   expect(clock.monotonicMs()).toBe(startedMs);
   await clock.run(Promise.all(all));
+});
+
+test("clients with the right password all succeed, however long their check waits for those of other users", async () => {
+  const { clock, attempts } = rig();
+  const checked = delay(clock, 15_000).then(succeeds);
+  const all = Array.from({ length: 100 }, () => attempts.run("10.0.0.1", "alice", () => checked));
+  expect(await clock.run(Promise.all(all))).toEqual(all.map(() => ({ identity: alice })));
 });
 
 test("authentication attempts that wait too long for their turn fail, so that they do not pile up", async () => {

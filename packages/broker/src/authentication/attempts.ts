@@ -7,7 +7,7 @@ const CONCURRENT_PER_ADDRESS_MAX = 20;
 /** Limit on the attempts from one address as the same user that are checked at the same time. A failed attempt keeps its place during the
  * delay of its answer, which limits how fast a password can be guessed. */
 const CONCURRENT_PER_USER_MAX = 20;
-/** An attempt fails once it has been queued behind other attempts for this long. Kafka's clients have disconnected by then. */
+/** An attempt fails once it has been queued behind failing attempts for this long. Kafka's clients have disconnected by then. */
 const WAIT_MAX_MS = 10_000;
 /** Up to this many failures of an address are answered after the base delay. Each further failure doubles the delay. */
 const FAILURES_BEFORE_BACKOFF = 5;
@@ -71,13 +71,15 @@ export class AttemptThrottle {
   }
 
   /** Limits how many attempts from an address as the same user are checked at the same time. */
-  async #limitForUser<T>({ users }: AddressAttempts, user: string, attempt: () => Promise<T>): Promise<T> {
+  async #limitForUser<T>(source: AddressAttempts, user: string, attempt: () => Promise<T>): Promise<T> {
+    const { users } = source;
     const startedMs = this.#clock.monotonicMs();
     const running = getOrCreate(users, user, () => ({ limiter: new Limiter(CONCURRENT_PER_USER_MAX), open: 0 }));
     running.open++;
     try {
       return await running.limiter.run(() => {
-        if (this.#clock.monotonicMs() - startedMs < WAIT_MAX_MS) return attempt();
+        // If nothing has failed during the wait, the node is only busy, as when many clients log in at once.
+        if (source.failedMs < startedMs || this.#clock.monotonicMs() - startedMs < WAIT_MAX_MS) return attempt();
         const who = JSON.stringify(user.slice(0, 255));
         throw new AuthenticationFailed(
           "too many attempts",
