@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import net from "node:net";
 import tls from "node:tls";
-import { afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { ListenTls, PeerCertificate, TlsKeys } from "../../../network.ts";
 import { type Issued, TestAuthority } from "./certificates.test.kit.ts";
 import { clientOfPkcs12Authority as foreigner, pkcs12Authority, serverPkcs12 } from "./pkcs12.test.kit.ts";
@@ -54,6 +54,7 @@ async function listen(options: Partial<ListenTls> = {}, limits = HANDSHAKE_LIMIT
   const { port } = server.address() as net.AddressInfo;
   return {
     port,
+    server,
     certificates,
     async failure(): Promise<string | undefined> {
       if (failures.length === 0) await new Promise<void>((resolve) => waiting.push(resolve));
@@ -220,6 +221,28 @@ test("when too many handshakes are pending, the oldest is closed, so that stalle
   expect(await server.failure()).toContain("had the oldest unfinished TLS handshake when the limit of 5 concurrent handshakes was reached");
   await closed;
 });
+
+test(
+  "clients that begin their handshakes at once leave the event loop free in between, and their wait does not count as their time",
+  { tags: "slow" },
+  async () => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    let [inThisTurn, mostInOneTurn] = [0, 0];
+    // The listener asks for its keys when it begins a handshake, which takes 100 ms here.
+    const slowKeys = (): TlsKeys => {
+      mostInOneTurn = Math.max(mostInOneTurn, ++inThisTurn);
+      setImmediate(() => (inThisTurn = 0));
+      vi.advanceTimersByTime(100);
+      return keys;
+    };
+    const { port, server } = await listen({ keys: slowKeys }, { timeoutMs: 2000, maxInProgress: 100 });
+    const sockets: net.Socket[] = [];
+    while (sockets.length < 30) sockets.push((await Promise.all([plain(port), once(server, "connection")]))[0]);
+    const outcomes = await Promise.all(sockets.map((socket) => outcome(port, { socket })));
+    expect({ outcomes: new Set(outcomes), mostInOneTurn }).toEqual({ outcomes: new Set(["hello"]), mostInOneTurn: 1 });
+  },
+);
 
 test("a listener that takes plain connections too tells them by their first byte", async () => {
   const server = await listen({ plainToo: true });

@@ -1,5 +1,7 @@
 import type net from "node:net";
+import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import tls from "node:tls";
+import { Limiter } from "../../../limiter.ts";
 import { messageOf } from "../../../message-of.ts";
 import type { ListenTls, PeerCertificate, TlsKeys } from "../../../network.ts";
 import { certifiedConnection } from "./certified-connection.ts";
@@ -9,7 +11,7 @@ import { contextOptions } from "./secure-context.ts";
 import { isTrusted } from "./trusted.ts";
 
 export interface HandshakeLimits {
-  /** How long a client may take from its connection to the end of the TLS handshake. */
+  /** How long a client may take to send its first byte, and then to finish the TLS handshake once this side has begun it. */
   readonly timeoutMs: number;
   /**
    * How many handshakes may be in progress. When another one begins, the oldest connection is closed, because it has most likely stalled.
@@ -29,7 +31,7 @@ const NEEDS_HTTPS =
 
 interface PendingHandshake {
   readonly socket: net.Socket;
-  readonly timer: NodeJS.Timeout;
+  timer: NodeJS.Timeout;
 }
 
 /** Hands a connection to the listener, which serves it.
@@ -48,6 +50,11 @@ export class Handshakes {
   readonly #isHttp: boolean;
   /** The connections whose handshake is in progress, by the client's `address:port`; the oldest come first. */
   readonly #pending = new Map<string, PendingHandshake>();
+  /**
+   * Begins one handshake in each turn of the event loop, which is also the rate at which Node.js accepts connections. A handshake takes
+   * milliseconds of the thread that sends the node's heartbeats, so a thousand in one turn would cause an election.
+   */
+  readonly #turns = new Limiter(1);
   /**
    * The keys that `#server` has now; null before the first handshake. The listener's keys can be replaced at any time, so each handshake
    * compares them.
@@ -84,15 +91,14 @@ export class Handshakes {
    * @param socket a connection from which nothing has been read */
   begin(socket: net.Socket): void {
     const peer = peerAddressOf(socket);
-    const { timeoutMs, maxInProgress } = this.#limits;
+    const { maxInProgress } = this.#limits;
     const [oldest] = this.#pending.keys();
     if (oldest !== undefined && this.#pending.size >= maxInProgress)
       this.#refuse(
         oldest,
         `it had the oldest unfinished TLS handshake when the limit of ${maxInProgress} concurrent handshakes was reached`,
       );
-    const timeoutReason = `it did not finish the TLS handshake within ${timeoutMs} ms`;
-    this.#pending.set(peer, { socket, timer: setTimeout(() => this.#refuse(peer, timeoutReason), timeoutMs) });
+    this.#pending.set(peer, { socket, timer: this.#startTimer(peer) });
     socket.on("error", () => {});
     socket.once("close", () => {
       // A newer connection may have the same address and port by now; its entry must stay.
@@ -104,7 +110,26 @@ export class Handshakes {
       // of node:http has accepted would stay half-open.
       if (!(head instanceof Uint8Array)) return void socket.destroy();
       socket.unshift(head);
-      this.#closeOnError(socket, () => this.#handleFirstByte(peer, socket, head[0] === HANDSHAKE_RECORD));
+      if (head[0] === HANDSHAKE_RECORD) this.#waitForTurn(peer, socket);
+      else this.#closeOnError(socket, () => this.#handlePlaintext(peer, socket));
+    });
+  }
+
+  #startTimer(peer: string): NodeJS.Timeout {
+    const { timeoutMs } = this.#limits;
+    return setTimeout(() => this.#refuse(peer, `it did not finish the TLS handshake within ${timeoutMs} ms`), timeoutMs);
+  }
+
+  /** The wait is not the client's fault, so its timeout is suspended meanwhile. */
+  #waitForTurn(peer: string, socket: net.Socket): void {
+    const pending = this.#pending.get(peer);
+    if (pending?.socket !== socket) return;
+    clearTimeout(pending.timer);
+    void this.#turns.run(async () => {
+      if (socket.destroyed) return;
+      pending.timer = this.#startTimer(peer);
+      this.#closeOnError(socket, () => this.#beginHandshake(peer, socket));
+      await yieldToEventLoop();
     });
   }
 
@@ -128,18 +153,20 @@ export class Handshakes {
     for (const peer of this.#pending.keys()) this.#removePending(peer)?.socket.destroy();
   }
 
-  /** Begins the handshake with a client that speaks TLS; admits or refuses any other one. */
-  #handleFirstByte(peer: string, socket: net.Socket, speaksTls: boolean): void {
-    if (speaksTls) {
-      const keys = this.#tls.keys();
-      try {
-        if (keys !== this.#keys) this.#server.setSecureContext(contextOptions(keys));
-        this.#keys = keys;
-      } catch (error) {
-        return this.#refuse(peer, `the certificate of this side cannot be used: ${messageOf(error)}`);
-      }
-      this.#server.emit("connection", socket);
-    } else if (this.#tls.plainToo) {
+  #beginHandshake(peer: string, socket: net.Socket): void {
+    const keys = this.#tls.keys();
+    try {
+      if (keys !== this.#keys) this.#server.setSecureContext(contextOptions(keys));
+      this.#keys = keys;
+    } catch (error) {
+      return this.#refuse(peer, `the certificate of this side cannot be used: ${messageOf(error)}`);
+    }
+    this.#server.emit("connection", socket);
+  }
+
+  /** Admits or refuses a client that does not speak TLS. */
+  #handlePlaintext(peer: string, socket: net.Socket): void {
+    if (this.#tls.plainToo) {
       this.#removePending(peer);
       this.#admit(socket, null);
     } else this.#refuse(peer, "it does not speak TLS, which this listener requires", this.#isHttp ? NEEDS_HTTPS : "");
