@@ -85,21 +85,24 @@ export class FrameAssembler {
     if (from < bytes && !this.#ended) this.#split(from, bytes);
   }
 
-  /** For a socket that reads into buffers of its own. */
-  copyFrom(bytes: Uint8Array): void {
+  /** For a socket that reads into buffers of its own.
+   * @returns how many bytes were taken: fewer than all if a message has to wait for the budget. Pass the rest again after `onResumed`. */
+  copyFrom(bytes: Uint8Array): number {
     // librdkafka sends a TLS record for each of its records, so most calls add a small piece to a large message.
     if (this.#frame !== null && this.#received + bytes.length < this.#frame.length) {
       this.#frame.set(bytes, this.#received);
       this.#received += bytes.length;
-      return;
+      return bytes.length;
     }
-    for (let at = 0; at < bytes.byteLength;) {
+    let at = 0;
+    while (at < bytes.byteLength && (this.#budgetWait === null || this.#ended)) {
       const into = this.readBuffer;
       const part = bytes.subarray(at, at + into.byteLength);
       into.set(part);
       this.bytesRead(part.byteLength, into);
       at += part.byteLength;
     }
+    return at;
   }
 
   /** Call when the connection has ended. Releases the memory budget that an incomplete message holds. */

@@ -1,4 +1,5 @@
 import assert from "node:assert";
+import type { MemoryBudget } from "./network.ts";
 
 /** Consumed entries are removed from the front of a {@link FrameQueue} once there are this many. */
 const COMPACT_AFTER_ENTRIES = 64;
@@ -51,6 +52,7 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
   #ended = false;
   #iterated = false;
   #waitingReader: ((result: IteratorResult<Uint8Array>) => void) | null = null;
+  #onReaderWaits: (() => void) | null = null;
 
   /** @param onTaken called with the size of each frame that the reader takes */
   constructor(onTaken: (bytes: number) => void) {
@@ -59,6 +61,23 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /**
+   * Returns a view of the budget that grants memory only while the reader waits for a frame. So a connection whose reader pauses, as for a
+   * throttled client, holds none of the memory that all connections share, and its next large frame stays in the socket.
+   */
+  onDemand(budget: MemoryBudget): MemoryBudget {
+    return {
+      limit: budget.limit,
+      tryTake: (bytes) => (this.#waitingReader === null ? null : budget.tryTake(bytes)),
+      take: async (bytes, signal) => {
+        if (this.#waitingReader === null) await new Promise<void>((resolve) => (this.#onReaderWaits = resolve));
+        signal.throwIfAborted();
+        return budget.tryTake(bytes) ?? budget.take(bytes, signal);
+      },
+      give: (bytes) => budget.give(bytes),
+    };
   }
 
   push(frame: Uint8Array): void {
@@ -96,18 +115,12 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
     this.#waitingReader = null;
   }
 
-  /**
-   * Drops the queued frames and ends the iteration.
-   * @returns the dropped frames, so that the caller can release the memory reserved for large ones. Frames in groups are left out: they are
-   *   small
-   */
-  discard(): Uint8Array[] {
-    const unread = this.#frames.slice(this.#head).filter((each) => each instanceof Uint8Array);
+  /** Drops the queued frames and ends the iteration. */
+  discard(): void {
     this.#frames = [];
     this.#head = 0;
     this.#bytes = 0;
     this.end();
-    return unread;
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Uint8Array> {
@@ -136,6 +149,8 @@ export class FrameQueue implements AsyncIterable<Uint8Array> {
     assert(this.#waitingReader === null, "the frames of a session have one reader, which waits for one frame at a time");
     return new Promise((resolve) => {
       this.#waitingReader = resolve;
+      this.#onReaderWaits?.();
+      this.#onReaderWaits = null;
     });
   }
 }

@@ -243,7 +243,8 @@ export interface FramedConnection {
   send(frame: Frame): Promise<void>;
   /**
    * The messages of the client without their length prefix; can be iterated once. Each array belongs to the reader. While several messages
-   * are unread, nothing more is read from the socket. The iteration ends with the connection, and `closed` tells why.
+   * are unread, nothing more is read from the socket, and a large message is read only once the reader asks for it. The iteration ends with
+   * the connection, and `closed` tells why.
    */
   readonly frames: AsyncIterable<Uint8Array>;
   /**
@@ -285,8 +286,8 @@ export interface FramedListenOptions {
   /** Omit for plaintext connections. */
   readonly tls?: ListenTls;
   /**
-   * The budget for messages above {@link LARGE_FRAME_BYTES}, taken before memory is allocated. The reader of a message releases its bytes
-   * with `give`.
+   * The budget for messages above {@link LARGE_FRAME_BYTES}, taken before memory is allocated, and only once the reader of `frames`
+   * asks for the message. The reader releases its bytes with `give`.
    */
   readonly largeFrameBudget: MemoryBudget;
   /**

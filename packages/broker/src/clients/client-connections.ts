@@ -25,6 +25,8 @@ import type { SharedByClients } from "./shared-by-clients.ts";
 const CHECK_EVERY_MS = 1000;
 /** Small fetches may use a sixteenth on top of the memory for responses. */
 const SMALL_FETCH_MEMORY_DIVISOR = 16;
+/** Small requests that write no records may use an eighth on top of the memory for requests. */
+const SMALL_REQUEST_MEMORY_DIVISOR = 8;
 
 /** The budgets, metrics and quotas that all connections of a broker have in common. */
 function sharedByClients({ config, clock, logger, image }: ComponentsWithoutBudgets): SharedByClients {
@@ -34,6 +36,7 @@ function sharedByClients({ config, clock, logger, image }: ComponentsWithoutBudg
     metrics: new RequestMetrics(),
     scheduler: new FairScheduler(clock),
     requestBytes: new Budget(config.queuedMaxRequestBytes),
+    smallRequestBytes: new Budget(Math.ceil(config.queuedMaxRequestBytes / SMALL_REQUEST_MEMORY_DIVISOR)),
     requestSlots: new Budget(config.queuedMaxRequests),
     answerBytes: new Budget(config.queuedMaxRequestBytes),
     smallFetchBytes: new Budget(Math.ceil(config.queuedMaxRequestBytes / SMALL_FETCH_MEMORY_DIVISOR)),
@@ -88,11 +91,11 @@ export class ClientConnections {
   get load(): ClientLoad {
     const all = this.#connections.size;
     const kafkaConnections = [...this.#connections].filter(({ protocol }) => protocol === this.#kafka).length;
-    const { requestBytes, answerBytes, smallFetchBytes } = this.#shared;
+    const { requestBytes, smallRequestBytes, answerBytes, smallFetchBytes } = this.#shared;
     return {
       sessions: all - kafkaConnections,
       kafkaConnections,
-      requestBytes: requestBytes.used,
+      requestBytes: requestBytes.used + smallRequestBytes.used,
       answerBytes: answerBytes.used + smallFetchBytes.used,
     };
   }

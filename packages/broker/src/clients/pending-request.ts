@@ -1,8 +1,9 @@
-import type { Frame } from "@ottla/host";
+import { type Frame, LARGE_FRAME_BYTES } from "@ottla/host";
 import { MemoryReservation } from "../operations/memory-reservation.ts";
 import type { RequestContext } from "../operations/context.ts";
 import type { Budget } from "../budget.ts";
 import type { ClientConnection } from "./client-connection.ts";
+import type { DiskUse } from "./client-protocol.ts";
 
 /** Answers above this size must reserve memory even if they contain no records. */
 const LARGE_ANSWER_BYTES = 65_536;
@@ -12,7 +13,7 @@ const ITEM_BYTES_MIN = 20;
 /**
  * One client request, from its arrival until the client has read the answer. It tracks what the request has reserved from budgets (shared
  * pools): memory for its message (the bytes of the request itself), memory for its answer, and a slot in the broker's limit on concurrent
- * requests.
+ * reads of the disk.
  */
 export class PendingRequest {
   /** Kafka's name of the API, used in metrics; empty until the request is decoded. */
@@ -30,14 +31,18 @@ export class PendingRequest {
   isAnswerUnused = false;
   /** Called when all earlier requests of the connection are answered. */
   onTurn: (() => void) | null = null;
+  readonly #diskUse: DiskUse;
+  #messageBudget: Budget;
   #reservedMessageBytes = 0;
   #holdsSlot = false;
   #reservedAnswerBytes = 0;
   #whenSent: ((isUnused: boolean) => void)[] | null = null;
 
-  constructor(connection: ClientConnection, bytes: number, arrivedMs: number) {
+  constructor(connection: ClientConnection, bytes: number, diskUse: DiskUse, arrivedMs: number) {
     this.connection = connection;
     this.bytes = bytes;
+    this.#diskUse = diskUse;
+    this.#messageBudget = connection.shared.requestBytes;
     this.arrivedMs = arrivedMs;
     this.itemCount = Math.floor(bytes / ITEM_BYTES_MIN);
   }
@@ -51,24 +56,31 @@ export class PendingRequest {
     return [this.context.quota.answerBytes, this.connection.shared.answerBytes];
   }
 
-  /** Reserves memory for the message and a slot, if both are available.
-   * @returns false if they are not; then call {@link admit} */
+  /** Reserves memory for the message, and a slot if the request reads the disk.
+   * @returns false if something is not available; then call {@link admit} */
   tryAdmit(): boolean {
-    const { requestBytes, requestSlots } = this.connection.shared;
-    const bytes = requestBytes.tryTake(this.bytes);
+    const { smallRequestBytes, requestSlots } = this.connection.shared;
+    let bytes = this.#messageBudget.tryTake(this.bytes);
+    // Writes hold their memory until the disk and the followers have them. Requests such as heartbeats must not wait that long.
+    if (bytes === null && this.#diskUse !== "writes" && this.bytes <= LARGE_FRAME_BYTES) {
+      this.#messageBudget = smallRequestBytes;
+      bytes = smallRequestBytes.tryTake(this.bytes);
+    }
+    if (bytes === null) return false;
     // If only the slot is missing, the request keeps the memory, and `admit` waits only for the slot.
-    this.#reservedMessageBytes = bytes ?? 0;
-    this.#holdsSlot = bytes !== null && requestSlots.tryTake(1) !== null;
+    this.#reservedMessageBytes = bytes;
+    if (this.#diskUse !== "reads") return true;
+    this.#holdsSlot = requestSlots.tryTake(1) !== null;
     return this.#holdsSlot;
   }
 
-  /** As {@link tryAdmit}, but waits for what is missing.
+  /** Waits for what {@link tryAdmit} could not reserve.
    * @throws the reason of the context's signal when the client disconnects */
   async admit(): Promise<void> {
-    const { requestBytes, requestSlots } = this.connection.shared;
     const { signal } = this.context;
-    if (this.#reservedMessageBytes === 0) this.#reservedMessageBytes = await requestBytes.take(this.bytes, signal);
-    await requestSlots.take(1, signal);
+    if (this.#reservedMessageBytes === 0) this.#reservedMessageBytes = await this.#messageBudget.take(this.bytes, signal);
+    if (this.#diskUse !== "reads") return;
+    await this.connection.shared.requestSlots.take(1, signal);
     this.#holdsSlot = true;
   }
 
@@ -79,10 +91,10 @@ export class PendingRequest {
   releaseMessage(): void {
     const bytes = this.#reservedMessageBytes;
     this.#reservedMessageBytes = 0;
-    this.connection.shared.requestBytes.give(bytes);
+    this.#messageBudget.give(bytes);
   }
 
-  /** Gives the slot to another request, because this one only waits from now on: for records, replicas, the controllers or memory. */
+  /** Gives the slot to another request, because this one only waits from now on: for records or for memory. */
   releaseSlot(): void {
     if (!this.#holdsSlot) return;
     this.#holdsSlot = false;

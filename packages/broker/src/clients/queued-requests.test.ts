@@ -24,17 +24,20 @@ describe("queued.max.requests", () => {
     return rig;
   }
 
+  /** A fetch without partitions needs a slot like any other, and is answered as soon as it has one. */
+  const emptyFetch = { ...fetchOf(0), topics: [] };
+
   test("run at once; one more waits until one of them is done", async () => {
     const rig = await slowRig(2);
     const [first, second, other] = [await Wire.open(rig), await Wire.open(rig), await Wire.open(rig)];
     await first.ask(fetch, 11, fetchOf(0), 1);
     await first.settled();
-    await other.ask(apiVersions, 3, who, 1);
+    await other.ask(fetch, 11, emptyFetch, 1);
     await other.settled();
     expect(other.answered).toEqual([1]);
     await second.ask(fetch, 11, fetchOf(0), 1);
     await second.settled();
-    await other.ask(apiVersions, 3, who, 2);
+    await other.ask(fetch, 11, emptyFetch, 2);
     await rig.host.clock.advance(3000);
     expect([first.answered, second.answered, other.answered]).toEqual([[], [], [1]]);
     await rig.host.clock.advance(20_000);
@@ -46,10 +49,22 @@ describe("queued.max.requests", () => {
     const [grpc, kafka] = [rig.client(), await Wire.open(rig)];
     await grpc.startFetch([{ topicId: rig.topicId, partition: 0, from: 0 }]);
     await kafka.settled();
-    await kafka.ask(apiVersions, 3, who, 1);
+    await kafka.ask(fetch, 11, emptyFetch, 1);
     await rig.host.clock.advance(3000);
     expect(kafka.answered).toEqual([]);
     await kafka.answer(1);
+  });
+
+  test("delay no request that does not read the disk, whatever its protocol", async () => {
+    const rig = await slowRig(1);
+    const [busy, other] = [await Wire.open(rig), await Wire.open(rig)];
+    await busy.ask(fetch, 11, fetchOf(0), 1);
+    await busy.settled();
+    await other.ask(apiVersions, 3, who, 1);
+    await other.answer(1);
+    await rig.client().call("metadata", { names: [], topicIds: [], allTopics: true, allowAutoCreation: false });
+    await busy.settled();
+    expect(busy.answered).toEqual([]);
   });
 
   test("do not count what waits for records, for the controllers, or for its client", async () => {
@@ -62,8 +77,9 @@ describe("queued.max.requests", () => {
     await creating.ask(createTopics, 7, { topics, timeoutMs: 20_000 }, 1);
     for (let i = 0; i < 5; i++) void silent.ask(apiVersions, 3, who, i);
     await other.ask(produce, 7, produceOf([{ index: 0, records: batchOf(rig.host, { value: "x" }) }]), 1);
+    await other.ask(fetch, 11, emptyFetch, 2);
     await rig.host.clock.advance(1000);
-    expect([creating.answered, other.answered]).toEqual([[], [1]]);
+    expect([creating.answered, other.answered]).toEqual([[], [1, 2]]);
   });
 
   test("slots are freed when clients disconnect while their requests are queued", async () => {
@@ -71,12 +87,12 @@ describe("queued.max.requests", () => {
     const [busy, gone, other] = [await Wire.open(rig), await Wire.open(rig), await Wire.open(rig)];
     await busy.ask(fetch, 11, fetchOf(0), 1);
     await busy.settled();
-    await gone.ask(apiVersions, 3, who, 1);
+    await gone.ask(fetch, 11, emptyFetch, 1);
     await gone.settled();
     gone.close();
     await rig.host.clock.advance(20_000);
     expect(busy.answered).toEqual([1]);
-    await other.ask(apiVersions, 3, who, 1);
+    await other.ask(fetch, 11, emptyFetch, 1);
     await other.answer(1);
   });
 });

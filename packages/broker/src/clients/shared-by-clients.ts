@@ -14,7 +14,9 @@ export interface SharedByClients {
   readonly scheduler: FairScheduler;
   /** Memory for requests in flight. */
   readonly requestBytes: Budget;
-  /** Limits how many requests run at once; each takes one slot. */
+  /** Memory for small requests that write no records, while `requestBytes` is used up. */
+  readonly smallRequestBytes: Budget;
+  /** Limits how many requests read the disk at once; each takes one slot. */
   readonly requestSlots: Budget;
   /** Memory for responses that are ready but that the clients have not read yet. */
   readonly answerBytes: Budget;

@@ -195,6 +195,7 @@ export function framedContract(name: string, open: () => Setup): void {
     test("the budget of a message that never becomes complete is given back", async () => {
       await using fixture = await listen();
       const [client, connection] = await fixture.pair();
+      const taken = take(connection, 1);
       await client.send(withLengthPrefix(new Uint8Array(MIB)).subarray(0, MIB / 2));
       await until(() => connection.arriving !== null && connection.arriving.received === MIB / 2 - 4);
       expect(connection.arriving).toEqual({ bytes: MIB, received: MIB / 2 - 4 });
@@ -203,16 +204,19 @@ export function framedContract(name: string, open: () => Setup): void {
       await connection.closed;
       await until(() => fixture.budget.held === 0);
       expect(connection.arriving).toBeNull();
-      expect(await take(connection, 1)).toEqual([]);
+      expect(await taken).toEqual([]);
     });
 
-    test("the budget of unread messages is given back when the connection is closed here", async () => {
+    test("a large message takes no budget until the reader asks for it", async () => {
       await using fixture = await listen({ budgetBytes: MIB });
       const [client, connection] = await fixture.pair();
-      void client.send(withLengthPrefix(new Uint8Array(MIB)));
-      await until(() => fixture.budget.held === MIB && connection.arriving === null);
-      connection.close({ code: "ENOUGH", message: "enough" });
+      void client.send(withLengthPrefix(new Uint8Array(MIB).fill(7)));
+      await until(() => connection.traffic.receivedBytes > 0);
+      await settled();
       expect(fixture.budget.held).toBe(0);
+      const [frame] = await take(connection, 1);
+      expect(frame?.filter((byte) => byte === 7)).toHaveLength(MIB);
+      expect(fixture.budget.held).toBe(MIB);
     });
 
     test("a client is slowed down while its messages are not read", async () => {
@@ -233,10 +237,10 @@ export function framedContract(name: string, open: () => Setup): void {
       const [client, connection] = await fixture.pair();
       const [whole, half] = [withLengthPrefix(new Uint8Array(MIB)), withLengthPrefix(new Uint8Array(MIB)).subarray(0, MIB / 2)];
       void client.send(concatParts([whole, half]));
-      await until(() => fixture.budget.held >= MIB);
+      await until(() => connection.traffic.receivedBytes > 0);
       await settled();
       expect(connection.arriving).toBeNull();
-      await take(connection, 1);
+      void take(connection, 2);
       await until(() => connection.arriving?.received === MIB / 2 - 4);
     });
 

@@ -6,7 +6,6 @@ import {
   type Frame,
   type FramedConnection,
   type FramedListenOptions,
-  LARGE_FRAME_BYTES,
   type PeerCertificate,
   type Reason,
   type Session,
@@ -35,7 +34,6 @@ export class MemoryFramedConnection implements FramedConnection {
   readonly traffic: Traffic;
   readonly closed: Promise<Reason>;
   readonly #session: Session;
-  readonly #options: FramingOptions;
   readonly #assembler: FrameAssembler;
   readonly #queue: FrameQueue;
   readonly #scratch = new Uint8Array(65_536);
@@ -46,7 +44,6 @@ export class MemoryFramedConnection implements FramedConnection {
 
   constructor(session: Session, local: Address, options: FramingOptions) {
     this.#session = session;
-    this.#options = options;
     this.peer = session.peer;
     this.traffic = session.traffic;
     this.local = local;
@@ -54,7 +51,7 @@ export class MemoryFramedConnection implements FramedConnection {
     this.#queue = new FrameQueue(() => this.#wakeReader?.());
     this.#assembler = new FrameAssembler(this.#scratch, {
       maxFrameBytes: options.maxFrameBytes,
-      budget: options.largeFrameBudget,
+      budget: this.#queue.onDemand(options.largeFrameBudget),
       // `onFrame` gets a message that took several reads; `onGroup` gets the messages that arrived complete with one read.
       onFrame: (frame) => this.#queue.push(frame),
       onGroup: (group) => this.#queue.pushGroup(group),
@@ -116,10 +113,7 @@ export class MemoryFramedConnection implements FramedConnection {
     this.#localCloseReason = reason;
     this.#assembler.end();
     this.#wakeReader?.();
-    // Nobody will read the queued messages now, so release what the large ones have reserved: their size, but at most the whole budget.
-    const { largeFrameBudget } = this.#options;
-    for (const { byteLength } of this.#queue.discard())
-      if (byteLength > LARGE_FRAME_BYTES) largeFrameBudget.give(Math.min(byteLength, largeFrameBudget.limit));
+    this.#queue.discard();
     closeSession();
   }
 

@@ -146,12 +146,12 @@ export const networkSettings = {
   queuedMaxRequests: int({
     default: 500,
     min: 1,
-    doc: "The maximum number of client requests that the node works on at a time. At the limit it stops reading from clients. Requests do not count while they wait for records, replicas, the controllers or their client.",
+    doc: "The maximum number of client requests that read the disk at a time, such as fetches. Further ones wait, and other requests are not affected. A fetch does not count while it waits for records or for its client.",
   }),
   queuedMaxRequestBytes: long({
     default: 256 * MiB,
     min: MiB,
-    doc: "The maximum number of bytes of client requests that the node holds. At the limit it stops reading from clients. Partly received requests of Kafka's clients may use another 50 % on top of this. At least grpc.max.message.bytes. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
+    doc: "The maximum number of bytes of client requests that the node holds. At the limit, writes and requests above 64 KiB wait. Other requests, such as heartbeats, may use an eighth on top of this, and partly received requests of Kafka's clients another half. At least grpc.max.message.bytes. The default is lower on a node with less than 4 GiB of memory (node.memory.bytes).",
   }),
   fetchMaxBytes: int({
     default: 8 * MiB,

@@ -24,7 +24,6 @@ export async function call(
   const timeoutMs = Math.min(callRequest.timeoutMs === 0 ? DEFAULT_TIMEOUT_MS : callRequest.timeoutMs, TIMEOUT_MAX_MS);
   try {
     const work = operations.answer({ ...context, deadlineMs: arrivedMs + timeoutMs }, callRequest.call);
-    request.releaseSlot(); // from here on the request only waits, so it no longer counts against the limit of concurrent requests
     const answer = await withinTimeout(components.timeouts, timeoutMs, name, work);
     return [pb.CallResponse.encode({ correlationId, errorCode: 0, errorMessage: "", answer })];
   } catch (cause) {

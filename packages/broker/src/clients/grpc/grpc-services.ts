@@ -4,7 +4,7 @@ import { configOfListener } from "@ottla/settings";
 import { PROTOCOL_VERSIONS } from "../../versions.ts";
 import type { Authentication } from "../../authentication/authentication.ts";
 import type { Identity } from "../../authentication/identity.ts";
-import type { AuthSession, ClientIdentity, ClientProtocol, HandlerComponents, Transport } from "../client-protocol.ts";
+import type { AuthSession, ClientIdentity, ClientProtocol, DiskUse, HandlerComponents, Transport } from "../client-protocol.ts";
 import { call } from "./call.ts";
 import { fetch } from "./fetch.ts";
 import { dialledAddress, negotiateVersion, requireNode } from "./handshake.ts";
@@ -34,8 +34,9 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
   const { connectionsMaxReauthMs } = configOfListener(config, "grpc");
   const reauthMs = connectionsMaxReauthMs === 0 ? Infinity : connectionsMaxReauthMs;
   /** @param requestsMax the limit on the requests of one session that are in flight */
-  const protocolWith = (requestsMax: number, answer: ClientProtocol["answer"]): ClientProtocol => ({
+  const protocolWith = (requestsMax: number, diskUse: DiskUse, answer: ClientProtocol["answer"]): ClientProtocol => ({
     requestsMax: () => requestsMax,
+    diskUse: () => diskUse,
     inOrder: false,
     largeFrameBudget: null, // no memory budget for requests that are being received: the gRPC transport limits that memory itself
     answer(frame, request) {
@@ -53,9 +54,9 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
     },
   });
   const protocols = {
-    produce: protocolWith(1000, (frame, request) => produce(broker, frame, request)),
-    fetch: protocolWith(100, (frame, request) => fetch(broker, frame, request)),
-    call: protocolWith(100, (frame, request) => call(broker, frame, request)),
+    produce: protocolWith(1000, "writes", (frame, request) => produce(broker, frame, request)),
+    fetch: protocolWith(100, "reads", (frame, request) => fetch(broker, frame, request)),
+    call: protocolWith(100, "none", (frame, request) => call(broker, frame, request)),
   };
 
   const clusterIdOrReject = (): string => {

@@ -30,8 +30,6 @@ export function produce({ operations, metrics }: HandlerComponents, frame: Uint8
     partitions: batches,
     producer: { transactionalId, addsPartitions: true },
   });
-  // From here on the request only waits, so it no longer counts against the limit on concurrent requests.
-  request.releaseSlot();
   // The ids are copied: they are views of the whole request.
   const repeated = partitions.map(({ topicId, partition }) => ({ topicId: topicId.slice(), partition }));
   releaseWhenAppended(frame, produced);

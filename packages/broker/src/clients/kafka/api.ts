@@ -1,7 +1,7 @@
 import type { Frame } from "@ottla/host";
 import { kafka } from "@ottla/protocol";
 import type { RequestContext } from "../../operations/context.ts";
-import type { HandlerComponents } from "../client-protocol.ts";
+import type { DiskUse, HandlerComponents } from "../client-protocol.ts";
 import type { PendingRequest } from "../pending-request.ts";
 import type { ClientWarnings } from "../../client-warnings.ts";
 import type { LateRequests } from "./late-requests.ts";
@@ -43,6 +43,7 @@ export interface Api {
   readonly maxVersion: number;
   /** Size limit of a request. */
   readonly maxBytes: number;
+  readonly diskUse: DiskUse;
   /** Decodes the body, carries out the request and encodes the response. Null for a request that has no response.
    * @throws MalformedFrame, and any error of the handler */
   answer(
@@ -58,9 +59,8 @@ export interface ApiDefinition<Req, Res> {
   readonly api: kafka.Api<Req, Res>;
   readonly versions: readonly [min: number, max: number];
   /**
-   * Set if the handler reads from the disk. Each request holds a slot, which limits how many requests the broker works on at once. Normally
-   * the slot is released as soon as the handler returns a promise, because from then on the request only waits for replicas or for the
-   * controllers. With `readsDisk` the request keeps its slot until it is answered, or until the handler calls `pending.releaseSlot()`.
+   * Set if the handler reads from the disk. Such a request holds a slot (queued.max.requests) until it is answered, or until the handler
+   * calls `pending.releaseSlot()`.
    */
   readonly readsDisk?: true;
   /** Set if requests may be as large as the listener allows (socket.request.max.bytes). */
@@ -84,14 +84,13 @@ export function defineApi<Req, Res>({ api, versions, readsDisk, carriesRecords, 
     minVersion,
     maxVersion,
     maxBytes: carriesRecords ? Infinity : RECORDLESS_MAX_BYTES,
+    diskUse: carriesRecords ? "writes" : readsDisk ? "reads" : "none",
     answer(broker, pending, { apiVersion: version, correlationId, bodyAt }, frame) {
       const body = kafka.decodeRequest(api, version, frame, bodyAt);
       const encode = (response: Res | null): Frame | null =>
         response === null ? null : kafka.encodeResponse(api, version, correlationId, withThrottleTime(pending, response));
       const response = handle(broker, { version, context: pending.context, body, message: frame, pending });
-      if (!(response instanceof Promise)) return encode(response);
-      if (readsDisk === undefined) pending.releaseSlot();
-      return response.then(encode);
+      return response instanceof Promise ? response.then(encode) : encode(response);
     },
   };
 }

@@ -136,7 +136,7 @@ test("requests are counted by the names of Kafka's APIs", async () => {
   expect(counted?.values).toEqual([{ labels: { request: "ApiVersions" }, value: 1 }]);
 });
 
-test("a large request releases its memory when the client disconnects before the broker serves", async () => {
+test("a large request holds no memory before the broker serves", async () => {
   const { StandInController } = await import("../../membership/controller.test.kit.ts");
   const controller = new StandInController();
   controller.keepFenced = true;
@@ -144,7 +144,7 @@ test("a large request releases its memory when the client disconnects before the
   const early = await Wire.open(rig);
   await early.send(withSize(Buffer.alloc(1 << 20)));
   await early.settled();
-  expect(rig.acceptor.arrivingBytes.used).toBe(1 << 20);
+  expect(rig.acceptor.arrivingBytes.used).toBe(0);
   early.close();
   await rig.host.clock.advance(10);
   expect(rig.acceptor.arrivingBytes.used).toBe(0);

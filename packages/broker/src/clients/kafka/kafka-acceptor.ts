@@ -110,7 +110,7 @@ export class KafkaAcceptor implements FramedListenOptions {
     void connection.closed.then(({ code, message }) => {
       this.#openCount--;
       this.#countClosed(host);
-      // If the connection was still waiting for the broker to start, `close` releases the memory of the requests that it has buffered.
+      // If the connection was still waiting for the broker to start, `close` drops the requests that it has buffered.
       if (this.#stopWaiting(connection)) connection.close();
       if (code === "MALFORMED") {
         const { peer } = connection;

@@ -19,6 +19,7 @@ const reauthentication: ReadonlySet<number> = new Set([apiVersions, saslHandshak
 export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): ClientProtocol {
   return {
     requestsMax,
+    diskUse: (frame) => broker.apis.get(apiKeyOf(frame))?.diskUse ?? "none",
     inOrder: true,
     largeFrameBudget: arrivingBytes,
     answer(frame, request) {
@@ -54,10 +55,14 @@ export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): C
 
 /**
  * The higher limit holds only for small requests, and while half of the memory is free. Otherwise a few producers that wait for a slow
- * replica would take it all, and the broker would read no request of any client.
+ * replica would take it all, and the broker would read no request of any other producer.
  */
 function requestsMax(next: Uint8Array, bytes: number, memory: Budget): number {
-  // A request begins with its API key, in two bytes.
-  const isSmallProduce = next[0] === 0 && next[1] === kafka.apis.produce.key && next.length <= LARGE_FRAME_BYTES;
+  const isSmallProduce = apiKeyOf(next) === kafka.apis.produce.key && next.length <= LARGE_FRAME_BYTES;
   return isSmallProduce && bytes <= PRODUCES_IN_FLIGHT_BYTES && memory.used < memory.limit / 2 ? PRODUCES_IN_FLIGHT_MAX : IN_FLIGHT_MAX;
+}
+
+/** A request begins with its API key, in two bytes. */
+function apiKeyOf(frame: Uint8Array): number {
+  return ((frame[0] ?? 0) << 8) | (frame[1] ?? 0);
 }
