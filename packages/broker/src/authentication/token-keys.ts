@@ -1,4 +1,4 @@
-import { type Clock, deadline, doublingMs, messageOf, type Timer } from "@ottla/host";
+import { type Clock, deadline, doublingMs, Limiter, messageOf, type Timer } from "@ottla/host";
 import type { NodeConfig } from "@ottla/settings";
 import {
   createLocalJWKSet,
@@ -13,6 +13,11 @@ import type { ClientWarnings } from "../client-warnings.ts";
 import { AuthenticationFailed } from "./failure.ts";
 
 const FETCH_TIMEOUT_MS = 5000;
+/**
+ * Limit on the tokens that are verified at a time. Each takes a fraction of a millisecond, on the event loop and in the threads that also
+ * serve the disk, so a thousand at once would delay heartbeats and syncs.
+ */
+const VERIFYING_MAX = 20;
 
 /** Fetches the content of an http, https or file URL.
  * @throws Error when it cannot be read, or is larger than 1 MiB */
@@ -32,6 +37,7 @@ export interface TokenKeysOptions {
  */
 export class TokenKeys {
   readonly #options: TokenKeysOptions;
+  readonly #verifying = new Limiter(VERIFYING_MAX);
   #keys: LocalJWKSet | null = null;
   /** When the last fetch began. */
   #fetchStartedMs = -Infinity;
@@ -50,13 +56,13 @@ export class TokenKeys {
     if (this.#keys === null) await this.#fetchUnlessRecent();
     const keys = this.#keysOrThrow();
     try {
-      return await verifyWith(keys, token, options);
+      return await this.#verifying.run(() => verifyWith(keys, token, options));
     } catch (error) {
       if (!mayNeedNewKeys(error, token)) throw error;
       await this.#fetchUnlessRecent();
       // The fetch was skipped or has failed, so a second try would use the same keys.
       if (this.#keysOrThrow() === keys) throw error;
-      return await verifyWith(this.#keysOrThrow(), token, options);
+      return await this.#verifying.run(() => verifyWith(this.#keysOrThrow(), token, options));
     }
   }
 

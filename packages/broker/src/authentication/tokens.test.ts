@@ -1,7 +1,7 @@
 import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { type NodeConfig, testConfig } from "@ottla/settings";
 import { type CryptoKey, exportJWK, generateKeyPair, SignJWT } from "jose";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { ClientWarnings } from "../client-warnings.ts";
 import { recordingLogger } from "../clients/kafka/wire.test.kit.ts";
 import { AuthenticationFailed } from "./failure.ts";
@@ -192,4 +192,19 @@ test("a client that asks to act as somebody else than its token names is refused
 test("without sasl.oauthbearer.jwks.endpoint.url every token is rejected", async () => {
   const { host, tokens } = await rigOf({ saslOauthbearerJwksEndpointUrl: "" });
   await expect(tokens.check(await tokenOf(host))).rejects.toThrow("sasl.oauthbearer.jwks.endpoint.url");
+});
+
+test("the tokens of many clients are verified a few at a time, so that the disk does not queue behind them for a thread", async () => {
+  const { host, tokens } = await rigOf();
+  const token = await tokenOf(host);
+  const verify = crypto.subtle.verify.bind(crypto.subtle);
+  let [running, most] = [0, 0];
+  const spy = vi.spyOn(crypto.subtle, "verify").mockImplementation((...args) => {
+    most = Math.max(most, ++running);
+    return verify(...args).finally(() => running--);
+  });
+  onTestFinished(() => spy.mockRestore());
+  await Promise.all(Array.from({ length: 100 }, () => tokens.check(token)));
+  expect(spy).toHaveBeenCalledTimes(100);
+  expect(most).toBeLessThanOrEqual(20);
 });
