@@ -133,7 +133,7 @@ async function produce(
     const startMs = performance.now();
     inFlight += 1;
     sent += 1;
-    producer.send(topic, { value: pool.subarray(at, at + size) }).then(() => {
+    producer.send(topic, { value: pool.subarray(at, at + size) }, { alwaysWaits: true }).then(() => {
       latencies.add(performance.now() - startMs);
       progress.add(1, size);
       inFlight -= 1;

@@ -249,7 +249,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
       const transfer = inFlight.add(record);
       unsent.sent(input);
       void producer
-        .send(topic, record)
+        .send(topic, record, { alwaysWaits: true })
         .then((metadata) => onDelivered(record, metadata))
         .catch((error: Error | ProduceError) => {
           const outcome = "outcome" in error ? error.outcome : "not-appended";

@@ -47,6 +47,9 @@ export interface SendOptions {
   /** If true, `sendAll` saves time by returning the same placeholder for every record, instead of its {@link RecordMetadata}.
    * @internal */
   readonly ignoresMetadata?: boolean;
+  /** If true, the call waits however much waits already, because the caller has its own limit for unacknowledged records.
+   * @internal */
+  readonly alwaysWaits?: boolean;
   /** @internal */
   readonly overrides?: BatchOverrides;
 }
@@ -75,7 +78,10 @@ export interface ProducerOptions {
   readonly batchBytes?: number;
   /** `none` by default. `lz4`, `snappy` and `zstd` may need an optional package; the error names it. */
   readonly compression?: "none" | "gzip" | "snappy" | "lz4" | "zstd";
-  /** The limit for the bytes of all unacknowledged records. While they exceed it, `send` waits. 32 MiB by default. */
+  /**
+   * The limit for the bytes of all unacknowledged records. While they exceed it, `send` waits. Once a send has waited for two seconds, the
+   * waiting sends may grow by as much again, and further ones reject. 32 MiB by default.
+   */
   readonly maxBufferedBytes?: number;
   /** The longest time from `send` to its outcome, retries included. 120 000 ms by default. */
   readonly deliveryTimeoutMs?: number;

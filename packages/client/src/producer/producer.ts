@@ -16,10 +16,12 @@ import type {
   TransactionOptions,
   TransactionRunner,
 } from "./api.ts";
+import { Backlog, LATE_AFTER_MS } from "./backlog.ts";
 import { checkSendArguments, type SerializedRecord, serializeRecord, serializeRecords, withHeaders } from "./outgoing.ts";
 import { Pipeline } from "./pipeline.ts";
 import { warnOfQueueOptions } from "./queue-options.ts";
 import {
+  backlogFull,
   codecBacklogFull,
   transactionAbortedError,
   outsideTransaction,
@@ -31,6 +33,7 @@ import {
 } from "./unsent-errors.ts";
 import { SendAllCall, SingleSendCall, type SendCall, remainingBytes } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
+import type { TopicQueue } from "./topic-queue.ts";
 import { TopicQueues } from "./topic-queues.ts";
 import type { RecordSender } from "./transactions/open-transaction.ts";
 import { TransactionalId } from "./transactions/transactional-id.ts";
@@ -58,8 +61,7 @@ export class Producer implements AsyncDisposable {
   /** null without a transactional id. */
   readonly #transactions: Transactions | null;
   readonly #onClosed: () => void;
-  /** The number of `send` and `sendAll` calls that wait for room in the buffer, for metadata or for a codec. */
-  #waitingCalls = 0;
+  readonly #backlog: Backlog;
   #timeoutCheck: Timer | null = null;
   #closing: Promise<void> | null = null;
 
@@ -69,6 +71,7 @@ export class Producer implements AsyncDisposable {
     this.#client = client;
     this.#cluster = cluster;
     this.#settings = producerSettings(options);
+    this.#backlog = new Backlog(this.#settings.maxBufferedBytes);
     this.#onClosed = () => onClosed(this);
     const { transactionalId: name, transactionTimeoutMs, deliveryTimeoutMs: timeoutMs } = this.#settings;
     const id = name === null ? null : new TransactionalId({ cluster, name, transactionTimeoutMs, timeoutMs });
@@ -78,14 +81,14 @@ export class Producer implements AsyncDisposable {
       cluster,
       settings: this.#settings,
       transactionalId: id,
-      onBufferFreed: () => this.#waitingCalls > 0 && this.#topicQueues.admitWaitingCalls(),
+      onBufferFreed: () => this.#backlog.calls > 0 && this.#topicQueues.admitWaitingCalls(),
     });
     this.#topicQueues = new TopicQueues(client, this.#settings, this.#pipeline);
   }
 
   /**
-   * Resolves once the record is acknowledged by the replicas that `acks` requires. While the buffer is full the call waits, so await it or
-   * limit how many calls are pending.
+   * Resolves once the record is acknowledged by the replicas that `acks` requires. While the buffer is full the call waits. If ever more
+   * calls wait because the cluster does not keep up, further ones reject at once with the error `THROTTLING_QUOTA_EXCEEDED`.
    * @throws ProduceError (as a rejection); OptionError for a record that cannot be sent; the reason of the signal
    */
   send<V, K, T extends boolean = boolean>(
@@ -274,22 +277,22 @@ export class Producer implements AsyncDisposable {
     return this.#pipeline.lastError(this.#topicQueues.partitionQueues());
   }
 
-  #enqueueOrFail(topic: string, call: SendCall, { signal, overrides }: SendOptions, span: SendSpan | undefined): void {
-    call.overrides = overrides;
+  #enqueueOrFail(topic: string, call: SendCall, options: SendOptions, span: SendSpan | undefined): void {
+    call.overrides = options.overrides;
     try {
-      this.#enqueue(topic, call, signal);
+      this.#enqueue(topic, call, options);
     } catch (error) {
       span?.fail(error);
       throw error;
     }
   }
 
-  #enqueue(topic: string, call: SendCall, signal: AbortSignal | undefined): void {
+  #enqueue(topic: string, call: SendCall, { signal, alwaysWaits }: SendOptions): void {
     // `close` waits for an open transaction, which may still send records.
     const isClosed = this.#closing !== null && this.#transactions?.isOpen !== true;
     if (isClosed || this.#cluster.closing.aborted) throw new ClosedError(`send to "${topic}"`, "this producer");
     signal?.throwIfAborted();
-    if (this.#waitingCalls >= MAX_WAITING_CALLS) throw tooManySends(topic, this.#waitingCalls, this.#settings.maxBufferedBytes);
+    if (this.#backlog.calls >= MAX_WAITING_CALLS) throw tooManySends(topic, this.#backlog.calls, this.#settings.maxBufferedBytes);
     const topicQueue = this.#topicQueues.getOrCreate(topic);
     this.#timeoutCheck ??= this.#scheduleTimeoutCheck();
     // A full buffer empties at the brokers' pace, but nothing drains the calls that wait for a registry that is down.
@@ -298,11 +301,15 @@ export class Producer implements AsyncDisposable {
     if (steps !== null && this.#client.topicCodecs.stalledSends.isStalled(steps))
       if (topicQueue.waitingBytes + remainingBytes(call) > maxBufferedBytes)
         throw codecBacklogFull(topic, maxBufferedBytes, steps.lastError);
+    // A transaction has only one caller, and its timeout limits what it sends.
+    const mayReject = this.#transactions === null && alwaysWaits !== true;
+    if (mayReject && this.#backlog.isFull && topicQueue.waitingSends.length > 0)
+      throw backlogFull(topic, this.#backlog.bytes, maxBufferedBytes);
     if (topicQueue.add(call)) return;
     call.copyRemaining();
     const bytes = remainingBytes(call);
     topicQueue.waitingBytes += bytes;
-    this.#waitingCalls++;
+    this.#backlog.add(bytes);
     const abort = (): void => {
       topicQueue.remove(call);
       call.abort(signal?.reason);
@@ -312,7 +319,7 @@ export class Producer implements AsyncDisposable {
     call.onWaitEnded = () => {
       call.onWaitEnded = null;
       topicQueue.waitingBytes -= bytes;
-      this.#waitingCalls--;
+      this.#backlog.remove(bytes);
       stopListening?.();
     };
     // The topic may be new. If it is still unknown after the refresh, the waiting calls are rejected.
@@ -379,7 +386,9 @@ export class Producer implements AsyncDisposable {
       const overdue = this.#pipeline.expireBatches(this.#topicQueues.partitionQueues(), timedOutBeforeMs, nowMs - OVERDUE_MS);
       const waitsForMetadata = [...this.#topicQueues].some((topicQueue) => topicQueue.info === null && topicQueue.waitingSends.length > 0);
       if (overdue || waitsForMetadata) metadata.requestRefresh();
-      this.#timeoutCheck = this.#waitingCalls > 0 || this.#pipeline.accumulator.bufferedBytes > 0 ? this.#scheduleTimeoutCheck() : null;
+      const waitedMs = ({ waitingSends }: TopicQueue): number => nowMs - (waitingSends.first?.startedMs ?? nowMs);
+      this.#backlog.setLate([...this.#topicQueues].some((topicQueue) => waitedMs(topicQueue) >= LATE_AFTER_MS));
+      this.#timeoutCheck = this.#backlog.calls > 0 || this.#pipeline.accumulator.bufferedBytes > 0 ? this.#scheduleTimeoutCheck() : null;
     });
   }
 }

@@ -60,6 +60,12 @@ export function tooManySends(topic: string, calls: number, maxBufferedBytes: num
   );
 }
 
+export function backlogFull(topic: string, waitingBytes: number, maxBufferedBytes: number): ProduceError {
+  const what = `sends of ${waitingBytes} bytes already wait for the buffer of ${maxBufferedBytes} bytes (maxBufferedBytes)`;
+  const fix = "try again later, await earlier sends first, or raise maxBufferedBytes";
+  return notSent("THROTTLING_QUOTA_EXCEEDED", topic, `: the cluster does not keep up, and ${what}; ${fix}`);
+}
+
 /** @param lastError that of the codec's step; null if it has not responded */
 export function codecBacklogFull(topic: string, maxBufferedBytes: number, lastError: unknown): ProduceError {
   const why = lastError === null ? "a request of the codec has got no response" : messageOf(lastError);

@@ -118,7 +118,7 @@ export async function writeRecords(
       const transfer = inFlight.add(record);
       unsent.sent(input);
       void producer
-        .send(topic, record, { signal })
+        .send(topic, record, { signal, alwaysWaits: true })
         .then(
           (metadata) => written.add(metadata),
           (error: Error | ProduceError) => {

@@ -82,7 +82,7 @@ export function atLeastOnce(options: DeliveryOptions): Delivery {
   const deliver = async (work: Work, sendChanges?: Send): Promise<readonly TopicPartitionOffset[]> => {
     const sent: Promise<unknown>[] = [];
     const send: Send = (topic, records) => {
-      const sending = producer.sendAll(topic, records);
+      const sending = producer.sendAll(topic, records, { alwaysWaits: true }); // the size of a commit is limited already
       sending.catch(() => {}); // awaited below
       sent.push(sending);
       return sending;

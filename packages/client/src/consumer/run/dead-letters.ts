@@ -83,7 +83,8 @@ export class DeadLetterWriter {
     // A record with nearly as many headers as a broker accepts loses its last ones; the added ones say where the original is.
     const own = headers.slice(0, limits.recordHeaders - added.length).map((header) => [header.key, header.value] as const);
     const write = (kept: typeof own): Promise<unknown> => {
-      const send = (): Promise<unknown> => this.#producer.send(this.#topic, { key, value, headers: [...kept, ...added] });
+      const send = (): Promise<unknown> =>
+        this.#producer.send(this.#topic, { key, value, headers: [...kept, ...added] }, { alwaysWaits: true });
       return this.#client.telemetry?.inTraceOf(headers, send) ?? send();
     };
     try {
