@@ -22,6 +22,8 @@ import { KafkaProduceChannel } from "./records/produce.ts";
 
 /** How many connections of ended `parked` requests are kept for the next ones. */
 const MAX_SPARE_STREAMS = 8;
+/** A spare connection that has not been needed for this long is closed, so that a client does not keep the connections of its busiest moment. */
+const MAX_SPARE_MS = 60_000;
 const MAX_ADMIN_REQUESTS = 8;
 
 /**
@@ -43,7 +45,8 @@ export class KafkaTransport implements Transport {
   readonly #cluster: KafkaCluster;
   readonly #options: KafkaStreamOptions;
   readonly #shared: Readonly<Record<Exclude<Lane, "parked" | "admin">, KafkaStream>>;
-  readonly #spare: KafkaStream[] = [];
+  /** The most recently used comes last. */
+  readonly #spare: { readonly stream: KafkaStream; readonly sinceMs: number }[] = [];
   readonly #adminRequests = new Limiter(MAX_ADMIN_REQUESTS);
 
   constructor(link: BrokerLink, cluster: KafkaCluster, options: Omit<KafkaStreamOptions, "onVersions" | "producerIds" | "observer">) {
@@ -99,10 +102,15 @@ export class KafkaTransport implements Transport {
   }
 
   async #requestAlone<W, R>(api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
-    const stream = this.#spare.pop() ?? this.#newStream();
+    const { clock } = this.#options.host;
+    const stream = this.#spare.pop()?.stream ?? this.#newStream();
+    for (let oldest = this.#spare[0]; oldest && clock.monotonicMs() - oldest.sinceMs > MAX_SPARE_MS; oldest = this.#spare[0]) {
+      this.#spare.shift();
+      this.#discard(oldest.stream);
+    }
     try {
       const response = await stream.request(api, body, options);
-      if (this.#spare.length < MAX_SPARE_STREAMS) this.#spare.push(stream);
+      if (this.#spare.length < MAX_SPARE_STREAMS) this.#spare.push({ stream, sinceMs: clock.monotonicMs() });
       else this.#discard(stream);
       return response;
     } catch (error) {

@@ -15,6 +15,28 @@ test("concurrent admin calls share a few connections, and each is sent once alth
   expect(server.connections.length).toBeLessThanOrEqual(12);
 });
 
+test("a client closes the connections that only its busiest moment has needed", async () => {
+  await using server = await ScriptedKafka.start();
+  server.on(createTopics, () => ({ topics: [{ name: "orders", errorCode: 0, errorMessage: null }] }), 100);
+  const admin = server.client().admin();
+  const create = (): Promise<unknown> => admin.createTopic({ name: "orders" });
+  const countOpen = async (): Promise<number> => {
+    let open = server.connections.length;
+    for (const { closed } of server.connections) void closed.then(() => open--);
+    await server.host.clock.advance(100);
+    return open;
+  };
+  await server.run(create());
+  const usual = await countOpen();
+  await server.run(Promise.all(Array.from({ length: 8 }, create)));
+  expect(await countOpen()).toBeGreaterThan(usual + 4);
+  for (let call = 0; call < 4; call++) {
+    await server.host.clock.advance(20_000);
+    await server.run(create());
+  }
+  expect(await countOpen()).toBeLessThanOrEqual(usual);
+});
+
 test.each([
   ["OAUTHBEARER", { token: "s3cret" }],
   ["OAUTHBEARER", { token: "a.s3cret$&.b" }],
