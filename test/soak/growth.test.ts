@@ -20,6 +20,14 @@ test("a count that appears only after the start is judged too", () => {
   expect(trendsOf(samples)).toMatchObject([{ verdict: "grows" }]);
 });
 
+test.each([
+  ["the swing of retention and compaction", "steady", 11],
+  ["one partition that keeps a segment every 30 s, for 50 minutes", "grows", 25],
+])("log files that rise by %s: %s", (_, verdict, perQuarter) => {
+  const samples = Array.from({ length: 120 }, (__, at) => ({ "node 1: log files": 195 + perQuarter * Math.floor(at / 30) }));
+  expect(trendsOf(samples)).toMatchObject([{ verdict }]);
+});
+
 test("a run that is too short does not pass", () => {
   expect(trendsOf([{ timers: 1 }, { timers: 1 }])).toMatchObject([{ verdict: "too few samples" }]);
 });

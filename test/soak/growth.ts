@@ -18,6 +18,8 @@ const NOISE: Readonly<Record<string, number>> = {
   "log bytes": MiB / 16,
   "object bytes": MiB / 16,
   "reply records": 64,
+  // About 40 partitions gain and lose segments in step, and a segment has index files only if enough records reach it before it rolls.
+  "log files": 20,
   // One saw tooth of these can outlast a run: Raft's log has segments of 16 MiB, and a state store a write buffer of 32 MiB.
   "controller bytes": 16 * MiB,
   "state bytes": 16 * MiB,
