@@ -55,6 +55,8 @@ export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Pr
     bundle("packages/cli/src/main.ts", outfile, plugins),
     bundle(readingWorker, join(dirname(outfile), "reading-worker.cjs")),
     bundle(registryWorker, join(dirname(outfile), "registry-worker.cjs")),
+    // The launcher needs the limit before it loads the command.
+    bundle("packages/runtime/src/node/memory-limit.ts", join(dirname(outfile), "memory-limit.cjs")),
   ]);
   await writeFile(outfile, toAscii(await readFile(outfile, "utf8")));
 }
