@@ -14,7 +14,7 @@ export interface StallDeadline extends Deadline {
   /** Call this when a step of the work is done. It needs no `this`. */
   readonly onProgress: () => void;
   /** From now on, bytes that move on this stream are progress too, and its round trip is allowed for. */
-  watch(traffic: Traffic): void;
+  watch(traffic: Pick<Traffic, "silentMs" | "roundTripMs">): void;
 }
 
 /** The signal aborts after `delayMs` with a TimeoutError that says `what` took too long, or earlier if `parent` aborts. */

@@ -1,3 +1,4 @@
+import { delay, type DeriveKey, memoryHost } from "@ottla/host";
 import { errors, kafka } from "@ottla/protocol";
 import { Secret } from "@ottla/settings";
 import { expect, test } from "vitest";
@@ -132,6 +133,13 @@ test("a distant client authenticates although its round trips take more than 10 
   await client.ask(saslHandshake, 1, { mechanism: "PLAIN" });
   await rig.host.clock.advance(4000);
   expect(await client.ask(saslAuthenticate, 2, { authBytes: plain("alice", "pencil") })).toMatchObject({ errorCode: 0 });
+});
+
+test("a client authenticates although its password waits for more than 10 s to be hashed", async () => {
+  const fast = memoryHost();
+  const deriveKey: DeriveKey = (...args) => delay(fast.clock, 15_000).then(() => fast.deriveKey(...args));
+  const client = await KafkaClient.connect(await securedBroker({ host: { ...fast, deriveKey } }));
+  expect(await authenticateAs(client, plain("alice", "pencil"))).toMatchObject({ errorCode: 0 });
 });
 
 test("a client that keeps sending ApiVersions instead of authenticating is closed", async () => {

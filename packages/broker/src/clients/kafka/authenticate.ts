@@ -42,6 +42,9 @@ export async function authenticate(
   };
   const limit = stallDeadline(clock, STEP_MAX_MS, "The authentication");
   onAbort(limit.signal, () => refuse(`its authentication made no progress for ${STEP_MAX_MS} ms`));
+  // When many clients log in at once, a password waits for its turn to be hashed. That is not the client's silence.
+  const silence = { silentMs: Infinity, roundTripMs: 0 };
+  limit.watch(silence);
   connection.limitFrames(Math.max(REQUEST_BYTES_MAX, config.saslServerMaxReceiveSize));
   const frames = connection.frames[Symbol.asyncIterator]();
   const exchange = new SaslExchange(broker, session);
@@ -49,11 +52,13 @@ export async function authenticate(
     for (let step = 1; session.identity === null; step++) {
       const { value: frame, done } = await frames.next();
       if (done === true) return null;
-      if (step <= STEPS_MAX) limit.onProgress();
       // To receive a large frame, the connection reserved the frame's size from `arrivingBytes`, or the whole budget if that is less. Give
       // it back now.
       if (frame.byteLength > LARGE_FRAME_BYTES) arrivingBytes.give(Math.min(frame.byteLength, arrivingBytes.limit));
+      silence.silentMs = 0;
       const answer = await exchange.answer(frame);
+      silence.silentMs = Infinity;
+      if (step <= STEPS_MAX) limit.onProgress();
       if (answer !== null) await connection.send(answer);
       if (!session.failed) continue;
       connection.close();
