@@ -37,3 +37,33 @@ test.each([50, 9_000])("a partition that has waited %i ms for its follower holds
   nodes.host(2).disk.latencyMs = () => 0;
   await clock.run(waiting);
 });
+
+test.each([
+  { bootstrap: "node-1:9093", partitions: 1 },
+  { bootstrap: "node-1:9093", partitions: 12 },
+  { bootstrap: "node-1:9092", partitions: 1 },
+  { bootstrap: "node-1:9092", partitions: 12 },
+])(
+  "a follower that is too slow for a producer at $bootstrap with $partitions partitions leaves the ISR, and the producer keeps its rate",
+  { tags: ["slow"] },
+  async ({ bootstrap, partitions }) => {
+    await using nodes = new SimulatedNodes();
+    const { clock } = nodes;
+    await nodes.start([1, 2, 3]);
+    const ottla = nodes.client(bootstrap);
+    await clock.run(ottla.admin().createTopic({ name: "t", assignments: Array.from({ length: partitions }, () => [1, 2, 3]) }));
+    const producer = ottla.producer();
+    await clock.run(producer.sendAll("t", recordsOf(200_000)));
+    nodes.host(1).network.setFault({ bytesPerSecond: 100_000 }, "node-3");
+    const value = new Uint8Array(20_000);
+    const sends = [];
+    let acknowledged = 0;
+    for (let sent = 0; sent < 1_800; sent++) {
+      sends.push(producer.send("t", { key: String(sent), value }).then(() => acknowledged++));
+      await clock.advance(50);
+    }
+    expect(acknowledged).toBeGreaterThan(0.95 * sends.length);
+    nodes.host(1).network.setFault({}, "node-3");
+    await clock.run(Promise.all(sends));
+  },
+);

@@ -87,12 +87,14 @@ export class AdaptiveWindow {
   }
 
   /** Call this when the message is acknowledged, or its response has arrived.
-   * @param bytes the bytes that were really transferred */
-  complete(transfer: Transfer, nowMs: number, bytes = transfer.bytes): void {
+   * @param bytes the bytes that were really transferred
+   * @param heldMs the part of the time in which the message was not on the link, because the peer waited for something else */
+  complete(transfer: Transfer, nowMs: number, bytes = transfer.bytes, heldMs = 0): void {
     const wasAlone = transfer.bytesAhead === 0 && this.#inFlightBytes === transfer.bytes;
     this.#inFlightBytes -= transfer.bytes;
     this.#deliveredBytes += bytes;
-    const elapsedMs = Math.max(1, nowMs - transfer.startedMs);
+    const totalMs = Math.max(1, nowMs - transfer.startedMs);
+    const elapsedMs = Math.max(1, totalMs - heldMs);
     // A message with little data ahead of it measures the latency anew. Otherwise a peer that has become slower would look like a full
     // link, and the window would stay at its minimum for good.
     const hasQueued = transfer.bytesAhead + bytes > this.#minBytes;
@@ -100,13 +102,13 @@ export class AdaptiveWindow {
     this.#latencyMs = hasQueued && !isAtMinimum ? Math.min(this.#latencyMs, elapsedMs) : elapsedMs;
     const allowedMs = Math.max(this.#latencyMs + Math.max(this.#momentMs, this.#slack * this.#latencyMs), wasAlone ? SINGLE_MESSAGE_MS : 0);
     const carriedBytes = this.#deliveredBytes - transfer.deliveredBefore;
-    const bytesPerMs = carriedBytes / elapsedMs;
-    const fittingBytes = Math.floor(Math.min(bytesPerMs * allowedMs, MAX_GROWTH * carriedBytes));
+    const fittingBytes = Math.floor(Math.min((carriedBytes / elapsedMs) * allowedMs, MAX_GROWTH * carriedBytes));
     // A message that was quick shows only that the link carries at least that much: the sender may have had little to send.
     const isLate = elapsedMs > allowedMs;
     const limitBytes = isLate ? Math.min(this.#limitBytes, fittingBytes) : Math.max(this.#limitBytes, fittingBytes);
     this.#limitBytes = Math.min(this.#maxBytes, Math.max(this.#minBytes, limitBytes));
-    this.#bytesPerMs = Math.max(SLOWEST_BYTES_PER_MS, bytesPerMs, isLate ? 0 : this.#bytesPerMs);
+    // This rate is for timeouts, which must allow for the peer's waits too.
+    this.#bytesPerMs = Math.max(SLOWEST_BYTES_PER_MS, carriedBytes / totalMs, totalMs > allowedMs ? 0 : this.#bytesPerMs);
   }
 
   /** Call this for a message that has failed, or whose duration says nothing about the link, such as a long poll. */

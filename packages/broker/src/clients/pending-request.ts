@@ -51,6 +51,11 @@ export class PendingRequest {
     return this.connection.context;
   }
 
+  /** The time since the request arrived, in whole milliseconds. */
+  get heldMs(): number {
+    return Math.floor(this.connection.shared.clock.monotonicMs() - this.arrivedMs);
+  }
+
   /** The client's budget for answers, then the broker's. {@link MemoryReservation.take} explains the order. */
   get #answerBudgets(): readonly Budget[] {
     return [this.context.quota.answerBytes, this.connection.shared.answerBytes];

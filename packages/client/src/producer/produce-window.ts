@@ -8,8 +8,9 @@ export const BYPASS_BYTES = 64 << 10;
 /**
  * Limits the bytes of a producer's requests to one broker to what the link carries in a moment.
  *
- * Requests that wait for a slow follower fill the window too. So that they do not hold up the partitions whose replicas work, one small
- * request at a time may bypass a full window, with partitions that have nothing in flight.
+ * The wait for a slow follower does not shrink the window, or the follower would keep up with what is left and stay in the ISR. But the
+ * requests that wait fill it. So that they do not hold up the partitions whose replicas work, one small request at a time may bypass a full
+ * window, with partitions that have nothing in flight.
  */
 export class ProduceWindow {
   #window = newWindow();
@@ -54,9 +55,10 @@ export class ProduceWindow {
     this.#postedBytes = Math.min(MAX_BUFFERED_BYTES, this.#postedBytes + bytes);
   }
 
-  onResponse(transfer: Transfer, nowMs: number): void {
+  /** @param heldMs how long the broker has waited for its disk and its followers; 0 from Apache Kafka, which does not say */
+  onResponse(transfer: Transfer, nowMs: number, heldMs: number): void {
     this.#postedBytes = 0;
-    if (this.#transfers.delete(transfer)) this.#window.complete(transfer, nowMs);
+    if (this.#transfers.delete(transfer)) this.#window.complete(transfer, nowMs, transfer.bytes, heldMs);
     else this.#bypasses = this.#bypasses.filter((each) => each !== transfer);
   }
 

@@ -244,7 +244,8 @@ export class Sender {
     };
     response.then(
       (answer) => {
-        if (transfer !== null) window.onResponse(transfer, clock.monotonicMs());
+        // A wait for more than half of the timeout does shrink the window, because with more in flight the requests would time out.
+        if (transfer !== null) window.onResponse(transfer, clock.monotonicMs(), Math.min(answer?.heldMs ?? 0, timeoutMs / 2));
         ended();
         if (answer === null) this.#onUnacknowledged(batches, connection);
         else this.#settle(batches, answer, connection);

@@ -92,7 +92,11 @@ export class FakeBroker {
       if (fault.appended) this.#appendAll(request, undefined);
       return fault;
     }
-    const response = pb.ProduceResponse.encode({ correlationId: request.correlationId, partitions: this.#appendAll(request, fault) });
+    const response = pb.ProduceResponse.encode({
+      correlationId: request.correlationId,
+      partitions: this.#appendAll(request, fault),
+      heldMs: 0,
+    });
     const answer = (): void => void (request.acks !== 0 && session.send([response]).catch(() => {}));
     if (fault?.kind === "slow") this.#cluster.clock.after(fault.ms, answer);
     else answer();

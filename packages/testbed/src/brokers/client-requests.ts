@@ -108,6 +108,7 @@ const requestDecoders: Readonly<Record<string, (frame: Uint8Array) => ClientRequ
     const refused = { notAppended: true, baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1, leader: undefined };
     const refusal: ClientRequest["refusal"] = (error) =>
       pb.ProduceResponse.encode({
+        heldMs: 0,
         correlationId,
         partitions: partitions.map(({ topicId, partition }) => ({ topicId, partition, ...error, ...refused })),
       });

@@ -33,12 +33,13 @@ export function produce({ operations, metrics }: HandlerComponents, frame: Uint8
   // The ids are copied: they are views of the whole request.
   const repeated = partitions.map(({ topicId, partition }) => ({ topicId: topicId.slice(), partition }));
   releaseWhenAppended(frame, produced);
-  return respond(metrics, { correlationId, acks, partitions: repeated }, produced);
+  return respond(metrics, request, { correlationId, acks, partitions: repeated }, produced);
 }
 
 /** @throws ProtocolError for a batch sent with acks=0: it has no response, so closing the session is the only way to report an error */
 async function respond(
   metrics: RequestMetrics,
+  request: PendingRequest,
   { correlationId, acks, partitions }: RepeatedFields,
   produced: ProducedPartition[] | Promise<ProducedPartition[]>,
 ): Promise<Frame | null> {
@@ -66,7 +67,7 @@ async function respond(
       leader: refused ? outcome.leader : undefined,
     });
   }
-  if (acks !== 0) return [pb.ProduceResponse.encode({ correlationId, partitions: responses })];
+  if (acks !== 0) return [pb.ProduceResponse.encode({ correlationId, partitions: responses, heldMs: request.heldMs })];
   if (failure !== null) throw failure;
   return null;
 }

@@ -102,7 +102,7 @@ export class KafkaProduceChannel implements ProduceChannel {
           leader: leaderHint(currentLeader),
         });
     }
-    return { correlationId: 0, partitions };
+    return { correlationId: 0, partitions, heldMs: response.heldMs };
   }
 
   post(request: ProduceRequest): Promise<void> {

@@ -11,7 +11,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   ReadResponse: { records: "RecordMessage[]", openTransaction: "string" },
   ProduceRequest: { correlationId: "uint32", acks: "sint32", timeoutMs: "uint32", partitions: "ProducePartition[]", transactionalId: "string" },
   ProducePartition: { topicId: "bytes", partition: "uint32", records: "bytes" },
-  ProduceResponse: { correlationId: "uint32", partitions: "ProducedPartition[]" },
+  ProduceResponse: { correlationId: "uint32", partitions: "ProducedPartition[]", heldMs: "uint32" },
   ProducedPartition: { topicId: "bytes", partition: "uint32", errorCode: "int32", errorMessage: "string", notAppended: "bool", baseOffset: "sint64", logAppendTimeMs: "sint64", logStartOffset: "sint64", leader: "LeaderHint?", errorDetails: "ErrorDetails?" },
   ErrorDetails: { missingPermission: "MissingPermission?", damagedOffsets: "DamagedOffsets?", unsupportedLevel: "UnsupportedLevel?", invalidRecords: "InvalidRecords?" },
   InvalidRecords: { indexes: "uint32[]" },

@@ -311,9 +311,12 @@ export const ProducePartition: MessageType<ProducePartition> = messageType<Produ
 export interface ProduceResponse {
   correlationId: number;
   partitions: ProducedPartition[];
+  /** The time from the arrival of the request to this response, in which the broker waited for disks and replicas. The rest of the time
+   * that the client has waited belongs to its link. */
+  heldMs: number;
 }
 export const ProduceResponse: MessageType<ProduceResponse> = messageType<ProduceResponse>({
-  empty: () => ({ correlationId: 0, partitions: [] }),
+  empty: () => ({ correlationId: 0, partitions: [], heldMs: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ProduceResponse");
@@ -324,12 +327,16 @@ export const ProduceResponse: MessageType<ProduceResponse> = messageType<Produce
         case 18:
           r.push(m.partitions, r.message(ProducedPartition, "ProduceResponse.partitions"), "ProduceResponse.partitions");
           break;
+        case 24:
+          m.heldMs = r.uint32("ProduceResponse.heldMs");
+          break;
         default:
           r.skip(tag, "ProduceResponse");
       }
     }
   },
   write: (w, m) => {
+    if (m.heldMs !== 0) w.uint32(m.heldMs, "ProduceResponse.heldMs").tag(24);
     w.messages(m.partitions, ProducedPartition, 18, "ProduceResponse.partitions");
     if (m.correlationId !== 0) w.uint32(m.correlationId, "ProduceResponse.correlationId").tag(8);
   },

@@ -42,6 +42,8 @@ const response = struct({
   ),
   throttleTimeMs: since(1, int32),
   nodeEndpoints: tagged(0, 10, nodeEndpoints),
+  // Ottla's own field, with a tag far above Kafka's: see `ProduceResponse.held_ms` in client.proto.
+  heldMs: tagged(10_000, 9, int32),
 });
 
 export const produce = defineApi({ key: 0, name: "Produce", versions: [0, 13], flexibleFrom: 9, request, response });

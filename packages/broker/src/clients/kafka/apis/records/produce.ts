@@ -2,6 +2,7 @@ import { requiredRights } from "@ottla/metadata";
 import { invariantBroken, kafka, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { type ProducedPartition, type ProduceRequest, releaseWhenAppended } from "../../../../operations/records/produce.ts";
+import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
@@ -51,7 +52,7 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
   handle(broker, request) {
     // `pending` accounts for the memory and other resources that the request holds until it is answered.
     request.pending.itemCount = checkItemCount("Produce", request.body.topicData, ({ partitionData }) => partitionData);
-    const { version, context, body } = request;
+    const { version, context, body, pending } = request;
     const results = append(broker, request);
     releaseWhenAppended(request.message, results);
     if (body.acks === 0) return finishWithoutResponse(broker, results);
@@ -60,7 +61,8 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
       topicId,
       indexes: partitionData.map(({ index }) => index),
     }));
-    return buildResponse(broker, version, context, requested, results);
+    const response = buildResponse(broker, version, context, requested, results);
+    return pending.connection.softwareName === "ottla" ? withHeldTime(response, pending) : response;
   },
 });
 
@@ -124,6 +126,13 @@ async function buildResponse(
     responses.push({ name, topicId, partitionResponses });
   }
   return { responses, nodeEndpoints: leaders.endpoints(context) };
+}
+
+/** Tells Ottla's producer how much of its wait was not the time of its link. That includes the wait for earlier responses. */
+async function withHeldTime(building: Promise<kafka.ProduceResponse>, pending: PendingRequest): Promise<kafka.ProduceResponse> {
+  const { responses, nodeEndpoints = [] } = await building;
+  await pending.whenEarlierAnswered();
+  return { responses, nodeEndpoints, heldMs: pending.heldMs };
 }
 
 /** With acks=0 there is no response: closing the connection is the only way to report an error. */
