@@ -72,11 +72,11 @@ export class AnswerQueue {
     for (const { length } of answer) bytes += length;
     request.chargeForAnswer(bytes);
     const isFetch = request.name === "Fetch" || request.name === "ShareFetch";
-    const onWritten = isFetch ? request.context.fetchSize.onResponse(bytes, nowMs) : null;
+    const sentBefore = isFetch ? transport.traffic.sentBytes : 0;
     stallDetector.answerReady(nowMs, bytes);
     const sent = (): void => {
       const sentMs = clock.monotonicMs();
-      onWritten?.(sentMs);
+      if (isFetch) request.context.fetchSize.onWriteEnded(transport.traffic.sentBytes - sentBefore, sentMs - nowMs);
       stallDetector.answerRead(sentMs, bytes);
       onRequestDone(request);
     };

@@ -3,6 +3,7 @@ import { configOfListener } from "@ottla/settings";
 import { RequestMetrics } from "../metrics/requests.ts";
 import type { ClientLoad } from "../metrics/samples.ts";
 import type { ComponentsWithoutBudgets } from "../operations/components.ts";
+import { newSlowClients } from "../operations/records/fetch-size.ts";
 import { Operations } from "../operations.ts";
 import { AuthenticationFailed } from "../authentication/failure.ts";
 import { SaslSession } from "../authentication/sasl-session.ts";
@@ -40,6 +41,7 @@ function sharedByClients({ config, clock, logger, image }: ComponentsWithoutBudg
     requestSlots: new Budget(config.queuedMaxRequests),
     answerBytes: new Budget(config.queuedMaxRequestBytes),
     smallFetchBytes: new Budget(Math.ceil(config.queuedMaxRequestBytes / SMALL_FETCH_MEMORY_DIVISOR)),
+    slowClients: newSlowClients(),
     maxIdleMs: config.connectionsMaxIdleMs,
     image,
     rates: new QuotaUsage(clock),

@@ -1,10 +1,11 @@
+import { memoryHost } from "@ottla/host";
 import { batches, encodeBatchSync, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { batchOf } from "../partition/partition.test.kit.ts";
 import { KafkaClient, type KafkaRig, kafkaRig, produceOf } from "./kafka/apis/kafka-client.test.kit.ts";
 import { Wire } from "./kafka/wire.test.kit.ts";
 
-const { fetch, produce, shareFetch } = kafka.apis;
+const { fetch, produce } = kafka.apis;
 
 /** A request with the default limits of librdkafka, and without a session. */
 function fetchOf(offsets: readonly number[], { minBytes = 1, maxWaitMs = 0, topic = "orders" } = {}) {
@@ -25,39 +26,93 @@ async function append(rig: KafkaRig, index: number, valueBytes: number, name = "
   await rig.kafkaClient.ask(produce, 7, produceOf([{ index, records: batchOf(rig.host, { value: "x".repeat(valueBytes) }) }], { name }));
 }
 
-test("the responses of a connection begin small, and grow up to fetch.max.bytes", async () => {
+test("the first response of a connection is as large as fetch.max.bytes allows", async () => {
   const rig = await kafkaRig({ batches: 50, valueBytes: 30_000, config: { fetchMaxBytes: 400_000 } });
-  const offsets = [0];
-  const counts = [];
-  for (let i = 0; i < 4; i++) counts.push(...(await consume(rig.kafkaClient, offsets)));
-  expect(counts).toEqual([2, 8, 13, 13]);
-  expect(await consume(await KafkaClient.connect(rig), [0])).toEqual([2]);
+  expect(await consume(rig.kafkaClient, [0])).toEqual([13]);
 });
 
-test("the responses of a gRPC stream begin small, and grow", async () => {
-  const rig = await kafkaRig({ batches: 10, valueBytes: 30_000 });
-  const client = rig.client();
-  const count = async (): Promise<number[]> => {
-    const { partitions } = await client.fetch([{ topicId: rig.topicId, partition: 0, from: 0 }]);
-    return partitions.map(({ records }) => [...batches(records)].length);
-  };
-  expect([await count(), await count()]).toEqual([[2], [8]]);
+test("a consumer that takes a minute for each response gets all its partitions in each, from the first on", { tags: "slow" }, async () => {
+  const rig = await kafkaRig({ partitions: 4 });
+  for (let i = 0; i < 3; i++) for (const partition of [0, 1, 2, 3]) await append(rig, partition, 600_000);
+  const offsets = [0, 0, 0, 0];
+  for (let i = 0; i < 3; i++) {
+    expect(await consume(rig.kafkaClient, offsets)).toEqual([1, 1, 1, 1]);
+    await rig.host.clock.advance(60_000);
+  }
 });
 
-test("ShareFetch responses begin small, and grow", async () => {
-  const rig = await kafkaRig({ batches: 12, valueBytes: 30_000 });
-  const acquire = async (shareSessionEpoch: number): Promise<number[]> => {
-    const { responses } = await rig.kafkaClient.ask(shareFetch, 2, {
-      ...{ groupId: "workers", memberId: "one", shareSessionEpoch, maxWaitMs: 0, minBytes: 1, maxRecords: 500, batchSize: 500 },
-      topics: [{ topicId: rig.topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
-      forgottenTopicsData: [],
-    });
-    const acquired = responses[0]?.partitions[0]?.acquiredRecords ?? [];
-    return acquired.flatMap(({ firstOffset, lastOffset, deliveryCount }) => [firstOffset, lastOffset, deliveryCount]);
-  };
-  expect(await acquire(0)).toEqual([0, 1, 1]);
-  expect(await acquire(1)).toEqual([2, 9, 1]);
+test("a response that has no room for everything is shared equally, and a short backlog leaves its share to the others", async () => {
+  const rig = await kafkaRig({ partitions: 4, config: { fetchMaxBytes: 410_000 } });
+  for (let i = 0; i < 14; i++) for (const partition of [0, 1, 2]) await append(rig, partition, 30_000);
+  await append(rig, 3, 30_000);
+  expect(await consume(rig.kafkaClient, [0, 0, 0, 0])).toEqual([4, 4, 4, 1]);
 });
+
+test("a partition whose batch is larger than its share returns that batch, if the response has room", async () => {
+  const rig = await kafkaRig({ partitions: 3, config: { fetchMaxBytes: 400_000 } });
+  for (let i = 0; i < 3; i++) for (const partition of [0, 1, 2]) await append(rig, partition, 180_000);
+  const offsets = [0, 0, 0];
+  expect(await consume(rig.kafkaClient, offsets)).toEqual([1, 1, 0]);
+  expect(await consume(rig.kafkaClient, offsets)).toEqual([1, 0, 1]);
+});
+
+/** A broker with a backlog of 4 MB, and a machine that it reaches at 100 kB/s. */
+async function backlogBehindSlowLink() {
+  const rig = await kafkaRig({ host: memoryHost({ hostName: "broker" }), partitions: 4 });
+  for (let i = 0; i < 20; i++) for (const partition of [0, 1, 2, 3]) await append(rig, partition, 50_000);
+  const far = memoryHost({ beside: rig.host, hostName: "far" });
+  rig.host.network.setFault({ bytesPerSecond: 100_000 }, "far");
+  return { rig, far };
+}
+
+test("after a response that was slow to leave the socket, the next has what the link carries in seconds", { tags: "slow" }, async () => {
+  const { rig, far } = await backlogBehindSlowLink();
+  const wire = await Wire.open(rig, { from: far });
+  const sizes = [];
+  for (const id of [1, 2]) {
+    await wire.ask(fetch, 11, fetchOf([0, 0, 0, 0]), id);
+    sizes.push((await wire.answer(id)).length);
+  }
+  expect(sizes[0]).toBeGreaterThan(4e6);
+  expect(sizes[1]).toBeLessThan(300_000);
+});
+
+test("a client that has timed out on a slow link gets less on its next connection, and a fast one does not", { tags: "slow" }, async () => {
+  const { rig, far } = await backlogBehindSlowLink();
+  const first = await Wire.open(rig, { from: far });
+  await first.ask(fetch, 11, fetchOf([0, 0, 0, 0]), 1);
+  await rig.host.clock.advance(30_000);
+  expect(first.answered).toEqual([]);
+  first.close();
+  await rig.host.clock.advance(1_000);
+  const second = await Wire.open(rig, { from: far });
+  await second.ask(fetch, 11, fetchOf([0, 0, 0, 0]), 1);
+  expect((await second.answer(1)).length).toBeLessThan(300_000);
+  expect(await consume(await KafkaClient.connect(rig), [0, 0, 0, 0])).toEqual([20, 20, 20, 20]);
+});
+
+test("with a large message.max.bytes, stalled readers of small records hold up no other reader", { tags: "slow" }, async () => {
+  const config = { queuedMaxRequestBytes: 8 << 20, logCacheBytes: 1 << 20 };
+  const rig = await kafkaRig({ batches: 100, valueBytes: 100_000, config, configs: { "max.message.bytes": "8000000" } });
+  for (let i = 0; i < 3; i++) {
+    const wire = await Wire.open(rig, { reads: false });
+    for (let id = 0; id < 20; id++) void wire.ask(fetch, 11, fetchOf([0]), id);
+  }
+  await rig.host.clock.advance(100);
+  const beganMs = rig.host.clock.monotonicMs();
+  expect((await consume(rig.kafkaClient, [0]))[0]).toBeGreaterThan(1);
+  expect(rig.host.clock.monotonicMs() - beganMs).toBeLessThan(100);
+});
+
+test.each([0, 16 << 20])(
+  "a batch that is larger than a fetch has reserved is returned, with a cache of %i bytes",
+  async (logCacheBytes) => {
+    const rig = await kafkaRig({ config: { queuedMaxRequestBytes: 1 << 20, logCacheBytes } });
+    for (const valueBytes of [100, 900_000, 100]) await append(rig, 0, valueBytes);
+    const offsets = [0];
+    for (let i = 0; i < 3; i++) expect(await consume(rig.kafkaClient, offsets)).toEqual([1]);
+  },
+);
 
 test("the first response has min_bytes, also when the batches do not add up evenly", async () => {
   const rig = await kafkaRig({ partitions: 2 });

@@ -2,6 +2,7 @@ import type { Clock, Logger } from "@ottla/host";
 import type { ClusterImage } from "@ottla/metadata";
 import type { RequestMetrics } from "../metrics/requests.ts";
 import type { Budget } from "../budget.ts";
+import type { SlowClients } from "../operations/records/fetch-size.ts";
 import type { FairScheduler } from "./fair-scheduler.ts";
 import type { QuotaUsage } from "./quotas/rates.ts";
 
@@ -22,6 +23,7 @@ export interface SharedByClients {
   readonly answerBytes: Budget;
   /** Memory for small fetch responses while `answerBytes` is used up. */
   readonly smallFetchBytes: Budget;
+  readonly slowClients: SlowClients;
   /** The setting connections.max.idle.ms. */
   readonly maxIdleMs: number;
   /** This broker's copy of the cluster metadata. */

@@ -57,7 +57,7 @@ export class TieredReader {
 
   /** Returns what has been downloaded from `from` on. With a `maxBytes` of 1 the read is a lookup, after which nothing is read ahead.
    * @throws DownloadPendingError, RemoteReadError */
-  read({ from, until, maxBytes }: ReadOptions): PartitionRead {
+  read({ from, until, maxBytes, maxBatchBytes = Infinity }: ReadOptions): PartitionRead {
     const { cache, counts } = this.#components;
     const isLookup = maxBytes <= 1;
     const parts: Uint8Array[] = [];
@@ -72,6 +72,8 @@ export class TieredReader {
       }
       const { bytes: part, nextOffset } = span.slice(at, until, maxBytes - bytes);
       if (bytes > 0 && bytes + part.length > maxBytes) break;
+      // This comes before the extent is released, so that the read that follows with more memory still finds it.
+      if (part.length > maxBatchBytes) return { parts: [], bytes: 0, nextOffset: from, withheldBytes: part.length };
       parts.push(part);
       bytes += part.length;
       if (span.content !== null) {

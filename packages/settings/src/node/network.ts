@@ -156,7 +156,7 @@ export const networkSettings = {
   fetchMaxBytes: int({
     default: 8 * MiB,
     min: KiB,
-    doc: "The maximum size of a fetch response in bytes, even if the client allows more. A first batch that is larger is sent whole. Responses begin at 64 KiB on each connection, and grow up to this size while the client takes them quickly. Kafka's default is 55 MiB.",
+    doc: "The maximum size of a fetch response in bytes, even if the client allows more. A first batch that is larger is sent whole. A client on a slow link gets smaller responses, and so do all clients while memory is short. Kafka's default is 55 MiB.",
   }),
   maxIncrementalFetchSessionCacheSlots: int({
     default: 1000,

@@ -1,78 +1,55 @@
-/** The limit of a connection's first response, and the least that the limit falls to. */
-const FETCH_MIN_BYTES = 64 << 10;
-/** The limit rises to at most this multiple of the last response, because a short burst says little about a link. */
-const GROWTH_MAX = 4;
-/** A response should leave the process within this time, because it holds memory until then. */
-const WRITE_TARGET_MS = 2500;
-/**
- * The broker sizes a response so that the client's next fetch should arrive within this time. That is far below the 30 s after which
- * Kafka's clients time out.
- */
-const RETURN_TARGET_MS = 5000;
+import { BoundedMap } from "@ottla/host";
 
-interface MeasuredResponse {
-  readonly bytes: number;
-  readonly readyMs: number;
-  /** How long the response took to leave the process; null until it has. */
-  writeMs: number | null;
-  /** How long after the response the client's next fetch came; null until it has. */
-  returnMs: number | null;
+/** The least that the limit falls to. */
+const FETCH_MIN_BYTES = 64 << 10;
+/** The limit rises to at most this multiple of the last response, because buffers on the way make a short write look quick. */
+const GROWTH_MAX = 2;
+/**
+ * A response should leave the socket within this time. It holds memory until then, and must reach its client well before the 30 s after
+ * which Kafka's clients time out.
+ */
+const WRITE_TARGET_MS = 2500;
+const REMEMBERED_CLIENTS_MAX = 1000;
+
+/**
+ * The last limit of each client whose link has been slow. A client that times out in the middle of a response connects again, and would
+ * time out forever if each connection began without a limit.
+ */
+export type SlowClients = Map<string, number>;
+
+export function newSlowClients(): SlowClients {
+  return new BoundedMap(REMEMBERED_CLIENTS_MAX);
 }
 
 /**
- * How many bytes of records one connection gets in a response. The limit begins small and follows what the client takes in a few seconds.
- *
- * The broker gets no acknowledgement for a response, so it measures two durations. The duration of the write shows a slow link directly,
- * unless the buffers of the operating system or of a proxy take the whole response. The time until the next fetch includes the link in any
- * case, but also the client's own work. So the time that the client needs even for the smallest response does not lower the limit: a
- * consumer that spends a minute on each response, whatever its size, gets large responses. `AdaptiveWindow` would take such a consumer for
- * a slow link.
+ * How many bytes of records one connection gets in a response (ADR 0031). There is no limit until a response has been slow to leave the
+ * socket. The time between two fetches does not count, because it is mostly the client's own work.
  */
 export class FetchSize {
-  #limitBytes = FETCH_MIN_BYTES;
-  /** The part of the time until the next fetch that a smaller response would not save: the round trip, and the client's own work. */
-  #fixedMs = 0;
-  /** One response is measured at a time. */
-  #measured: MeasuredResponse | null = null;
+  readonly #slowClients: SlowClients;
+  readonly #clientKey: () => string;
+  /** Null until a fetch has asked for it. */
+  #limitBytes: number | null = null;
+
+  /** @param clientKey returns what identifies the client across connections. A Kafka client names itself only with its requests */
+  constructor(slowClients: SlowClients, clientKey: () => string) {
+    this.#slowClients = slowClients;
+    this.#clientKey = clientKey;
+  }
 
   /** The setting fetch.max.bytes and the request's own limits apply on top of this. */
   get limitBytes(): number {
-    return this.#limitBytes;
+    return (this.#limitBytes ??= this.#slowClients.get(this.#clientKey()) ?? Infinity);
   }
 
-  /** Call this when the response to a fetch is passed to the transport.
-   * @returns a function to call when the response has left the process; null if this response is not measured */
-  onResponse(bytes: number, readyMs: number): ((nowMs: number) => void) | null {
-    // The time of a small response says nothing about the bandwidth.
-    if (this.#measured !== null || bytes < FETCH_MIN_BYTES / 2) return null;
-    const measured: MeasuredResponse = { bytes, readyMs, writeMs: null, returnMs: null };
-    this.#measured = measured;
-    return (nowMs) => {
-      measured.writeMs = nowMs - readyMs;
-      this.#adjust(measured);
-    };
-  }
-
-  /** Call this when a fetch begins. */
-  onFetch(nowMs: number): void {
-    const measured = this.#measured;
-    if (measured === null) return;
-    measured.returnMs ??= nowMs - measured.readyMs;
-    this.#adjust(measured);
-  }
-
-  #adjust({ bytes, writeMs, returnMs }: MeasuredResponse): void {
-    if (writeMs === null || returnMs === null) return;
-    this.#measured = null;
-    const limit = this.#limitBytes;
-    const afterWriteMs = Math.max(0, returnMs - writeMs);
-    this.#fixedMs = limit === FETCH_MIN_BYTES ? afterWriteMs : Math.min(this.#fixedMs, afterWriteMs);
-    // Twice the fixed time, so that the limit can double while the size makes no difference to the client.
-    const byReturn = (RETURN_TARGET_MS + 2 * this.#fixedMs) / Math.max(1, returnMs);
-    // A late fetch at most halves the limit, because the client may only have paused.
-    const factor = Math.min(GROWTH_MAX, WRITE_TARGET_MS / Math.max(1, writeMs), Math.max(1 / 2, byReturn));
-    // A response may be below the limit because there were no more records, or above it because its first batch is returned whole.
-    const next = factor >= 1 ? Math.max(limit, bytes * factor) : Math.min(limit, bytes) * factor;
-    this.#limitBytes = Math.max(FETCH_MIN_BYTES, Math.floor(next));
+  /** Call this when the response to a fetch has left the socket, or when its connection has ended before that.
+   * @param sentBytes all bytes that the connection has sent since the response was ready */
+  onWriteEnded(sentBytes: number, elapsedMs: number): void {
+    const fittingBytes = Math.floor(sentBytes * Math.min(GROWTH_MAX, WRITE_TARGET_MS / Math.max(1, elapsedMs)));
+    // A quick response shows only that the link carries at least that much: there may have been no more records.
+    const limitBytes = Math.max(elapsedMs > WRITE_TARGET_MS ? FETCH_MIN_BYTES : this.limitBytes, fittingBytes);
+    if (limitBytes === this.limitBytes) return;
+    this.#limitBytes = limitBytes;
+    this.#slowClients.set(this.#clientKey(), limitBytes);
   }
 }

@@ -36,7 +36,6 @@ export async function shareFetch(
   const maxBytes = Math.min(call.maxBytes || components.config.fetchMaxBytes, components.config.fetchMaxBytes);
   const beganMs = components.clock.monotonicMs();
   const untilMs = beganMs + Math.min(call.maxWaitMs, WAIT_MAX_MS);
-  context.fetchSize.onFetch(beganMs);
   // Start at a random partition, so that a busy one does not starve those after it.
   const first = wanted.length > 1 ? components.random.below(wanted.length) : 0;
   const rotated = [...wanted.slice(first), ...wanted.slice(0, first)];

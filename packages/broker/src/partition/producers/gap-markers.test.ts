@@ -3,7 +3,7 @@ import { batches, readEndMarker } from "@ottla/protocol";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FetchBuffers } from "../../operations/records/fetch-buffers.ts";
-import { readPartitions } from "../../operations/records/read-partitions.ts";
+import { type PartitionsRead, readPartitions } from "../../operations/records/read-partitions.ts";
 import { ShareRecordReader } from "../../share-groups/record-reading.ts";
 import { skipLostOffsets } from "../follower/realign.ts";
 import {
@@ -79,9 +79,9 @@ async function write(rig: Rig, steps: Drawn<typeof step>[]): Promise<Map<number,
 async function fetchCommitted({ partition, run }: Rig, fetchOffset: number) {
   const wanted = { topicId, partition: 0, fetchOffset, maxBytes: 1 << 20, leaderEpoch: -1, lastFetchedEpoch: -1 };
   const view = { partition, error: null, diverging: null, isolation: "read_committed", readableEndOffset: partition.lastStableOffset };
-  const { error, records, aborted } = (
-    await run(readPartitions({} as never, [wanted], [view as never], { maxBytes: 1 << 20, isSetByBroker: false }, 0, new FetchBuffers()))
-  ).fetched[0]!;
+  const limit = { maxBytes: 1 << 20, isSetByBroker: false, shareBytes: Infinity, reservedBytes: 1 << 20 };
+  const read = await run(readPartitions({} as never, [wanted], [view as never], limit, 0, new FetchBuffers()));
+  const { error, records, aborted } = (read as PartitionsRead).fetched[0]!;
   const pending = new Set(aborted);
   const skipped = new Set<number>();
   const result = { error, offsets: [] as number[], next: fetchOffset + 1 };
