@@ -55,6 +55,16 @@ test("a burst of any size waits, and so does a loop beside it that awaits its se
   expect(await cluster.values("t")).toHaveLength(351);
 });
 
+test("a burst of sends waits as a whole, also if an earlier send has waited for long", async () => {
+  await using cluster = await FakeCluster.start();
+  const producer = await slowProducer(cluster, 5_000);
+  const earlier = producer.sendAll("t", records(20));
+  await cluster.clock.advance(4_000);
+  cluster.onProduce = () => undefined;
+  await cluster.run(Promise.all([earlier, ...records(100).map((record) => producer.send("t", record))]));
+  expect(await cluster.values("t")).toHaveLength(120);
+});
+
 test("a caller with a limit of its own is never rejected", async () => {
   await using cluster = await FakeCluster.start();
   const producer = await slowProducer(cluster, 2_000);

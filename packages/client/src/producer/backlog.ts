@@ -14,6 +14,8 @@ export class Backlog {
   #bytes = 0;
   #burstBytes = 0;
   #isLate = false;
+  /** Whether the code that is running now has added a call, and has not awaited anything since. */
+  #isInBurst = false;
 
   constructor(maxGrowthBytes: number) {
     this.#maxGrowthBytes = maxGrowthBytes;
@@ -27,8 +29,9 @@ export class Backlog {
     return this.#bytes;
   }
 
+  /** The sends of a synchronous loop are accepted or rejected together, like one `sendAll`. */
   get isFull(): boolean {
-    return this.#bytes > this.#burstBytes + this.#maxGrowthBytes;
+    return !this.#isInBurst && this.#bytes > this.#burstBytes + this.#maxGrowthBytes;
   }
 
   /** Called from a timer, so that a synchronous loop of sends is one burst however long it runs. */
@@ -37,9 +40,14 @@ export class Backlog {
   }
 
   add(bytes: number): void {
+    const wasFull = this.isFull;
     this.#calls++;
     this.#bytes += bytes;
     if (!this.#isLate) this.#burstBytes = Math.max(this.#burstBytes, this.#bytes);
+    else if (!this.#isInBurst && !wasFull) {
+      this.#isInBurst = true;
+      void Promise.resolve().then(() => (this.#isInBurst = false));
+    }
   }
 
   remove(bytes: number): void {
