@@ -1,6 +1,7 @@
 import { memoryHost } from "@ottla/host";
 import { batches, encodeBatchSync, kafka } from "@ottla/protocol";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { FetchBuffers } from "../operations/records/fetch-buffers.ts";
 import { batchOf } from "../partition/partition.test.kit.ts";
 import { KafkaClient, type KafkaRig, kafkaRig, produceOf } from "./kafka/apis/kafka-client.test.kit.ts";
 import { Wire } from "./kafka/wire.test.kit.ts";
@@ -8,9 +9,12 @@ import { Wire } from "./kafka/wire.test.kit.ts";
 const { fetch, produce } = kafka.apis;
 
 /** A request with the default limits of librdkafka, and without a session. */
-function fetchOf(offsets: readonly number[], { minBytes = 1, maxWaitMs = 0, topic = "orders" } = {}) {
-  const partitions = offsets.map((fetchOffset, partition) => ({ partition, fetchOffset, partitionMaxBytes: 1 << 20 }));
-  return { maxWaitMs, minBytes, maxBytes: 50 << 20, topics: [{ topic, partitions }], forgottenTopicsData: [], rackId: "" };
+function fetchOf(
+  offsets: readonly number[],
+  { minBytes = 1, maxWaitMs = 0, topic = "orders", maxBytes = 50 << 20, partitionMaxBytes = 1 << 20 } = {},
+) {
+  const partitions = offsets.map((fetchOffset, partition) => ({ partition, fetchOffset, partitionMaxBytes }));
+  return { maxWaitMs, minBytes, maxBytes, topics: [{ topic, partitions }], forgottenTopicsData: [], rackId: "" };
 }
 
 /** Fetches once, and advances the offsets.
@@ -146,6 +150,29 @@ test("a fetch from the removed end of a compacted batch also gets the next batch
   const { responses } = await rig.kafkaClient.ask(fetch, 11, fetchOf([1]));
   const fetched = [...batches(responses[0]?.partitions[0]?.records ?? new Uint8Array())];
   expect(fetched.slice(0, 2).map(({ header }) => header.recordCount)).toEqual([1, 2]);
+});
+
+test.each([250_000, 500_000])(
+  "batches of %i bytes, above the partition's limit, do not starve the later partitions",
+  async (valueBytes) => {
+    const rig = await kafkaRig({ partitions: 3 });
+    for (let i = 0; i < 4; i++) {
+      await append(rig, 0, valueBytes);
+      for (const partition of [1, 2]) await append(rig, partition, 60_000);
+    }
+    const offsets = [0, 0, 0];
+    for (let i = 0; i < 4; i++) await consume(rig.kafkaClient, offsets, { maxBytes: 1 << 20, partitionMaxBytes: 100_000 });
+    expect(Math.min(...offsets)).toBeGreaterThanOrEqual(2);
+  },
+);
+
+test("a response with few bytes of each partition does not hold the large buffers into which they were read", async () => {
+  const rig = await kafkaRig({ partitions: 4, config: { logCacheBytes: 0 } });
+  for (const valueBytes of [100, 400_000]) for (const partition of [0, 1, 2, 3]) await append(rig, partition, valueBytes);
+  using keepFor = vi.spyOn(FetchBuffers.prototype, "keepFor");
+  expect(await consume(rig.kafkaClient, [0, 0, 0, 0], { partitionMaxBytes: 300_000 })).toEqual([1, 1, 1, 1]);
+  const heldBytes = keepFor.mock.calls.flat(2).reduce((sum, { buffer }) => sum + buffer.byteLength, 0);
+  expect(heldBytes).toBeLessThan(10_000);
 });
 
 test("a client that always names its partitions in the same order gets each in turn, also one with a batch above the limit", async () => {
