@@ -78,7 +78,7 @@ describe("topic settings", () => {
     await cluster.admin.alterConfigs([{ resource: { topic: CHANGELOG }, set: { "cleanup.policy": "compact" } }]);
     const host = nodeHost();
     const clock = new Proxy(host.clock, {
-      get: (real, name: keyof Host["clock"]) => (name === "wallMs" ? () => real.wallMs() + 2 * 86_400_000 : real[name].bind(real)),
+      get: (real, name: keyof Host["clock"]) => (name === "wallMs" ? () => real.wallMs() + 2 * 86_400_000 : real[name]?.bind(real)),
     });
     {
       await using app = await cluster.start({ host: { ...host, clock } });

@@ -88,7 +88,7 @@ export class AdaptiveWindow {
 
   /** Call this when the message is acknowledged, or its response has arrived.
    * @param bytes the bytes that were really transferred
-   * @param heldMs the part of the time in which the message was not on the link, because the peer waited for something else */
+   * @param heldMs the part of the time in which the message was not on the link, because one side was busy with something else */
   complete(transfer: Transfer, nowMs: number, bytes = transfer.bytes, heldMs = 0): void {
     const wasAlone = transfer.bytesAhead === 0 && this.#inFlightBytes === transfer.bytes;
     this.#inFlightBytes -= transfer.bytes;

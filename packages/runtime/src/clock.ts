@@ -12,6 +12,8 @@ export interface Clock {
   monotonicMs(): number;
   /** Whole milliseconds since the Unix epoch. The operator or NTP may set it forward or back. */
   wallMs(): number;
+  /** How many milliseconds this thread has spent running code instead of waiting. Only the real clock has it. */
+  busyMs?(): number;
   /** Runs `run` once, `delayMs` or more from now. */
   after(delayMs: number, run: () => void): Timer;
   /**

@@ -75,11 +75,15 @@ export class FetchWindow {
     this.#window.abandon(transfer);
   }
 
-  /** @param fetch.transfer null for a long poll */
+  /**
+   * @param fetch.transfer null for a long poll
+   * @param busyMs how long this thread has worked since the fetch was sent, as in a handler. The response may have waited for it that long
+   */
   onResponse(
     fetch: { readonly transfer: Transfer | null; readonly maxBytes: number; readonly sentMs: number },
     { partitions }: pb.FetchResponse,
     nowMs: number,
+    busyMs: number,
   ): void {
     const served = partitions.filter(({ records }) => records.length > 0);
     const bytes = served.reduce((sum, { records }) => sum + records.length, 0);
@@ -92,7 +96,7 @@ export class FetchWindow {
     // The broker has waited for more records, so the duration says nothing about the link.
     const hasWaited = bytes === 0 || bytes < Math.min(this.#limits.minBytes, fetch.maxBytes / 2);
     if (hasWaited) this.#window.abandon(fetch.transfer);
-    else this.#window.complete(fetch.transfer, nowMs, bytes);
+    else this.#window.complete(fetch.transfer, nowMs, bytes, busyMs);
   }
 
   /** A broker holds a fetch for `maxWaitMs` while it has less than `minBytes`. Whole batches seldom fill a limit, so it is twice that. */

@@ -216,6 +216,7 @@ export class Fetcher {
     const sent = partitions.map((partition) => ({ partition, token: partition.fetchState.begin(node, maxPartitionBytes) }));
     const request = (): FetchRequest => fetchRequest(cluster, settings, { maxBytes, maxPartitionBytes }, partitions);
     const sentMs = cluster.host.clock.monotonicMs();
+    const busyBeforeMs = cluster.host.clock.busyMs?.() ?? 0;
     const isFromLeader = partitions.some(({ fetchState }) => fetchState.readReplica.mustFetchFromLeader(sentMs));
     const transfer = kind === "idle" ? null : window.begin(maxBytes, sentMs);
     const fetch = { kind, node, maxBytes, sentMs, transfer, isFromLeader, sent };
@@ -233,7 +234,8 @@ export class Fetcher {
       .then(
         (response) => {
           const nowMs = cluster.host.clock.monotonicMs();
-          if (this.#release(fetch)) window.onResponse(fetch, response, nowMs);
+          const busyMs = (cluster.host.clock.busyMs?.() ?? 0) - busyBeforeMs;
+          if (this.#release(fetch)) window.onResponse(fetch, response, nowMs, busyMs);
           report?.(response);
           const hasWaited = nowMs - sentMs >= settings.maxWaitMs / 2;
           const wasQuiet = kind === "idle" && hasWaited && response.partitions.every(({ records }) => records.length === 0);

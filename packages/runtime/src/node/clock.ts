@@ -18,6 +18,8 @@ export const nodeClock: Clock = {
     return nowMs;
   },
   wallMs: () => Date.now(),
+  // Other runtimes, and the environment jsdom of Jest, may lack this function.
+  busyMs: () => performance.eventLoopUtilization?.().active ?? 0,
   after(delayMs, run): Timer {
     // In the environment jsdom of Jest a timer is a number, which has no `unref`.
     let timer: NodeJS.Timeout;
