@@ -99,7 +99,14 @@ export { formatRange } from "./offset-range.ts";
 export { version } from "./version.ts";
 export { view } from "./bytes.ts";
 export { assert, invariantBroken } from "./assert.ts";
-export { OFFSETS_PER_SHARE_BLOCK, SHARE_BACKLOG_MARK_MS } from "./share-blocks.ts";
+export {
+  decodeShareBlock,
+  encodeShareBlock,
+  MAX_SHARE_DELIVERIES,
+  OFFSETS_PER_SHARE_BLOCK,
+  SHARE_BACKLOG_MARK_MS,
+  type ShareRun,
+} from "./share-blocks.ts";
 export { describeHold, distinctHolds, holdLine, holdNeedsAttention, type ShareHold, shareHoldReasons } from "./share-holds.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, defaultDeadLetterTopic, patternSkipsTopic } from "./dead-letter-topic.ts";
