@@ -152,7 +152,7 @@ test("status and features are printed for people and for programs", async () => 
     controllerId: 1,
     nodes: [{ nodeId: 1, broker: true, voter: true, fenced: false }],
   });
-  expect(await ottla(["feature", "describe"])).toMatchObject(ok(/metadata.version +(\d+) +1 to \1\n/));
+  expect(await ottla(["feature", "describe"])).toMatchObject(ok(/metadata.version +(\d+) +\d+ to \1\n/));
 });
 
 test("an interrupted ottla produce says for how many records it is unknown whether they are stored", async () => {

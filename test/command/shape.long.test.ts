@@ -147,7 +147,7 @@ test("controllers are listed; features are shown, and raised no further than eve
     members: expect.arrayContaining([1, 2, 3].map((nodeId) => expect.objectContaining({ nodeId, voter: true }))),
   });
   expect(await cluster.json("feature describe")).toEqual([
-    { name: "metadata.version", level: newest, supportedMin: 1, supportedMax: newest },
+    { name: "metadata.version", level: newest, supportedMin: metadataVersions.min, supportedMax: newest },
   ]);
   expect(await cluster.run("feature upgrade")).toMatchObject({ code: 0, stderr: `metadata.version is at level ${newest} already\n` });
   await cluster.refuses({

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { Ottla } from "@ottla/client";
 import { nodeHost, silentLogger } from "@ottla/host";
+import { metadataVersions } from "@ottla/metadata";
 import { Node, restoreCluster } from "@ottla/node";
 import { type BatchHeader, batches, encodeBatchSync, errors, kafka, setBaseOffset } from "@ottla/protocol";
 import { listPoints, verify } from "@ottla/remote";
@@ -107,10 +108,19 @@ describe.each(formats.filter((format) => existsSync(join(folder, format, "store"
     const address = { host: "127.0.0.1", port: 9095 };
     await restoreCluster({ from: url, dataDir: join(directory.path, "data"), nodeId: 1, address, voters: [1] });
     await using node = await startNode(directory.path);
-    const { topicIds, committed, access, shared, registry, records, offsets } = before;
+    const { metadataVersion, topicIds, committed, access, shared, registry, records, offsets } = before;
     const [start, end] = offsets["payments-0"]!;
     const withAbortMarker = { ...offsets, "payments-0": [start, end + 1] };
-    expect(await servedBy(node)).toMatchObject({ topicIds, committed, access, shared, registry, records, offsets: withAbortMarker });
+    expect(await servedBy(node)).toMatchObject({
+      metadataVersion,
+      topicIds,
+      committed,
+      access,
+      shared,
+      registry,
+      records,
+      offsets: withAbortMarker,
+    });
   });
 });
 
@@ -125,7 +135,9 @@ async function servedBefore(format: string): Promise<Served> {
   // The builds that wrote the directories told -1, which stands for a majority, where Kafka's tools expect the number that it means.
   const common = told.settings["broker default"];
   const named = common?.["min.insync.replicas"] === "-1" ? { ...common, "min.insync.replicas": "1" } : common;
-  return { ...told, settings: { ...told.settings, ...(named && { "broker default": named }) } };
+  // Data of an old level moves up by itself, but no further than the last release can follow.
+  const metadataVersion = Math.max(told.metadataVersion, metadataVersions.min);
+  return { ...told, metadataVersion, settings: { ...told.settings, ...(named && { "broker default": named }) } };
 }
 
 /** @param directory has the data directory, and perhaps an object store */

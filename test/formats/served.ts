@@ -1,10 +1,4 @@
 import { Ottla } from "@ottla/client";
-import {
-  METADATA_VERSION_WITH_ACLS,
-  METADATA_VERSION_WITH_SCHEMAS,
-  METADATA_VERSION_WITH_SHARE_GROUPS,
-  METADATA_VERSION_WITH_TRANSACTIONS,
-} from "@ottla/metadata";
 import { kafka } from "@ottla/protocol";
 import { KafkaWire } from "../compat/rig/wire.ts";
 import { type ServedRegistry, servedRegistry } from "./registry.ts";
@@ -33,7 +27,7 @@ export interface Served {
   readonly members?: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
   /** By transactional id; absent when there is none. */
   readonly transactions?: Readonly<Record<string, string>>;
-  /** Who belongs to the cluster, who may do what, and how much; absent in clusters that cannot keep that. */
+  /** Who belongs to the cluster, who may do what, and how much; absent when the cluster has none of that. */
   readonly access?: { readonly users: readonly string[]; readonly acls: readonly unknown[]; readonly quotas: readonly unknown[] };
   /** What share groups have left to do, by group and partition; absent when there is no such group. */
   readonly shared?: Readonly<Record<string, Readonly<Record<string, { readonly start: number; readonly left: number | null }>>>>;
@@ -66,22 +60,15 @@ export async function served({ bootstrap, kafkaBootstrap, http }: Addresses): Pr
     offsets: Object.fromEntries(partitions.map((partition, at) => [nameOf(partition), [starts[at]!.offset, ends[at]!.offset]])),
     committed: Object.fromEntries(await Promise.all(groups.map(async ({ group }) => [group, await committedBy(ottla, group)]))),
     ...(await membersOf(kafkaBootstrap[0] ?? "")),
-    ...((await hasLevel({ bootstrap }, METADATA_VERSION_WITH_TRANSACTIONS)) ? await transactionsOf(ottla) : {}),
-    ...((await hasLevel({ bootstrap }, METADATA_VERSION_WITH_ACLS)) ? await accessOf(ottla) : {}),
-    ...((await hasLevel({ bootstrap }, METADATA_VERSION_WITH_SHARE_GROUPS)) ? await sharedBy(ottla) : {}),
-    registry: (await hasLevel({ bootstrap }, METADATA_VERSION_WITH_SCHEMAS)) ? await servedRegistry(http) : undefined,
+    ...(await transactionsOf(ottla)),
+    ...(await accessOf(ottla)),
+    ...(await sharedBy(ottla)),
+    registry: await servedRegistry(http),
     records: await recordsOf(
       ottla,
       topics.map(({ name }) => name),
     ),
   };
-}
-
-/** Whether the cluster runs this level of metadata.version, or a later one. */
-export async function hasLevel({ bootstrap }: Pick<Addresses, "bootstrap">, wanted: number): Promise<boolean> {
-  await using ottla = new Ottla({ bootstrap });
-  const { features } = await ottla.admin().describeCluster();
-  return features.some(({ name, level }) => name === "metadata.version" && level >= wanted);
 }
 
 async function accessOf(ottla: Ottla): Promise<Pick<Served, "access">> {

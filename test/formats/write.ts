@@ -6,20 +6,11 @@ import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { Ottla } from "@ottla/client";
-import {
-  METADATA_VERSION_WITH_ACLS,
-  METADATA_VERSION_WITH_MIRRORS,
-  METADATA_VERSION_WITH_REMOTE_STORAGE,
-  METADATA_VERSION_WITH_SCHEMAS,
-  METADATA_VERSION_WITH_SHARE_GROUPS,
-  METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS,
-  METADATA_VERSION_WITH_TRANSACTIONS,
-} from "@ottla/metadata";
 import { encodeBatchSync, kafka } from "@ottla/protocol";
 import { KafkaWire } from "../compat/rig/wire.ts";
 import { NodeProcess } from "../rigs/node-process.ts";
 import { askRegistry } from "./registry.ts";
-import { hasLevel, recordsOf, served } from "./served.ts";
+import { recordsOf, served } from "./served.ts";
 
 // Lets a build write a small data directory with some of everything, and records what that build serves of it. See README.md.
 const { apis } = kafka;
@@ -49,16 +40,15 @@ const options = {
 await using node = await NodeProcess.start(options);
 await fill(node.bootstrap);
 await joinGroups(node);
-if (await hasLevel(node, METADATA_VERSION_WITH_TRANSACTIONS)) await transact(node);
-if (await hasLevel(node, METADATA_VERSION_WITH_ACLS)) await admit(node);
-if (await hasLevel(node, METADATA_VERSION_WITH_SHARE_GROUPS)) await share(node);
-if (await hasLevel(node, METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS)) await addSharedPartition(node);
-if (await hasLevel(node, METADATA_VERSION_WITH_SCHEMAS)) await registerSchemas(node);
-if (await hasLevel(node, METADATA_VERSION_WITH_MIRRORS)) await mirror(node);
-const hasBackup = await hasLevel(node, METADATA_VERSION_WITH_REMOTE_STORAGE);
+await transact(node);
+await admit(node);
+await share(node);
+await addSharedPartition(node);
+await registerSchemas(node);
+await mirror(node);
 await finish(node, folder);
 await dropProducers(folder);
-if (hasBackup) await backUp(folder);
+await backUp(folder);
 if (ending === "--crash") await crash(folder);
 // 4 MiB of zeros each, which a node makes anew.
 for (const place of ["log", "controller/raft"]) await rm(join(dataDir, place, "reserve.space"), { force: true });

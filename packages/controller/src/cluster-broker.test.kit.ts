@@ -84,6 +84,7 @@ export class ClusterBroker {
         ])
         .catch(() => {});
       const reply = await Promise.race([answered, ...(session === null ? [] : [session.closed]), this.#soon(1000)]);
+      if (reply !== undefined && "code" in reply && reply.code === "UNSUPPORTED_VERSION") throw new Error(reply.message);
       if (reply !== undefined && "reply" in reply) {
         this.#appliedIndex = Math.max(this.#appliedIndex, reply.index);
         return reply;

@@ -111,7 +111,7 @@ test("a second process with the id of a live broker is refused, and taken once t
   expect(second.brokerEpoch).toBeGreaterThan(broker.brokerEpoch);
 });
 
-test("topic creation waits for a broker that is starting, but not for a broker that is down", async () => {
+test("topic creation does not wait for a broker that is down", async () => {
   const { host, controller, broker } = await oneBroker();
   const other = new TestBroker(host, controller, 2);
   other.silent = true;
@@ -122,14 +122,12 @@ test("topic creation waits for a broker that is starting, but not for a broker t
     expect(created.reply.case === "createTopics" && created.reply.value.topics[0]?.errorCode).toBe(0);
     return broker.image.topicByName(name)?.partitions[0]?.isr.toSorted();
   };
-  const patient = broker.send(create("orders", { replicationFactor: 2 }));
-  await host.clock.advance(500);
   other.silent = false;
-  expect(await inSync(patient, "orders")).toEqual([1, 2]);
+  await host.clock.runUntil(() => broker.image.brokers.get(2)?.fenced === false);
   other.close();
   await host.clock.advance(10);
   const began = host.clock.monotonicMs();
-  expect(await inSync(broker.send(create("meanwhile", { replicationFactor: 2 })), "meanwhile")).toEqual([1]);
+  expect(await inSync(broker.send(create("meanwhile", { replicationFactor: 2 }), { mayWait: true }), "meanwhile")).toEqual([1]);
   expect(host.clock.monotonicMs() - began).toBeLessThan(100);
 });
 

@@ -1,4 +1,4 @@
-import { METADATA_VERSION_WITH_SCHEMAS, metadataVersions } from "@ottla/metadata";
+import { metadataVersions } from "@ottla/metadata";
 import { join } from "node:path";
 import type { Address, Host, Logger } from "@ottla/host";
 import { pb, uuidToBytes } from "@ottla/protocol";
@@ -6,7 +6,7 @@ import { Checkpoints } from "./checkpoint/checkpoints.ts";
 import { directoryIdOf, moveDirectoryAside } from "./controller-directory.ts";
 import { type LogPosition, salvageEntries, VoteFile } from "@ottla/quorum";
 import { lastLostSchemaId } from "./cluster/clock-counters.ts";
-import { checkMetadataVersionOfState, metadataVersionOf } from "./cluster/metadata-version.ts";
+import { checkMetadataVersionOfState } from "./cluster/metadata-version.ts";
 import { installState } from "./install-state.ts";
 import { sameDigest } from "./state/digest.ts";
 import { State } from "./state/state.ts";
@@ -69,10 +69,8 @@ export async function recoverController(options: RecoveryOptions): Promise<Recov
   // here.
   state.replay({ record: { case: "voters", value: { voters: [voter], replacing: [] } } }, []);
   // Even a whole log may be that of a backup. Clients and records may hold the schema ids that were given after it.
-  if (metadataVersionOf(state) >= METADATA_VERSION_WITH_SCHEMAS) {
-    const { ids } = state.schemas;
-    state.replay({ record: { case: "schemaIds", value: { ...ids, lastId: lastLostSchemaId(ids.lastId, host.clock.wallMs()) } } }, []);
-  }
+  const { ids } = state.schemas;
+  state.replay({ record: { case: "schemaIds", value: { ...ids, lastId: lastLostSchemaId(ids.lastId, host.clock.wallMs()) } } }, []);
   // The recovered controller continues in a term that is newer than its last recovered entry and its last vote.
   const term = Math.max(last.term, salvaged.votedTerm) + 1;
   // The change of voters above counts as one more entry.

@@ -44,6 +44,7 @@ export {
   METADATA_VERSION_WITH_TASKS,
   METADATA_VERSION_WITH_TRANSACTIONS,
   METADATA_VERSION_WITH_UNCLEAN_EPOCHS,
+  FULL_STOP_ADVICE,
   metadataVersions,
   type MetadataVersions,
 } from "./metadata-version.ts";

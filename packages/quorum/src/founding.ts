@@ -55,7 +55,7 @@ export function checkFounding(options: FoundingOptions, clusterId: string | null
   const voters = [{ nodeId, directoryId: directoryId as string }];
   const waitingFor: string[] = [];
   let term = 0;
-  const ranges = [metadataVersions];
+  let level = metadataVersions.max;
   for (const peer of listed) {
     if (peer.nodeId === nodeId) continue;
     const link = links().get(peer.nodeId);
@@ -66,20 +66,13 @@ export function checkFounding(options: FoundingOptions, clusterId: string | null
     else {
       voters.push({ nodeId: peer.nodeId, directoryId: theirs.directoryId });
       term = Math.max(term, theirs.term);
-      ranges.push(theirs.metadataVersions);
+      level = Math.min(level, theirs.metadataVersions.max);
     }
   }
-  const level = Math.min(...ranges.map(({ max }) => max));
-  if (ranges.some(({ min }) => min > level)) waitingFor.push(incompatibleVersionsReason(ranges));
   if (waitingFor.length > 0) return wait(waitingFor);
   const lowest = Math.min(...listed.map((peer) => peer.nodeId));
   if (lowest !== nodeId) return wait([`controller ${lowest}, which has the lowest node id in ${ownList}, must found the cluster`]);
   return { kind: "ready", voters: voters.toSorted((one, other) => one.nodeId - other.nodeId), term, level };
-}
-
-function incompatibleVersionsReason(ranges: readonly MetadataVersions[]): string {
-  const listed = ranges.map(({ min, max }) => `${min} to ${max}`).join(", ");
-  return `the controllers support metadata.version ${listed}, with no level in common: start all of them with the same version of Ottla`;
 }
 
 function wait(waitingFor: readonly string[]): FoundingState {

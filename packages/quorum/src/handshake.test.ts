@@ -6,10 +6,6 @@ const REQUIRED = { "ottla-node-id": "2", "ottla-term": "1", "ottla-directory-id"
 const peer = (nodeId: number, host = `node${nodeId}`) => ({ nodeId, address: { host, port: 9095 } });
 const votersIn = (text: string) => readHandshake({ ...REQUIRED, "ottla-current-voters": text }).currentVoters;
 
-test("the handshake of an earlier build names no voters", () => {
-  expect(readHandshake(REQUIRED).currentVoters).toEqual([]);
-});
-
 test("invalid items among the voters are left out", () => {
   expect(votersIn("1@node1:9095,,x@node:9095,3@:9095,4@node4,5@::1:9095")).toEqual([peer(1), peer(5, "::1")]);
 });

@@ -1,5 +1,5 @@
 import { NetworkError, type Address, type Attributes } from "@ottla/host";
-import type { MetadataVersions } from "@ottla/metadata";
+import { FULL_STOP_ADVICE, type MetadataVersions } from "@ottla/metadata";
 import { uuidFromText, uuidToText, type ErrorName, type Uuid } from "@ottla/protocol";
 import type { Peer } from "./options.ts";
 
@@ -23,7 +23,7 @@ export interface Handshake {
   readonly empty: boolean;
   /** The controller's controller.quorum.voters, as {@link voterListText} formats them. */
   readonly listed: string;
-  /** The voters according to its replicated state. Earlier builds send none. */
+  /** The voters according to its replicated state. */
   readonly currentVoters: readonly Peer[];
   readonly term: number;
   readonly address: Address;
@@ -93,6 +93,12 @@ export function checkHandshake(theirs: Handshake, own: Handshake, expected: stri
       "INCONSISTENT_CLUSTER_ID",
       `Controller ${own.nodeId} belongs to cluster ${own.clusterId}, controller ${theirs.nodeId} to cluster ${theirs.clusterId}; correct the address, or remove the data directory of the node that belongs to the wrong cluster, which deletes that node's data`,
     );
+  const [older, newer] = theirs.metadataVersions.max < own.metadataVersions.max ? [theirs, own] : [own, theirs];
+  if (older.metadataVersions.max < newer.metadataVersions.min)
+    throw rejection(
+      "UNSUPPORTED_VERSION",
+      `Controller ${older.nodeId} supports metadata.version only up to ${older.metadataVersions.max}, and the version of controller ${newer.nodeId} needs ${newer.metadataVersions.min}; ${FULL_STOP_ADVICE}`,
+    );
 }
 
 export function rejection(code: ErrorName, message: string): NetworkError {
@@ -115,7 +121,7 @@ function peersIn(text: string): Peer[] {
   });
 }
 
-/** Parses the range of metadata.version levels that a controller supports. A controller that sends no range supports only level 1. */
+/** Parses the range of metadata.version levels that a controller supports. A controller that sends none is too old for any level but 1. */
 function rangeIn(text: string): MetadataVersions {
   const [, min, max] = /^(\d{1,9})-(\d{1,9})$/.exec(text) ?? [];
   return min === undefined || max === undefined ? { min: 1, max: 1 } : { min: Number(min), max: Number(max) };

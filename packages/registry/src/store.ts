@@ -20,7 +20,6 @@ const CATCH_UP_PAUSE_MS = 500;
 
 const errorByRefusal = {
   stale: "UNAVAILABLE",
-  unsupported: "NOT_PERMITTED",
   limit: "NOT_PERMITTED",
   "invalid-subject": "INVALID_SUBJECT",
   invalid: "INVALID_SCHEMA",

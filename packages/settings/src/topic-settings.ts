@@ -19,7 +19,7 @@ function schemaValidation(part: "key" | "value"): Setting<boolean> {
   const passes = part === "key" ? "Records without a key" : "Tombstones";
   return bool({
     default: false,
-    doc: `Whether the broker rejects a record with INVALID_RECORD unless its ${part} names a schema of the subject <topic>-${part} in the cluster's own registry, by an id or guid at its start or in the header __${part}_schema_id. Soft-deleted versions count. ${passes} pass, and the contents are not checked. Needs metadata.version 11.`,
+    doc: `Whether the broker rejects a record with INVALID_RECORD unless its ${part} names a schema of the subject <topic>-${part} in the cluster's own registry, by an id or guid at its start or in the header __${part}_schema_id. Soft-deleted versions count. ${passes} pass, and the contents are not checked.`,
   });
 }
 
@@ -47,7 +47,7 @@ export const topicSettingTable = {
   }),
   remoteStorageEnable: bool({
     default: false,
-    doc: "Whether the topic is tiered: the brokers keep only what local.retention.ms and local.retention.bytes say, and read older records from the object store. Needs remote.storage.url and metadata.version 12. Not for compacted topics.",
+    doc: "Whether the topic is tiered: the brokers keep only what local.retention.ms and local.retention.bytes say, and read older records from the object store. Needs remote.storage.url. Not for compacted topics.",
   }),
   localRetentionMs: node.logLocalRetentionMs,
   localRetentionBytes: node.logLocalRetentionBytes,
@@ -119,7 +119,7 @@ export const topicSettingTable = {
   mirrorSource: string({
     default: "",
     allowEmpty: true,
-    doc: "Marks a mirror, as TOPIC_ID@CLUSTER_ID of its source. It can be set only when the topic is created, which then gets that id. A mirror rejects producers with a retriable error, and has no retention of its own. `ottla mirror` manages all mirror.* settings. Needs metadata.version 14. Not in Kafka.",
+    doc: "Marks a mirror, as TOPIC_ID@CLUSTER_ID of its source. It can be set only when the topic is created, which then gets that id. A mirror rejects producers with a retriable error, and has no retention of its own. `ottla mirror` manages all mirror.* settings. Not in Kafka.",
   }),
   mirrorSyncedMs: long({
     default: -1,

@@ -123,7 +123,7 @@ export class Access {
 
   /**
    * The names by which ACLs may refer to the client: its principal and its Kafka principal; none for an anonymous client. The first name
-   * should be the one that has rights, because the controllers store only that name in their log, and older controllers ignore the second.
+   * should be the one that has rights, because the controllers store only that name in their log.
    * So the principal comes first, unless the ACLs and super.users mention only the Kafka principal.
    */
   namesInRules({ principal, kafkaPrincipal }: RequestingClient): readonly string[] {
@@ -137,7 +137,6 @@ export class Access {
   denialError(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): ProtocolError | null {
     if (this.allows(context, operation, type, name)) return null;
     const principal = context.principal ?? ANONYMOUS;
-    // Earlier releases of the command parse this text.
     return new ProtocolError(errorByResourceType[type], `${principal} may not ${operation} ${type} "${name}"`, {
       details: { missingPermission: { principal, operation, resourceType: type, resource: name } },
     });

@@ -1,6 +1,6 @@
 import type { Attributes, Host, Logger, NetworkError, Timer } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
-import { type ImageChange, METADATA_VERSION_WITH_JOURNAL } from "@ottla/metadata";
+import type { ImageChange } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import type { Partitions } from "../partition/partitions.ts";
@@ -226,8 +226,7 @@ export class Membership {
 
   async #applyChange(change: ImageChange): Promise<void> {
     const { image, config, directory, partitions } = this.#options;
-    if (image.metadataVersion >= METADATA_VERSION_WITH_JOURNAL && config.logJournalBytes > 0)
-      void directory.useJournal(config.logJournalBytes);
+    if (config.logJournalBytes > 0) void directory.useJournal(config.logJournalBytes);
     if (!hasOnlyMarkers(change)) this.#urgentIndex = image.index;
     const partitionsOpen = partitions.applyChange(change);
     this.#options.onRolesTaken();

@@ -1,4 +1,4 @@
-import { createSessionPair, type Logger, memoryHost, silentLogger } from "@ottla/host";
+import { createSessionPair, type Logger, memoryHost, type Session, silentLogger } from "@ottla/host";
 import { ClusterImage } from "@ottla/metadata";
 import { pb, services } from "@ottla/protocol";
 import { expect, test } from "vitest";
@@ -39,6 +39,37 @@ test("an image that arrives in parts counts as applied only with the last part",
   expect(image.topicByName("orders")).toBeDefined();
   await clock.run(follower.close());
   expect(fatal).toEqual([]);
+});
+
+test("metadata of an old level are not applied, and the broker asks again until the level is raised", async () => {
+  const { clock } = memoryHost();
+  const image = new ClusterImage();
+  const levelsToSend = [9, 15, 16];
+  const appliedLevels: number[] = [];
+  const follower = new MetadataFollower({
+    clock,
+    logger: silentLogger,
+    image,
+    applied: new AppliedIndex(new Timeouts(clock), () => {}),
+    attributes: () => ({}),
+    roundTripMs: () => 0,
+    candidates: () => [{ name: "node 1", nodeId: 1, dial }],
+    onLeader: () => {},
+    onRefused: () => {},
+    applyToPartitions: async () => void appliedLevels.push(image.metadataVersion),
+    onFatal: () => {},
+  });
+  async function dial(): Promise<Session> {
+    const [dialled, source] = createSessionPair(services.metadata, {}, {}, { dialling: "broker", accepting: "controller" });
+    const record = { case: "feature", value: { name: "metadata.version", level: levelsToSend.shift() ?? 0 } } as const;
+    const position = { index: 9, term: 1, controllerId: 1 };
+    await source.send([pb.MetadataDelta.encode({ snapshot: true, complete: true, part: 0, ...position, records: [{ record }] })]);
+    return dialled;
+  }
+  follower.start();
+  await clock.advance(2000);
+  expect(appliedLevels).toEqual([16]);
+  await clock.run(follower.close());
 });
 
 test("a stopped broker no longer checks whether its metadata are behind", async () => {

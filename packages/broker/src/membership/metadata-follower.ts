@@ -1,5 +1,5 @@
 import { messageOf, patienceLeftMs, type Session, type Timer } from "@ottla/host";
-import type { ClusterImage, ImageChange } from "@ottla/metadata";
+import { type ClusterImage, type ImageChange, metadataVersions } from "@ottla/metadata";
 import { pb, services } from "@ottla/protocol";
 import type { AppliedIndex } from "./applied-index.ts";
 import { ControllerConnector, type ControllerConnectorOptions } from "./controller-connector.ts";
@@ -97,7 +97,7 @@ export class MetadataFollower {
   }
 
   /** Applies the metadata deltas from one controller until the session ends.
-   * @returns whether the controller sent any metadata; false if its metadata are older than the image */
+   * @returns whether the controller sent any metadata; false if its metadata are older than the image, or of too low a level */
   async #serve(session: Session): Promise<boolean> {
     const { clock, image, applied, logger, onLeader } = this.#options;
     this.#session = session;
@@ -115,6 +115,10 @@ export class MetadataFollower {
             { index: delta.index, applied: image.index },
             "The metadata from this controller are older than the broker's; asking another one",
           );
+          return false;
+        }
+        if (delta.snapshot && delta.records.some(isOldLevel)) {
+          logger.debug({ index: delta.index }, "This controller's metadata.version has yet to be raised; asking another one");
           return false;
         }
         served = true;
@@ -145,4 +149,9 @@ export class MetadataFollower {
       await new Promise(() => {});
     }
   }
+}
+
+/** A broker must not act on such metadata: it would store data in formats that the cluster's earlier version cannot go back to. */
+function isOldLevel({ record }: pb.MetadataRecord): boolean {
+  return record.case === "feature" && record.value.name === "metadata.version" && record.value.level < metadataVersions.min;
 }

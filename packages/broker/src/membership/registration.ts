@@ -1,4 +1,5 @@
 import { type Clock, Debounced, type Logger, messageOf } from "@ottla/host";
+import { FULL_STOP_ADVICE, metadataVersions } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
 
 const REGISTER_TIMEOUT_MS = 10_000;
@@ -60,7 +61,7 @@ export class Registration {
       (error: unknown) => {
         if (this.#stopped) return;
         if (!this.#worthRetrying(error))
-          return onFatal(new Error(`The controllers refuse this broker: ${messageOf(error)}`, { cause: error }));
+          return onFatal(new Error(`The controllers refuse this broker: ${messageOf(error)}${adviceFor(error)}`, { cause: error }));
         const reason = messageOf(error);
         logger[reason === this.#loggedReason ? "debug" : "warn"]({}, `Cannot register the broker yet, trying again: ${reason}`);
         this.#loggedReason = reason;
@@ -73,4 +74,10 @@ export class Registration {
     if (!(error instanceof ProtocolError)) return false;
     return error.error === "DUPLICATE_BROKER_REGISTRATION" ? this.#duplicateNodeId.update(error.message) === null : error.retriable;
   }
+}
+
+/** An old controller does not know that this version raises an old level by itself. */
+function adviceFor(error: unknown): string {
+  const isAboutLevel = error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION";
+  return isAboutLevel ? `. To upgrade a cluster whose level is below ${metadataVersions.min}, ${FULL_STOP_ADVICE}` : "";
 }

@@ -1,7 +1,6 @@
 import type { Clock } from "@ottla/host";
 import {
   type ClusterImage,
-  METADATA_VERSION_WITH_SCHEMAS,
   type SchemaCatalog,
   type SchemaChange,
   SchemaChangeRefused,
@@ -51,7 +50,6 @@ export class SchemaStore {
    * @throws SchemaChangeRefused; a retriable ProtocolError, after which the outcome is unknown; the signal's abort reason */
   async change(change: SchemaChange, signal: AbortSignal): Promise<SchemaChangeResult> {
     const command = schemaCommand(change);
-    await this.#requireLevel(signal);
     if (this.#waitingChanges >= MAX_WAITING_CHANGES)
       throw new ProtocolError("REQUEST_TIMED_OUT", `${MAX_WAITING_CHANGES} changes of schemas are waiting already; try again later`);
     const deadlineMs = this.#options.clock.monotonicMs() + CHANGE_TIMEOUT_MS;
@@ -61,17 +59,6 @@ export class SchemaStore {
     const { refusal, message, id, versions } = await sent;
     if (refusal !== "") throw new SchemaChangeRefused(refusal as SchemaRefusal, message);
     return { id, versions };
-  }
-
-  /** An older controller would not know the command, and could not name the fix. */
-  async #requireLevel(signal: AbortSignal): Promise<void> {
-    const { image } = this.#options;
-    if (image.metadataVersion < METADATA_VERSION_WITH_SCHEMAS) await this.latest(signal);
-    if (image.metadataVersion < METADATA_VERSION_WITH_SCHEMAS)
-      throw new SchemaChangeRefused(
-        "unsupported",
-        `The schema registry accepts changes from metadata.version ${METADATA_VERSION_WITH_SCHEMAS} on, but the cluster runs level ${image.metadataVersion}; once every node runs this version of Ottla, run ottla feature upgrade`,
-      );
   }
 
   #send(command: pb.ChangeSchemasCommand, deadlineMs: number, signal: AbortSignal): Promise<pb.ChangeSchemasReply> {

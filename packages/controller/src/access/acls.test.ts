@@ -30,8 +30,8 @@ const everything: pb.AclFilter = {
   deny: undefined,
 };
 
-function running(config: Partial<NodeConfig> = {}, level?: number): Decisions {
-  const decisions = new Decisions(config, level);
+function running(config: Partial<NodeConfig> = {}): Decisions {
+  const decisions = new Decisions(config);
   decisions.broker(1, 1);
   return decisions;
 }
@@ -184,11 +184,4 @@ test("the controllers check ACLs against both principal names of a client, and a
   expect(create(decisions, [rule()], byAlice)[0]).toMatchObject({ errorCode: 0 });
   create(decisions, [{ ...administrator, principal: "User:CN=a", deny: true }], { by: "User:root" });
   expect(create(decisions, [rule()], byAlice)[0]).toMatchObject({ errorCode: errors.CLUSTER_AUTHORIZATION_FAILED.code });
-});
-
-test("rules wait until every node of the cluster understands them", () => {
-  expect(create(running({}, 6), [rule()])[0]).toMatchObject({
-    errorCode: errors.UNSUPPORTED_VERSION.code,
-    errorMessage: expect.stringContaining("ottla feature upgrade"),
-  });
 });

@@ -10,8 +10,8 @@ function alter(decisions: Decisions, change: Partial<pb.QuotaChange>, validateOn
   return reply.case === "alterQuotas" ? reply.value.outcomes[0] : { errorCode, errorMessage };
 }
 
-function running(level?: number): Decisions {
-  const decisions = new Decisions({}, level);
+function running(): Decisions {
+  const decisions = new Decisions();
   decisions.broker(1, 1);
   return decisions;
 }
@@ -50,12 +50,5 @@ test.for<[string, Partial<pb.QuotaChange>, string]>([
   expect(alter(decisions, change)).toMatchObject({
     errorCode: errors.INVALID_REQUEST.code,
     errorMessage: expect.stringContaining(message),
-  });
-});
-
-test("a cluster of nodes that may not know quotas refuses them, with what to do", () => {
-  expect(alter(running(6), { set: [{ key: "producer_byte_rate", value: "1" }] })).toMatchObject({
-    errorCode: errors.UNSUPPORTED_VERSION.code,
-    errorMessage: expect.stringContaining("ottla feature upgrade"),
   });
 });

@@ -1,7 +1,6 @@
-import { METADATA_VERSION_WITH_ACLS, parseAddress } from "@ottla/metadata";
+import { parseAddress } from "@ottla/metadata";
 import { addressQuotaKinds, clientQuotaKinds, type pb, ProtocolError } from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 
@@ -17,8 +16,6 @@ const quotaKinds: ReadonlyMap<string, readonly string[]> = new Map<string, reado
 
 /** Sets and removes the quotas of users, client ids and addresses. If one change of an entity is invalid, none of its changes is made. */
 export function alterQuotas({ entry, config }: Context, { changes, validateOnly }: pb.AlterQuotasCall): pb.AlterQuotasAnswer {
-  // Quotas need the metadata.version that introduced access control.
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_ACLS, "Quotas are supported");
   const limit = metadataLimits(config).quotas;
   return {
     outcomes: changes.map((change) =>

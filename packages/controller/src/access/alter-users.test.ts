@@ -8,8 +8,8 @@ function alter(decisions: Decisions, ...changes: pb.CredentialChange[]): readonl
   return reply.case === "alterUsers" ? reply.value.outcomes : [{ errorCode, errorMessage }];
 }
 
-function running(level?: number): Decisions {
-  const decisions = new Decisions({}, level);
+function running(): Decisions {
+  const decisions = new Decisions();
   decisions.broker(1, 1);
   return decisions;
 }
@@ -51,8 +51,4 @@ test("a credential that a request changes twice stays as it is, the others are c
   const { code } = errors.DUPLICATE_RESOURCE;
   expect(outcomes.map(({ errorCode }) => errorCode)).toEqual([code, 0, code]);
   expect([...decisions.state.credentials.users()]).toEqual(["bob"]);
-});
-
-test("a cluster that is not upgraded yet keeps no users", () => {
-  expect(alter(running(6), change)).toMatchObject([{ errorCode: errors.UNSUPPORTED_VERSION.code }]);
 });

@@ -1,7 +1,5 @@
 import { checkUserName, type pb, ProtocolError, SCRAM_ITERATIONS, scramKeys, type ScramMechanism, scramMechanisms } from "@ottla/protocol";
-import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { metadataLimits } from "@ottla/settings";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -10,7 +8,6 @@ const SALT_BYTES_MAX = 256;
 
 /** Sets and removes the SCRAM credentials of users. Each change succeeds or fails independently of the others. */
 export function alterUsers({ entry, config }: Context, { changes }: pb.AlterUsersCall): pb.AlterUsersAnswer {
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_ACLS, "User credentials are supported");
   const changeCounts = new Map<string, number>();
   const keyOf = ({ user, mechanism }: pb.CredentialChange): string => `${mechanism}/${user}`;
   for (const change of changes) changeCounts.set(keyOf(change), (changeCounts.get(keyOf(change)) ?? 0) + 1);

@@ -1,7 +1,5 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
-import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { metadataLimits } from "@ottla/settings";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { checkAcl } from "./check-acl.ts";
@@ -11,9 +9,6 @@ import { writerWithoutLockout } from "./lockout.ts";
  * `withIneffective` allows ACLs that could never have an effect. */
 export function createAcls(context: Context, { acls, force, withIneffective }: pb.CreateAclsCall): pb.CreateAclsAnswer {
   const { entry } = context;
-  // METADATA_VERSION_WITH_ACLS is the first metadata.version with ACLs. The text begins the error message for a cluster that runs an older
-  // one.
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_ACLS, "ACLs are supported");
   const limit = metadataLimits(context.config).acls;
   const write = writerWithoutLockout(context, force);
   return {

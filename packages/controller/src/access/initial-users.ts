@@ -1,8 +1,6 @@
 import type { DeriveKey, Host } from "@ottla/host";
-import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { credentialChanges, type pb } from "@ottla/protocol";
 import type { InitialUser } from "@ottla/settings";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";
 import { alterCredential } from "./alter-users.ts";
@@ -27,8 +25,7 @@ export class InitialUsers {
   /** Called several times a second while this controller leads. */
   tick(): void {
     const { host, users, state, proposer } = this.#options;
-    // Users can be stored only from the metadata.version METADATA_VERSION_WITH_ACLS on.
-    const needsUsers = (): boolean => state.credentials.userCount === 0 && metadataVersionOf(state) >= METADATA_VERSION_WITH_ACLS;
+    const needsUsers = (): boolean => state.credentials.userCount === 0;
     if (users.length === 0 || this.#changes !== null || !needsUsers()) return;
     this.#changes = Promise.all(users.map((user) => credentialChanges(host, user))).then((changes) => changes.flat());
     void this.#changes.then((changes) => {

@@ -1,8 +1,6 @@
-import { METADATA_VERSION_WITH_STORE_CHECKS } from "@ottla/metadata";
 import { formatRange, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { unionOf } from "@ottla/remote";
 import { writeEvent } from "../cluster/events.ts";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { problem } from "./problems.ts";
 import { writeSuspect } from "./remote-damage.ts";
@@ -12,8 +10,7 @@ export function alterBackup(
   context: Context,
   { repair, takeOver, takeOverWithLoss, acceptLoss: loss }: pb.AlterBackupCall,
 ): pb.AlterBackupAnswer {
-  const { entry, backup } = context;
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_STORE_CHECKS, "A backup can be repaired or taken over");
+  const { backup } = context;
   if ([repair, takeOver, takeOverWithLoss, loss].filter(Boolean).length !== 1)
     throw new ProtocolError(
       "INVALID_REQUEST",

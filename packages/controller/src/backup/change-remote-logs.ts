@@ -2,7 +2,7 @@ import { errorFields, type pb, ProtocolError, uuidFromBytes } from "@ottla/proto
 import type { Context } from "../commands/context.ts";
 import { findPartition } from "../topics/find-topic.ts";
 import { changeBackup } from "./commit.ts";
-import { damageAfter, hasStoreChecks, NO_DAMAGE } from "./remote-damage.ts";
+import { damageAfter, NO_DAMAGE } from "./remote-damage.ts";
 
 /**
  * Commits what partition leaders report: their uploads (B7), the start offsets of their remote logs, and the damage that they have found.
@@ -37,21 +37,20 @@ function changeRemoteLog({ entry, nodeId, backup }: Context, command: pb.ChangeR
     if (change.upload.version !== (before?.upload?.version ?? 0) + 1)
       throw refusal("INVALID_UPDATE_VERSION", "the upload does not build on the latest one");
     if (command.generation < state.backup.point) throw refusal("INVALID_UPDATE_VERSION", "its objects may have been collected as orphans");
-    if (change.revivedPoint > 0 && (change.revivedPoint < state.backup.floor || !hasStoreChecks(state)))
+    if (change.revivedPoint > 0 && change.revivedPoint < state.backup.floor)
       throw refusal("INVALID_UPDATE_VERSION", "the objects of its earlier manifest may have been collected");
     const why = backup?.whyRejectUpload(nodeId, command.generation, change) ?? null;
     if (why !== null) throw refusal("INVALID_UPDATE_VERSION", why);
   }
   const startOffset = change.resetsStart ? change.startOffset : Math.max(change.startOffset, before?.startOffset ?? 0);
-  const hasChecks = hasStoreChecks(state);
   const value: pb.RemoteLogRecord = {
     topicId,
     partition,
     upload: change.upload ?? before?.upload,
     startOffset,
     tiered: change.tiered ?? before?.tiered ?? false,
-    uploadEpoch: hasChecks && change.upload !== undefined ? leaderEpoch : (before?.uploadEpoch ?? 0),
-    damage: hasChecks ? damageAfter(before?.damage ?? NO_DAMAGE, change.damage, startOffset) : undefined,
+    uploadEpoch: change.upload !== undefined ? leaderEpoch : (before?.uploadEpoch ?? 0),
+    damage: damageAfter(before?.damage ?? NO_DAMAGE, change.damage, startOffset),
   };
   entry.write({ case: "remoteLog", value });
   // `revivedPoint` is set if the leader has replaced a lost manifest by the manifest of an earlier restore point. The partition then again

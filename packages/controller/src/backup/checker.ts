@@ -3,7 +3,7 @@ import { type pb, uuidFromBytes } from "@ottla/protocol";
 import { audit, type AuditFinding, readPoint, unlessLost, without } from "@ottla/remote";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { problem, summaryOf } from "./problems.ts";
-import { damageProblems, hasStoreChecks, missingProblems, writeSuspect } from "./remote-damage.ts";
+import { damageProblems, missingProblems, writeSuspect } from "./remote-damage.ts";
 import type { BackupComponents } from "./store-claim.ts";
 
 const MAX_RETRY_MS = 600_000;
@@ -82,9 +82,8 @@ export class Checker {
 
   problems(): pb.BackupProblem[] {
     const { state } = this.#options.replica;
-    const advice = hasStoreChecks(state)
-      ? "the objects are checked again after the partition's leader has uploaded them again. If this problem remains, make sure that all nodes have the same remote.storage.url"
-      : "run ottla feature upgrade, so that the partition's leader can upload the records again if it still has them";
+    const advice =
+      "the objects are checked again after the partition's leader has uploaded them again. If this problem remains, make sure that all nodes have the same remote.storage.url";
     const unconfirmed = this.#hasSuspects ? [] : this.#unconfirmed;
     const isPointLost = this.#lostPoint !== 0 && this.#lostPoint === state.backup?.point;
     return [
@@ -158,7 +157,7 @@ export class Checker {
       const ranges = suspectsOf(log, found.get(log), depth);
       return ranges.length === 0 ? [] : { log, ranges };
     });
-    for (let at = 0; at < suspects.length && hasStoreChecks(state); at += PARTITIONS_PER_ENTRY)
+    for (let at = 0; at < suspects.length; at += PARTITIONS_PER_ENTRY)
       await commit(proposer, signal, (entry) => {
         for (const { log, ranges } of suspects.slice(at, at + PARTITIONS_PER_ENTRY)) writeSuspect(entry, log, ranges, false);
       });

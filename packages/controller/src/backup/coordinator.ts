@@ -1,9 +1,8 @@
 import { delay, doublingMs, messageOf, ObjectStoreError } from "@ottla/host";
-import { type Change, METADATA_VERSION_WITH_REMOTE_STORAGE } from "@ottla/metadata";
+import type { Change } from "@ottla/metadata";
 import { assert, type pb, uuidFromBytes } from "@ottla/protocol";
 import { writePoint } from "@ottla/remote";
 import { writeEvent } from "../cluster/events.ts";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import { sameDigest } from "../state/digest.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { ActiveBackup, BackupAction, BackupStatus } from "./active-backup.ts";
@@ -12,7 +11,6 @@ import { keepUntilBarrier } from "./collector.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { factsForPoint, fingerprintOf, nextTurn } from "./point-content.ts";
 import { BackupDelayedError, IncompleteStoreError, leaderlessPartitions, problem, StoreConflictError, summaryOf } from "./problems.ts";
-import { hasStoreChecks } from "./remote-damage.ts";
 import { type BackupComponents, StoreClaim, type TakeOver } from "./store-claim.ts";
 import { UnsavedChanges } from "./unsaved-changes.ts";
 import { Upkeep } from "./upkeep.ts";
@@ -192,7 +190,6 @@ export class Coordinator implements ActiveBackup {
     const { host, replica } = this.#options;
     const { clusterId, state } = replica;
     if (clusterId === null) throw new BackupDelayedError([problem("The cluster has not been created yet")]);
-    requireMetadataVersion(state, METADATA_VERSION_WITH_REMOTE_STORAGE, "Backups are supported");
     if (!this.#hasClaim || this.#reclaim !== null) await this.#acquire();
     try {
       const barrier = await this.#beginBarrier();
@@ -253,7 +250,7 @@ export class Coordinator implements ActiveBackup {
       const { barrier } = changeBackup(entry, (before) => ({
         barrier: before.barrier + 1,
         pending: true,
-        keepUntilBarrier: hasStoreChecks(entry.state) ? keepUntilBarrier(before, entry.decidedAtMs, this.#options.config) : 0,
+        keepUntilBarrier: keepUntilBarrier(before, entry.decidedAtMs, this.#options.config),
       }));
       this.#proposed = { index: entry.index, number: barrier, timeMs: entry.decidedAtMs };
       return [];
@@ -306,7 +303,7 @@ export class Coordinator implements ActiveBackup {
       // would need. Abandoning the barrier lets them delete those records.
       if (entry.state.backup?.pending) changeBackup(entry, () => ({ pending: false }));
       if (!newConflict) return;
-      if (entry.state.backup !== null && hasStoreChecks(entry.state)) changeBackup(entry, () => ({ suspended: true }));
+      if (entry.state.backup !== null) changeBackup(entry, () => ({ suspended: true }));
       writeEvent(entry, "backup", {}, error.message);
     });
     // A conflict is logged only after the commit. A controller that has been replaced without knowing it mistakes its successor's points

@@ -4,10 +4,8 @@
 // - "given up": an operator allows the leader to drop these offsets.
 // A leader reports offsets as "examined" once it has dealt with them. They are then intact, unless the same report lists them as lost.
 
-import { METADATA_VERSION_WITH_STORE_CHECKS } from "@ottla/metadata";
 import { formatRange, type pb, shellQuote, uuidFromBytes } from "@ottla/protocol";
 import { coarsened, covers, type Ranges, unionOf, without } from "@ottla/remote";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import { problem } from "./problems.ts";
@@ -19,11 +17,6 @@ import { problem } from "./problems.ts";
 const MAX_RANGES = 32;
 
 export const NO_DAMAGE: pb.RemoteDamage = { suspect: [], lost: [], givenUp: [] };
-
-/** Whether the metadata.version is high enough for the controllers to record who owns the store, and which offsets are damaged. */
-export function hasStoreChecks(state: State): boolean {
-  return metadataVersionOf(state) >= METADATA_VERSION_WITH_STORE_CHECKS;
-}
 
 /** The damage that remains after a leader's report. Offsets below the log's start no longer count as lost or given up. */
 export function damageAfter(

@@ -18,7 +18,7 @@ import { writeEvent } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { commit } from "./commit.ts";
 import { BackupDelayedError, IncompleteStoreError, leaderlessPartitions, problem, StoreConflictError, USE_NEW_PREFIX } from "./problems.ts";
-import { giveUpCommand, hasStoreChecks, missingProblems } from "./remote-damage.ts";
+import { giveUpCommand, missingProblems } from "./remote-damage.ts";
 import type { StoreClaimOptions } from "./store-claim.ts";
 import type { Survey } from "./store-survey.ts";
 
@@ -85,7 +85,7 @@ export class StoreAdoption {
       if (traces <= 1) this.#rejectUnmountedDirectory(adoption.place);
       if (traces === 0 && !hasManifests) await this.#rejectUnknownObjects();
     }
-    const continues = found.store === "same" || (hasManifests && (findings.length === 0 || hasStoreChecks(state)));
+    const continues = found.store === "same" || hasManifests;
     // A store that cannot continue the earlier backup is not adopted while a partition has no leader. That partition may have lost its
     // replicas and need the previous store, without having reported the loss yet.
     const leaderless = continues || manifests === 0 ? [] : leaderlessPartitions(state);
@@ -102,10 +102,8 @@ export class StoreAdoption {
         barrier,
         oldestPointMs: points[0]?.timeMs ?? 0,
         storedBytes: startsAgain ? 0 : (former?.storedBytes ?? 0),
-        ...(hasStoreChecks(entry.state) && {
-          minFloor: barrier + 1,
-          ownership: ownershipAfter(entry, adoption, claim.modifiedMs, barrier),
-        }),
+        minFloor: barrier + 1,
+        ownership: ownershipAfter(entry, adoption, claim.modifiedMs, barrier),
       });
       entry.write({ case: "backup", value });
       const how = found.store === "same" ? ", which it has taken over" : startsAgain ? AGAIN : "";

@@ -122,12 +122,3 @@ test("the next active controller continues the backup", async () => {
   const { reply } = await (await ClusterBroker.join(cluster)).run({ case: "describeBackup", value: {} });
   expect(reply).toMatchObject({ value: { enabled: true, lagMs: 0, problems: [] } });
 });
-
-test("the backup waits for metadata.version 12", async () => {
-  const cluster = new TestCluster({ config: { remoteStorageUrl: URL }, listed: () => [1] });
-  const { host } = await cluster.start(1, { metadataVersions: { min: 1, max: 11 } });
-  await cluster.clock.advance(5000);
-  const { reply } = await (await ClusterBroker.join(cluster)).run({ case: "describeBackup", value: {} });
-  expect(reply).toMatchObject({ value: { problems: [{ reason: expect.stringContaining("run ottla feature upgrade") }] } });
-  expect(host.objectStores.shared.requests).toEqual({ put: 0, get: 0, list: 0, remove: 0 });
-});

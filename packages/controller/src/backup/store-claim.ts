@@ -7,7 +7,6 @@ import type { Replica } from "../replica.ts";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { ForeignRecords } from "./foreign-records.ts";
 import { StoreConflictError, USE_NEW_PREFIX } from "./problems.ts";
-import { hasStoreChecks } from "./remote-damage.ts";
 import { StoreAdoption } from "./store-adoption.ts";
 import { type Survey, survey } from "./store-survey.ts";
 
@@ -95,10 +94,8 @@ export class StoreClaim {
   }
 
   warnings(): string[] {
-    const { host, store, replica } = this.#options;
+    const { host, store } = this.#options;
     const warnings = this.#hasRival ? [rivalWarning(store.url)] : [];
-    if (replica.state.backup !== null && !hasStoreChecks(replica.state))
-      warnings.push("Expired restore points are not deleted, and damage is not repaired, until you run ottla feature upgrade");
     const differenceMs = this.#storeClockOffsetMs === null ? 0 : host.clock.wallMs() - host.clock.monotonicMs() - this.#storeClockOffsetMs;
     if (Math.abs(differenceMs) > MAX_CLOCK_DIFFERENCE_MS)
       warnings.push(
@@ -122,8 +119,7 @@ export class StoreClaim {
       const { listed, found } = await this.#look();
       if (found.store !== "same" || found.hasForeignOwner || (withPoints && (await this.#hasLaterPoints()))) return false;
       if (!this.#missingPoint.isReported) return false;
-      const { state } = this.#options.replica;
-      return !hasStoreChecks(state) || (this.#deletesFromMs !== null && this.#ownOwnerIn(listed) !== undefined);
+      return this.#deletesFromMs !== null && this.#ownOwnerIn(listed) !== undefined;
     });
   }
 
@@ -153,8 +149,7 @@ export class StoreClaim {
         if (leftOut !== null) await this.#warnOfLaterCopy(leftOut);
         ({ listed, found } = await this.#look());
       }
-      if (hasStoreChecks(replica.state) && (this.#deletesFromMs === null || this.#ownOwnerIn(listed) === undefined))
-        await this.#writeOwner(listed, found);
+      if (this.#deletesFromMs === null || this.#ownOwnerIn(listed) === undefined) await this.#writeOwner(listed, found);
       if (backupOf(replica.state).suspended)
         await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: false })));
       const hasLostPoint = !this.#missingPoint.isReported;
@@ -224,7 +219,7 @@ export class StoreClaim {
     if (backup !== null && !rivals.some(({ number, id }) => number === rival.number && id === rival.id)) {
       // The commit comes first. A controller that is no longer the active one mistakes its successor for a copy, but it cannot commit, and
       // so writes no rival object.
-      await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: hasStoreChecks(entry.state) })));
+      await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ suspended: true })));
       // A failure is ignored, because this copy may have read-only credentials. The next attempt tries again.
       await writeRival(store, rival, signal).catch(() => {});
     }

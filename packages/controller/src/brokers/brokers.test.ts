@@ -139,30 +139,30 @@ test("when all candidates may lack records, the longest log is elected after eno
   ]);
 });
 
-test.each([15, 16])("a partition remembers its last unclean election from metadata.version 16 on (level %i)", (level) => {
-  const decisions = new Decisions({}, level);
+test("a partition remembers its last unclean election", () => {
+  const decisions = new Decisions();
   for (const nodeId of [1, 2]) decisions.broker(nodeId, nodeId);
   decisions.create({ name: "t", partitions: 1 });
-  const since = (epoch: number) => ({ completeSinceEpoch: level < 16 ? undefined : epoch });
   const [a = 0, b = 0] = only(decisions).replicas;
   fenceNode(decisions, a);
-  expect(only(decisions)).toMatchObject({ leader: b, leaderEpoch: 1, ...since(0) });
+  expect(only(decisions)).toMatchObject({ leader: b, leaderEpoch: 1, completeSinceEpoch: 0 });
   unfenceNode(decisions, a);
   decisions.entry((entry) => void changePartition(entry, decisions.environment, only(decisions), { forced: a }));
   fenceNode(decisions, a);
   unfenceNode(decisions, a);
-  expect(only(decisions)).toMatchObject({ leader: a, leaderEpoch: 4, ...since(2) });
+  expect(only(decisions)).toMatchObject({ leader: a, leaderEpoch: 4, completeSinceEpoch: 2 });
 });
 
 test.each([false, true])("an upgrade to metadata.version 16 keeps what the events say of earlier elections (unclean: %s)", (isUnclean) => {
-  const decisions = new Decisions({}, 15);
+  const decisions = new Decisions();
   for (const nodeId of [1, 2]) decisions.broker(nodeId, nodeId);
   decisions.create({ name: "t", partitions: 1 });
   const [a = 0, b = 0] = only(decisions).replicas;
   fenceNode(decisions, a);
   decisions.entry((entry) => {
     if (isUnclean) writeEvent(entry, "unclean", { partition: only(decisions) }, "it was asked for");
-    entry.write({ case: "feature", value: { name: "metadata.version", level: 16 } });
+    // As a lower level has stored it.
+    entry.write({ case: "partition", value: { ...only(decisions), completeSinceEpoch: undefined } });
   });
   fenceNode(decisions, b);
   expect(only(decisions).completeSinceEpoch).toBe(isUnclean ? 1 : 0);

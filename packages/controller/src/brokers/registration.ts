@@ -1,3 +1,4 @@
+import { FULL_STOP_ADVICE, type MetadataVersions } from "@ottla/metadata";
 import { assert, pb, ProtocolError, UUID_BYTES, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
@@ -196,13 +197,22 @@ function validationError(
     return refuse(`its directory id has ${command.directoryId.length} bytes instead of ${UUID_BYTES}`);
   const withBadTopicId = command.damaged.find(({ topicId }) => topicId.length !== UUID_BYTES);
   if (withBadTopicId) return refuse(`a damaged log has a topic id of ${withBadTopicId.topicId.length} bytes instead of ${UUID_BYTES}`);
-  const level = features.get(METADATA_VERSION) ?? metadataVersions.max;
+  const tooOld = whyTooOld(command, metadataVersions);
+  if (tooOld !== null) return new ProtocolError("UNSUPPORTED_VERSION", `Cannot register broker ${nodeId}: ${tooOld}`);
+  // A lower level is about to be raised.
+  const level = Math.max(features.get(METADATA_VERSION) ?? metadataVersions.max, metadataVersions.min);
   if (level < command.metadataVersionMin || level > command.metadataVersionMax)
     return new ProtocolError(
       "UNSUPPORTED_VERSION",
       `Cannot register broker ${nodeId}: the cluster runs ${METADATA_VERSION} ${level}, the broker (version ${command.version}) supports ${command.metadataVersionMin} to ${command.metadataVersionMax}; run a version that supports level ${level}`,
     );
   return null;
+}
+
+/** Says why a broker is too old to run beside this controller; null if it is not. */
+export function whyTooOld({ metadataVersionMax }: Pick<pb.BrokerRecord, "metadataVersionMax">, { min }: MetadataVersions): string | null {
+  if (metadataVersionMax >= min) return null;
+  return `it supports ${METADATA_VERSION} only up to ${metadataVersionMax}, and the version of the active controller needs ${min}; ${FULL_STOP_ADVICE}`;
 }
 
 function sameBytes(a: Uint8Array, b: Uint8Array): boolean {

@@ -39,7 +39,7 @@ const MAX_PER_PARTITION_EVENTS = 10;
 /** How many partitions a summary event lists by name. */
 const MAX_NAMED = 5;
 const FORGOTTEN_TEXT =
-  "The event of an unclean election has been dropped from this event history, which has a limited size. Below metadata.version 16, nothing else records that election, so any leader change can now leave a transaction in doubt. If metadata.version is below 16, run ottla feature upgrade";
+  "The event of an unclean election has been dropped from this event history, which has a limited size. That election took place below metadata.version 16, when nothing else recorded it, so the next leader change can leave a transaction in doubt";
 
 /** Appends an event to the cluster's event history, which `ottla cluster events` shows. */
 export function writeEvent(entry: PendingEntry, kind: EventKind, about: About, text: string): void {

@@ -1,7 +1,6 @@
 import { ProtocolError, type pb, type ErrorDetails } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
-import { METADATA_VERSION } from "./metadata-version.ts";
-import { writeEvent } from "./events.ts";
+import { METADATA_VERSION, metadataVersionOf, raiseMetadataVersion } from "./metadata-version.ts";
 
 /** Raises the level of metadata.version, if every node supports the new one.
  * @throws ProtocolError INVALID_REQUEST, FEATURE_UPDATE_FAILED */
@@ -9,8 +8,7 @@ export function updateFeatures(context: Context, { name, level, validateOnly }: 
   const { entry } = context;
   if (name !== METADATA_VERSION)
     throw new ProtocolError("INVALID_REQUEST", `There is no feature "${name}"; the only feature is ${METADATA_VERSION}`);
-  const { features } = entry.state;
-  const currentLevel = features.get(METADATA_VERSION) ?? context.metadataVersions.min;
+  const currentLevel = metadataVersionOf(entry.state);
   const refuse = (why: string, details?: ErrorDetails): never => {
     throw new ProtocolError("FEATURE_UPDATE_FAILED", `Cannot change ${METADATA_VERSION} from ${currentLevel} to ${level}: ${why}`, {
       details,
@@ -25,15 +23,10 @@ export function updateFeatures(context: Context, { name, level, validateOnly }: 
       `the levels that controller ${unknownVoter} supports are unknown because it is not connected; start it, or remove it if it is gone`,
     );
   if (incompatible && ranges.every(({ max }) => max < level))
-    // Earlier releases of the command look for these words.
     refuse(`no node supports it; ${incompatible.who} supports ${incompatible.min} to ${incompatible.max}`, { unsupportedLevel: { level } });
   if (incompatible)
     refuse(`${incompatible.who} supports ${incompatible.min} to ${incompatible.max}; upgrade it first, or remove it if it is gone`);
-  if (!validateOnly && level !== currentLevel) {
-    entry.write({ case: "feature", value: { name, level } });
-    // Adds a line of the kind "feature" to `ottla cluster events`.
-    writeEvent(entry, "feature", {}, `${METADATA_VERSION} was raised from ${currentLevel} to ${level}`);
-  }
+  if (!validateOnly) raiseMetadataVersion(entry, level);
   return {
     feature: {
       name,

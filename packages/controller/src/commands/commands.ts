@@ -21,13 +21,6 @@ import { WaitingCommands } from "./waiting-commands.ts";
 
 /** The answer to creating topics or partitions, or to a shutdown, waits at most this long for brokers to apply the decision. */
 const APPLIED_WITHIN_MS = 1000;
-/**
- * How long a command may wait in `#deferred`, or half of its own timeout if that is shorter. That is enough for a starting broker to become
- * live.
- */
-const MAX_DEFERRAL_MS = 2000;
-/** The most commands in `#deferred`. Further commands are decided at once, without waiting. */
-const MAX_DEFERRED = 1000;
 /** The log index in a refusal that depends on no entry of the log. */
 const NO_INDEX = 0;
 
@@ -55,12 +48,6 @@ export interface CommandsOptions {
   confirmAlive(except: number): Promise<void>;
 }
 
-/** A command that is decided again when what it waits for has changed, or after `untilMs`. */
-interface Deferred {
-  readonly task: Task;
-  readonly untilMs: number;
-}
-
 const noop = (): void => {};
 
 /**
@@ -74,11 +61,6 @@ export class Commands {
    * `waiting`, and their brokers are told when to send them again.
    */
   readonly #waiting = new WaitingCommands();
-  /**
-   * Commands of older brokers that cannot be decided yet. These brokers do not understand the answer `waiting`, so the controller keeps
-   * their commands and retries them itself.
-   */
-  #deferred: Deferred[] = [];
 
   constructor(options: CommandsOptions) {
     this.#options = options;
@@ -123,48 +105,34 @@ export class Commands {
 
   /**
    * Called when the part of the state with the key `awaited` has changed, such as a group or the set of live brokers. Has brokers resend
-   * the commands that wait for it. Deferred commands have no key, so all of them are retried.
+   * the commands that wait for it.
    */
   retryWaitingFor(awaited: string): void {
     this.#waiting.notifyChanged(awaited);
-    this.#retryDeferred();
   }
 
   onSessionClosed(session: BrokerSession): void {
     this.#waiting.forgetSession(session);
   }
 
-  #retryDeferred(): void {
-    const deferred = this.#deferred;
-    this.#deferred = [];
-    for (const { task } of deferred) if (!this.#options.proposer.submit(task)) task.expire();
-  }
-
-  /**
-   * Retries all deferred commands once one of them has reached its `untilMs`. Its handler then sees `mayWait: false`, which tells it to
-   * stop waiting.
-   */
   tick(nowMs: number): void {
     this.#waiting.expire(nowMs);
-    if (this.#deferred.some(({ untilMs }) => untilMs <= nowMs)) this.#retryDeferred();
   }
 
   /** Forgets all waiting commands, after leadership is lost. */
   discardWaiting(): void {
     this.#waiting.clear();
-    this.#deferred = [];
   }
 
   #task(session: BrokerSession, request: pb.SessionRequest, command: pb.Command, bytes: number): Task {
     const { sequence, timeoutMs } = command;
     const startedMs = this.#options.host.clock.monotonicMs();
-    const waitUntilMs = startedMs + Math.min(MAX_DEFERRAL_MS, timeoutMs / 2);
     const refuse = (error: ErrorName, text: string): void => session.reply(refusalReply(sequence, error, text, NO_INDEX));
-    const task: Task = {
+    return {
       bytes,
       deadlineMs: startedMs + timeoutMs,
       startsEntry: startsEntry(command),
-      decide: (entry) => this.#decide(entry, session, request, command, { task, untilMs: waitUntilMs }),
+      decide: (entry) => this.#decide(entry, session, request, command),
       expire: () =>
         refuse(
           "REQUEST_TIMED_OUT",
@@ -172,12 +140,10 @@ export class Commands {
         ),
       refuse: (error) => refuse(error.error, `Nothing was changed: ${error.message}`),
     };
-    return task;
   }
 
-  /** @param deferred how to retry the command of an older broker that cannot be decided yet
-   * @returns the callback that sends the answer, see {@link Task.decide} */
-  #decide(entry: PendingEntry, session: BrokerSession, request: pb.SessionRequest, command: pb.Command, deferred: Deferred): () => void {
+  /** @returns the callback that sends the answer, see {@link Task.decide} */
+  #decide(entry: PendingEntry, session: BrokerSession, request: pb.SessionRequest, command: pb.Command): () => void {
     // The broker has opened another session and sends its unanswered commands again.
     if (!session.open) return noop;
     const { host, brokerWatch } = this.#options;
@@ -188,21 +154,17 @@ export class Commands {
       formerStatus: brokerWatch.formerStatusOf(session),
     };
     try {
-      const reply = decideCommand(this.#context(entry, session, command, deferred.untilMs), origin, command);
+      const reply = decideCommand(this.#context(entry, session, command), origin, command);
       return () => this.#answer(session, reply);
     } catch (error) {
       if (isOrdinaryBug(error)) return this.#refuseAfterBug(session, command, error);
       if (!(error instanceof RetryLaterError)) throw error;
-      // The command cannot be decided yet. A broker that sets `mayWait`, to either value, understands the answer `waiting`; an older broker
-      // leaves it unset.
-      if (command.mayWait !== undefined) return this.#waiting.add(error.waitKey, session, command.sequence, host.clock.monotonicMs());
-      this.#deferred.push(deferred);
-      return noop;
+      return this.#waiting.add(error.waitKey, session, command.sequence, host.clock.monotonicMs());
     }
   }
 
-  #context(entry: PendingEntry, { nodeId }: BrokerSession, command: pb.Command, waitUntilMs: number): Context {
-    const { environment, host, quorum, state, brokerWatch, endingTransactions, memberWatch, shareMembers } = this.#options;
+  #context(entry: PendingEntry, { nodeId }: BrokerSession, command: pb.Command): Context {
+    const { environment, quorum, state, brokerWatch, endingTransactions, memberWatch, shareMembers } = this.#options;
     // Properties are listed instead of spread: that is faster, and there are thousands of heartbeats.
     return {
       config: environment.config,
@@ -213,9 +175,7 @@ export class Commands {
       nodeId,
       quorum,
       voterCount: Math.max(state.voters.length, environment.config.controllerQuorumVoters.length),
-      // False tells a handler that can do without waiting to answer now. A newer broker sets this itself; for an older one, the limits of
-      // `#deferred` apply.
-      mayWait: command.mayWait ?? (host.clock.monotonicMs() < waitUntilMs && this.#deferred.length < MAX_DEFERRED),
+      mayWait: command.mayWait ?? false,
       memberWatch: memberWatch(),
       shareMembers,
       endingTransactions,

@@ -5,7 +5,6 @@ import type { Context } from "../commands/context.ts";
 import { updateEligibleReplicas } from "../partitions/elections.ts";
 import { MIN_IN_SYNC } from "../partitions/partition-change.ts";
 import { outcomeOf } from "../commands/outcome.ts";
-import { requireLevelOfSetting } from "./required-level.ts";
 
 /** `valueType` of a setting that is a comma-separated list, as in Kafka's DescribeConfigs. */
 const LIST = 7;
@@ -26,7 +25,6 @@ export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.Al
     // The target is the topic, group or broker whose settings change, or the cluster-wide defaults.
     const target = findTarget(context, resource);
     const changes = resolveChanges(target, resource);
-    for (const { name, value } of changes) if (value !== undefined) requireLevelOfSetting(context.entry.state, name, value);
     target.checkTogether?.(withChanges(target.configs, changes));
     if (!call.validateOnly) write(context, target, changes);
   };

@@ -6,8 +6,8 @@ type Settings = Record<string, string>;
 
 const tiered = { "remote.storage.enable": "true" };
 
-function cluster(remoteStorageUrl = "memory://bucket", level?: number) {
-  const decisions = new Decisions({ remoteStorageUrl }, level);
+function cluster(remoteStorageUrl = "memory://bucket") {
+  const decisions = new Decisions({ remoteStorageUrl });
   decisions.broker(1, 1);
   const listOf = (settings: Settings) => Object.entries(settings).map(([name, value]) => ({ name, value }));
   const alter = (type: number, name: string, settings: Settings): string | undefined => {
@@ -24,10 +24,9 @@ function cluster(remoteStorageUrl = "memory://bucket", level?: number) {
   };
 }
 
-test("tiering needs an object store and metadata.version 12", () => {
+test("tiering needs an object store", () => {
   expect(cluster("").create(tiered)).toContain("set remote.storage.url");
   expect(cluster("").alterDefaults(tiered)).toContain("set remote.storage.url");
-  expect(cluster("memory://bucket", 11).create(tiered)).toContain("ottla feature upgrade");
   expect(cluster().create(tiered)).toBe("");
 });
 

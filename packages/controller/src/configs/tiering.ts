@@ -1,7 +1,5 @@
-import { METADATA_VERSION_WITH_REMOTE_STORAGE } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { topicSettings } from "@ottla/settings";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 
 /** The stored settings of a topic, merged with the cluster-wide defaults. */
@@ -17,7 +15,7 @@ export function isTieringEnabled(stored: Stored): boolean {
 /** Checks a change of a topic's settings against the rules of tiered storage (KIP-405, KIP-950). Other topics may have any values.
  * @param subject such as `topic "orders"`
  * @throws ProtocolError INVALID_CONFIG */
-export function checkTiering({ entry, config }: Context, subject: string, before: Stored, after: Stored): void {
+export function checkTiering({ config }: Context, subject: string, before: Stored, after: Stored): void {
   const [wasEnabled, isEnabled] = [isTieringEnabled(before), isTieringEnabled(after)];
   if (!wasEnabled && !isEnabled) return;
   const settings = topicSettings(config, after);
@@ -30,11 +28,8 @@ export function checkTiering({ entry, config }: Context, subject: string, before
   }
   const refusal = (why: string): ProtocolError =>
     new ProtocolError("INVALID_CONFIG", `Cannot use remote.storage.enable=true for ${subject}: ${why}`);
-  if (!wasEnabled) {
-    requireMetadataVersion(entry.state, METADATA_VERSION_WITH_REMOTE_STORAGE, "remote.storage.enable can be turned on", "INVALID_CONFIG");
-    if (config.remoteStorageUrl === "")
-      throw refusal("the cluster has no object store; set remote.storage.url on every node, such as s3://bucket/prefix, and restart them");
-  }
+  if (!wasEnabled && config.remoteStorageUrl === "")
+    throw refusal("the cluster has no object store; set remote.storage.url on every node, such as s3://bucket/prefix, and restart them");
   if (settings.cleanupPolicy.includes("compact"))
     throw refusal(
       `cleanup.policy is ${settings.cleanupPolicy.join(",")}, and compacted topics are backed up but not tiered; set cleanup.policy=delete or remote.storage.enable=false`,

@@ -1,6 +1,4 @@
-import { METADATA_VERSION_WITH_CONSUMER_GROUPS } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
-import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { unknownGroup } from "./delete-groups.ts";
@@ -26,7 +24,7 @@ export function writeGroupEvent(
   details: Details = {},
 ): void {
   const group = entry.state.groups.get(groupId);
-  if (!group || metadataVersionOf(entry.state) < METADATA_VERSION_WITH_CONSUMER_GROUPS) return;
+  if (!group) return;
   const event: pb.GroupEvent = {
     number: group.history.lastNumber + 1,
     timeMs: entry.decidedAtMs,
@@ -75,9 +73,8 @@ export function formatSeconds(ms: number): string {
 }
 
 /** Returns the events in a group's history.
- * @throws ProtocolError GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION */
+ * @throws ProtocolError GROUP_ID_NOT_FOUND */
 export function groupHistory({ entry: { state } }: Context, { group: id }: pb.GroupHistoryCall): pb.GroupHistoryAnswer {
-  requireMetadataVersion(state, METADATA_VERSION_WITH_CONSUMER_GROUPS, "Group history is supported");
   const group = state.groups.get(id);
   // A group that has only committed offsets exists too, with an empty history.
   if (!group && !state.offsets.ofGroup(id)) throw unknownGroup(id);

@@ -1,6 +1,4 @@
-import { METADATA_VERSION_WITH_GROUPS } from "@ottla/metadata";
 import { kafka, pb, ProtocolError } from "@ottla/protocol";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
 import { checkGroupId } from "./group-id.ts";
@@ -18,7 +16,7 @@ const { JOINED, REPLACED, SUBSCRIBED } = pb.GroupEvent_Kind;
  * Handles JoinGroup of the classic protocol: adds a member to the group, or records that it has rejoined. Changes are written to the
  * pending entry.
  * @throws ProtocolError INVALID_GROUP_ID, INVALID_SESSION_TIMEOUT, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID,
- *   GROUP_MAX_SIZE_REACHED, UNSUPPORTED_VERSION
+ *   GROUP_MAX_SIZE_REACHED
  */
 export function joinGroup(context: Context, call: pb.JoinGroupCommand): pb.JoinGroupReply {
   checkRequest(context, call);
@@ -62,8 +60,6 @@ export function awaitGroup(context: Context, { group: id, memberId, instanceId }
 
 function checkRequest({ entry, config, allowEmptyGroup }: Context, call: pb.JoinGroupCommand): void {
   checkGroupId(call.group, allowEmptyGroup);
-  // Throws if the cluster's metadata.version is too low for groups. The text is the beginning of the error message.
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_GROUPS, "Group membership is supported");
   throwIfShareGroup(entry.state, call.group);
   const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = config;
   if (call.sessionTimeoutMs < min || call.sessionTimeoutMs > max)

@@ -337,10 +337,10 @@ test("a feature is raised only to a level that every broker supports", () => {
   const update = (name: string, level: number) =>
     decisions.command(1, { case: "updateFeatures", value: { name, level, validateOnly: false } });
   expect(errorName(update("nothing", 1).errorCode)).toBe("INVALID_REQUEST");
-  const { max } = metadataVersions;
+  const { min, max } = metadataVersions;
   const next = max + 1;
   expect(update("metadata.version", next).errorMessage).toContain(
-    `from ${max} to ${next}: no node supports it; controller 1 supports 1 to ${max}`,
+    `from ${max} to ${next}: no node supports it; controller 1 supports ${min} to ${max}`,
   );
   expect(errorName(update("metadata.version", 1).errorCode)).toBe("FEATURE_UPDATE_FAILED");
   expect(update("metadata.version", max).errorCode).toBe(0);

@@ -1,8 +1,7 @@
-import { minInSync, isActive, METADATA_VERSION_WITH_UNCLEAN_EPOCHS } from "@ottla/metadata";
+import { minInSync, isActive } from "@ottla/metadata";
 import { assert, uuidFromBytes, type pb } from "@ottla/protocol";
 import { unusedLeaderEpoch } from "../cluster/clock-counters.ts";
 import { hasForgottenElection, hasUncleanEvent } from "../cluster/events.ts";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Environment } from "../commands/context.ts";
@@ -61,14 +60,14 @@ export function changePartition(
   // epochs.
   const resumes = derived.leader !== -1 && !before.isr.includes(derived.leader);
   const leaderEpoch = resumes ? unusedLeaderEpoch(nextEpoch, entry.decidedAtMs) : nextEpoch;
-  const after = { ...derived, leaderEpoch, partitionEpoch: before.partitionEpoch + 1 };
-  if (metadataVersionOf(state) >= METADATA_VERSION_WITH_UNCLEAN_EPOCHS)
-    after.completeSinceEpoch = wanted.forced === undefined ? completeSince(state, before) : leaderEpoch;
+  const completeSinceEpoch = wanted.forced === undefined ? completeSince(state, before) : leaderEpoch;
+  const after = { ...derived, leaderEpoch, partitionEpoch: before.partitionEpoch + 1, completeSinceEpoch };
   assertValidPartition(state, after);
   entry.write({ case: "partition", value: after });
   return { before, after };
 }
 
+/** A partition that was last changed below metadata.version 16 lacks the epoch, which then follows from the events. */
 function completeSince(state: State, partition: pb.PartitionRecord): number {
   const { completeSinceEpoch, leaderEpoch } = partition;
   // A new partition has had no election, and thousands of them must not each search the events.

@@ -1,4 +1,4 @@
-import { catalogLimits, ClusterImage, isClusterRecord, METADATA_VERSION_WITH_SCHEMAS } from "@ottla/metadata";
+import { catalogLimits, ClusterImage, isClusterRecord } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions } from "../commands/decisions.test.kit.ts";
@@ -12,8 +12,8 @@ function registration(text: string, more: Partial<pb.RegisterSchema> = {}): Chan
 }
 
 /** Each change returns its result, or the reason for its refusal. */
-function registry(level?: number) {
-  const decisions = new Decisions({}, level);
+function registry() {
+  const decisions = new Decisions();
   decisions.broker(1, 1);
   const change = (subject: string, change: Change, basis = ""): string | { id: number; versions: number[] } => {
     const { reply, errorMessage } = decisions.command(1, { case: "changeSchemas", value: { subject, basis, change } });
@@ -188,12 +188,4 @@ test("clearing keeps only the id counter; brokers that follow the log, and a sta
   image.apply({ ...delta, records: records.filter(({ record }) => isClusterRecord(record)) });
   for (const each of [catalog, image.schemas])
     expect([each.subjects(), each.referencedBy("a", 1), each.totals]).toEqual([["a", "b"], [2], { schemas: 2, versions: 2, bytes: 10 }]);
-});
-
-test("below its metadata.version neither schemas nor their validation are accepted", () => {
-  const { register, decisions } = registry(METADATA_VERSION_WITH_SCHEMAS - 1);
-  expect(register("a", "one")).toContain("run ottla feature upgrade");
-  const validated = (value: string) => decisions.create({ configs: [{ name: "confluent.value.schema.validation", value }] })[0];
-  expect(validated("true")?.errorMessage).toContain("run ottla feature upgrade");
-  expect(validated("false")?.errorCode).toBe(0);
 });

@@ -1,6 +1,5 @@
-import { METADATA_VERSION_WITH_SCHEMAS, SchemaChangeRefused, type SchemaChangeResult } from "@ottla/metadata";
+import { SchemaChangeRefused, type SchemaChangeResult } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { deleteVersions } from "./delete-versions.ts";
 import { registerSchema } from "./register-schema.ts";
@@ -9,7 +8,6 @@ import { checkBasis, configureSubject } from "./subjects.ts";
 /** Changes the schema registry. The controllers keep its structure sound, and never parse a schema. */
 export function changeSchemas(context: Context, command: pb.ChangeSchemasCommand): pb.ChangeSchemasReply {
   const { entry } = context;
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_SCHEMAS, "The schema registry accepts changes");
   const savepoint = entry.mark();
   try {
     const { id, versions } = decideChange(context, command);

@@ -7,6 +7,8 @@ import { Backup, type BackupOptions } from "../backup/backup.ts";
 import type { Replica } from "../replica.ts";
 import { LIVE_BROKERS, type Environment } from "../commands/context.ts";
 import { writeEvent } from "../cluster/events.ts";
+import { metadataVersionOf, raiseMetadataVersion } from "../cluster/metadata-version.ts";
+import { whyTooOld } from "../brokers/registration.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { ShareMembers } from "../groups/share/members.ts";
 import { UnusedGroups } from "../groups/unused-groups.ts";
@@ -209,6 +211,7 @@ export class Server {
       writeEvent(entry, "controller", { nodeId }, `Node ${nodeId} leads the controllers in term ${this.#replica.quorum.status.term}`);
     // Adds a line to `ottla cluster events`, ahead of all queued commands.
     this.#replica.proposer.decide(writeLeaderEvent, { place: "first" });
+    this.#raiseOldLevel();
     this.#brokerWatch.onLeadershipGained();
     this.#groupWatch.onLeadershipGained();
     this.#backup.onLeadershipGained();
@@ -252,6 +255,16 @@ export class Server {
     this.#publisher.close();
   }
 
+  /**
+   * Moves data of an old metadata.version up, ahead of all queued commands. It does not ask which levels the other nodes support, because a
+   * node that lacks this one can no longer join.
+   */
+  #raiseOldLevel(): void {
+    const { state, proposer } = this.#replica;
+    const { min } = this.#options.metadataVersions;
+    if (metadataVersionOf(state) < min) proposer.decide((entry) => raiseMetadataVersion(entry, min), { place: "first" });
+  }
+
   async #serveBroker(session: Session, nodeId: number): Promise<void> {
     const broker = new BrokerSession(session, nodeId, this.#options.host.clock, ++this.#sessionsAccepted, () => ({
       committedIndex: this.#replica.appliedIndex,
@@ -271,6 +284,10 @@ export class Server {
     // Redirect only if another controller is known to lead. While there is no leader (-1), or this controller is elected but its proposer
     // has not started yet, the commands wait here.
     if (!this.#replica.proposer.leading && leader !== -1 && leader !== this.#options.nodeId) return session.redirect(leader);
+    // A broker that has kept running while the controllers were upgraded does not register again.
+    const registered = this.#replica.state.brokers.get(session.nodeId);
+    const tooOld = registered?.brokerEpoch === request.brokerEpoch ? whyTooOld(registered, this.#options.metadataVersions) : null;
+    if (tooOld !== null) return session.reject("UNSUPPORTED_VERSION", `Cannot serve broker ${session.nodeId}: ${tooOld}`);
     this.#recordAppliedIndex(session.nodeId, request.appliedIndex);
     if (this.#replica.proposer.leading) this.#recordHeartbeat(session, request);
     // A plain heartbeat is answered too, so that the broker sees that the controller is alive.
@@ -316,6 +333,8 @@ export class Server {
     this.#appliedWaits.expire(nowMs);
     proposer.expire(nowMs);
     if (!proposer.leading) return;
+    // A full disk may have refused the first attempt.
+    this.#raiseOldLevel();
     this.#metadataLag.tick(nowMs, this.#replica.appliedIndex);
     this.#updateControllerLag(nowMs);
     this.#brokerWatch.tick(nowMs);

@@ -1,7 +1,6 @@
 import { isActive } from "@ottla/metadata";
 import { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, mirrorSettings, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { metadataLimits, checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
-import { requireLevelOfSetting } from "../configs/required-level.ts";
 import { checkTiering } from "../configs/tiering.ts";
 import { LIVE_BROKERS, RetryLaterError, type Context } from "../commands/context.ts";
 import { failedOutcome } from "../commands/outcome.ts";
@@ -66,7 +65,6 @@ function planOf(context: Context, topic: pb.NewTopic): Plan {
   for (const { name, value } of topic.configs) {
     if (value === undefined) continue;
     checkTopicConfig(name, value);
-    requireLevelOfSetting(state, name, value);
     own.set(name, value);
   }
   checkTiering(context, `topic "${topic.name}"`, new Map(), mergeTopicSettings(state.brokerDefaults, own));

@@ -295,7 +295,6 @@ test("whatever a producer does, a transaction is never reported with the opposit
 });
 
 test.each([
-  { level: 15, begun: 2, reply: { doubtfulProducerIds: [expect.any(Number)], unknownIndexes: [] } },
   { level: 16, begun: 2, reply: { doubtfulProducerIds: [], unknownIndexes: [0] } },
   { level: 16, begun: 1, reply: { doubtfulProducerIds: [], unknownIndexes: [] } },
 ])(

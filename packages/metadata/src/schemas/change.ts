@@ -42,8 +42,6 @@ export interface SchemaChangeResult {
 export type SchemaRefusal =
   /** The basis has changed: check again. */
   | "stale"
-  /** metadata.version is too low. */
-  | "unsupported"
   | "limit"
   | "invalid-subject"
   /** An id, version or guid that cannot be one. */

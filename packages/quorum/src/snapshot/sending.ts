@@ -5,7 +5,6 @@ import type { Voter } from "../raft/index.ts";
 import type { SnapshotSource } from "./types.ts";
 
 const MAX_CHUNK_BYTES = 512 << 10;
-/** Receivers of earlier versions drop a chunk while this many wait to be stored, so the number must not grow. */
 export const MAX_CHUNKS_IN_FLIGHT = 4;
 /**
  * The transfer ends when no chunk was acknowledged for this long, whether the connection is alive or broken. A chunk crosses any link in a

@@ -115,15 +115,6 @@ export class ClientNetwork implements Network {
         kind: "unreachable",
         message: `Broker ${broker} has registered no address for other nodes (node.listeners)`,
       });
-    try {
-      return await dialNode(endpoint, broker, service, { ...attributes(), ...relayedAttributes(client) }, signal, onProgress);
-    } catch (error) {
-      if (!(error instanceof NetworkError) || error.reason.code !== "UNSUPPORTED_ENDPOINT_TYPE") throw error;
-      // UNSUPPORTED_ENDPOINT_TYPE means that the other broker does not know the service.
-      throw sessionRejection(
-        "UNSUPPORTED_ENDPOINT_TYPE",
-        `Broker ${broker} runs an earlier release, which does not accept requests relayed by other brokers; upgrade it`,
-      );
-    }
+    return dialNode(endpoint, broker, service, { ...attributes(), ...relayedAttributes(client) }, signal, onProgress);
   }
 }

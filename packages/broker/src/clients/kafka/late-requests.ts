@@ -54,8 +54,7 @@ export class LateRequests {
     let reply = await send(numbers.get(key) ?? 1);
     // kafkajs and other clients that do not name their software may not retry. They get an error only with evidence that they have left.
     if (reply.isStale && connection.softwareName === "" && (await this.#seemsInUse(connection, key))) reply = await send(reply.number);
-    // 0 comes from a controller of an earlier version, and would turn off the check after its upgrade.
-    if (reply.number !== 0) numbers.set(key, reply.number);
+    numbers.set(key, reply.number);
     if (reply.isStale)
       throw new ProtocolError(
         "CONCURRENT_TRANSACTIONS",

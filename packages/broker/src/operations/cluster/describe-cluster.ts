@@ -50,5 +50,6 @@ function describeFeatures({ image }: Components<"image">): pb.Feature[] {
   const ranges = [...image.brokers.values()].map(({ metadataVersionMin: min, metadataVersionMax: max }) => ({ min, max }));
   const supportedMin = Math.max(metadataVersions.min, ...ranges.map(({ min }) => min));
   const supportedMax = Math.min(metadataVersions.max, ...ranges.map(({ max }) => max));
-  return [...image.features].map(([name, level]) => ({ name, level, supportedMin, supportedMax }));
+  // A broker that has been down since before the level was raised is still registered with lower levels.
+  return [...image.features].map(([name, level]) => ({ name, level, supportedMin, supportedMax: Math.max(supportedMax, level) }));
 }

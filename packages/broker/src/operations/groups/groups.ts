@@ -4,7 +4,6 @@ import { runForAuthorized, mayList, authorizationErrorByTopicId, authorizationEr
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
-import { supportsGroupMembers } from "./members.ts";
 
 /** Lists the groups that the client may describe. */
 export async function listGroups(
@@ -92,8 +91,7 @@ export async function findGroups(
   if (groups.length === 0) return found;
   const [{ groups: all }, { groups: described }] = await Promise.all([
     relay(components, context, "listGroups", { withEmptyId: false }),
-    // The controllers are asked for members only if the cluster's metadata.version supports group membership.
-    supportsGroupMembers(components) ? relay(components, context, "describeGroups", { groups }) : { groups: [] },
+    relay(components, context, "describeGroups", { groups }),
   ]);
   const listed = new Map(all.map((each) => [each.group, each]));
   const describedById = new Map(described.map((each) => [each.group?.group, each]));

@@ -95,7 +95,6 @@ export class MemberConnections {
       );
       if (!ended) this.#endSessionLater(components, key, call, attempts - 1);
     } catch (error) {
-      // Older controllers do not know the command.
       components.logger.info(
         { group, memberId, error: messageOf(error) },
         `Cannot end the session of member ${memberId} of group ${group}, whose connection has broken: its partitions wait until the session times out`,

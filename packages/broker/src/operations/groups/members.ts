@@ -1,4 +1,4 @@
-import { METADATA_VERSION_WITH_GROUPS, METADATA_VERSION_WITH_MANY_GROUPS, requiredRights } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import { requireRight } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
@@ -7,14 +7,6 @@ import { relay } from "../relay.ts";
 
 // The controllers are the group coordinator. While a member waits for other members, its broker keeps resending the command. If the resends
 // stop, the controllers consider the member gone.
-
-/**
- * False until the cluster's metadata.version has been upgraded. Until then a controller may run a version that does not support group
- * membership.
- */
-export function supportsGroupMembers({ image }: Components<"image">): boolean {
-  return image.metadataVersion >= METADATA_VERSION_WITH_GROUPS;
-}
 
 /** The generation that the member has joined or, if `idRequired`, the id with which a new member has to join again. */
 export type Joined = pb.AwaitGroupReply & Pick<pb.JoinGroupReply, "memberId" | "idRequired" | "skipAssignment">;
@@ -104,13 +96,12 @@ export async function heartbeatGroup(
 /**
  * Sends a heartbeat that changes nothing about the member, together with those of other members.
  * @returns the time until the next heartbeat of a consumer. Null means that a full heartbeat must be sent: something has changed for the
- * member, or the cluster's metadata.version has no batched heartbeats.
+ * member.
  */
 function sendPlainHeartbeat(
-  { image, controllerLink, heartbeats }: Components<"controllerLink" | "heartbeats" | "image">,
+  { controllerLink, heartbeats }: Components<"controllerLink" | "heartbeats">,
   member: pb.MemberHeartbeat,
-): Promise<number | null> | null {
-  if (image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS) return null;
+): Promise<number | null> {
   // Throws if this broker has lost contact with the controllers.
   controllerLink.contact.throwIfLost();
   return heartbeats.send(member);

@@ -1,6 +1,5 @@
 import type { Codecs, ProcessMemory, Random, Timer } from "@ottla/host";
 import { type CompactionResult, CompactionStoppedError, dropSpareTable, Pace } from "@ottla/log";
-import { METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { type BrokerSettings, brokerSettings } from "@ottla/settings";
 import type { Partition } from "../partition.ts";
 import type { PartitionTaskOptions } from "../partitions.ts";
@@ -82,8 +81,6 @@ export class Compactor {
 
   /** Compacts until no log needs it. A log whose compaction fails is tried again in the next round. */
   async #round(): Promise<void> {
-    // Compaction requires the same metadata.version as transactions.
-    if (this.#options.image.metadataVersion < METADATA_VERSION_WITH_TRANSACTIONS) return;
     await this.#sealOverdueSegments();
     const skipped = new Set<Partition>();
     for (let isIdle = true; ; isIdle = false) {

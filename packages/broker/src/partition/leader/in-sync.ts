@@ -124,7 +124,7 @@ export class InSync {
   followersServing(offset: number): RemoteReplica[] {
     return this.#record.isr.flatMap((nodeId) => {
       const remote = this.#remotes.get(nodeId);
-      if (remote === undefined || !remote.isAttached || !remote.servesConsumers) return [];
+      if (remote === undefined || !remote.isAttached) return [];
       return remote.reported.startOffset <= offset && offset <= remote.endOffset ? remote : [];
     });
   }

@@ -28,8 +28,6 @@ export class RemoteReplica {
   brokerEpoch: number;
   /** Whether the partition is being sent to the follower. The follower's last report stays valid after the sending has stopped. */
   isAttached = true;
-  /** Whether consumers may read from the follower; brokers of older versions do not allow that. */
-  servesConsumers = false;
   reported: ReportedLog;
   /** The offset up to which records were sent to the follower. It may be above the end offset that the follower has reported. */
   sentOffset: number;

@@ -1,9 +1,6 @@
-import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_TASKS } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
-import { requireMetadataVersion } from "../../cluster/metadata-version.ts";
-import type { Context } from "../../commands/context.ts";
 import { checkGroupId } from "../group-id.ts";
-import { assignors, TASKS_ASSIGNOR } from "./assignors.ts";
+import { assignors } from "./assignors.ts";
 import { compilePattern } from "./subscriptions.ts";
 
 /** The member epoch that a static member sends when it leaves temporarily. A consumer that leaves permanently sends -1. */
@@ -16,10 +13,9 @@ const MAX_PREPARED = 10_000;
 const MAX_INSTANCE_ID_LENGTH = 249;
 
 /** Validates the fields of a consumer group heartbeat (KIP-848).
- * @throws ProtocolError INVALID_GROUP_ID, INVALID_REQUEST, UNSUPPORTED_VERSION, UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION */
-export function checkHeartbeat({ entry }: Context, call: pb.ConsumerHeartbeatCall): void {
+ * @throws ProtocolError INVALID_GROUP_ID, INVALID_REQUEST, UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION */
+export function checkHeartbeat(call: pb.ConsumerHeartbeatCall): void {
   checkGroupId(call.group);
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_CONSUMER_GROUPS, "The consumer group protocol (KIP-848) is supported");
   const refuse = (why: string): never => {
     throw new ProtocolError("INVALID_REQUEST", `Invalid heartbeat for group "${call.group}": ${why}`);
   };
@@ -48,13 +44,6 @@ export function checkHeartbeat({ entry }: Context, call: pb.ConsumerHeartbeatCal
     const prepared = stages.reduce((sum, stage) => sum + stage.prepared.length, 0);
     if (prepared > MAX_PREPARED) refuse(`it reports ready state for ${prepared} partitions, the limit is ${MAX_PREPARED}`);
   }
-  if (assignor === TASKS_ASSIGNOR)
-    requireMetadataVersion(
-      entry.state,
-      METADATA_VERSION_WITH_TASKS,
-      `The assignor "${TASKS_ASSIGNOR}" is supported`,
-      "UNSUPPORTED_ASSIGNOR",
-    );
   if (assignor !== "" && !assignors.has(assignor))
     throw new ProtocolError("UNSUPPORTED_ASSIGNOR", `There is no assignor "${assignor}": choose ${[...assignors.keys()].join(" or ")}`);
 }

@@ -1,7 +1,5 @@
-import { METADATA_VERSION_WITH_ACLS, METADATA_VERSION_WITH_TASKS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { groupConfig } from "@ottla/settings";
-import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import { type Context, RetryLaterError } from "../../commands/context.ts";
 import { fencedInstance, requireGroupNotFull, staticMember, unknownMember } from "../members.ts";
 import { assignTargets, assignTargetsIfOutdated } from "./assign.ts";
@@ -20,7 +18,7 @@ const { JOINED, REPLACED, SUBSCRIBED } = pb.GroupEvent_Kind;
  * @throws ProtocolError; RetryLaterError while a long-polling consumer's epoch and assignment are unchanged
  */
 export function consumerHeartbeat(context: Context, call: pb.ConsumerHeartbeatCall): pb.ConsumerHeartbeatAnswer {
-  checkHeartbeat(context, call);
+  checkHeartbeat(call);
   // A consumer leaves with a negative epoch, and joins with epoch 0.
   if (call.memberEpoch < 0) return leave(context, call);
   const { entry } = context;
@@ -123,7 +121,7 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
       subscription: call.subscription,
       previousEpoch: 0,
       away: false,
-      tasks: tasksOf(entry, call),
+      tasks: call.tasks,
       reader: readerOf(context, call.subscription),
       // A rejoining member holds no partitions yet, but keeps its target assignment.
       target: existing?.consumer?.target ?? [],
@@ -146,11 +144,8 @@ function join(context: Context, call: pb.ConsumerHeartbeatCall): pb.GroupMemberR
  * A pattern matches only topics that the user's ACLs allow, so that user is stored with the member as its `reader`. Undefined without a
  * pattern: the broker has already authorized the topics that are subscribed by name.
  */
-function readerOf({ entry, requester }: Context, subscription: pb.Subscription | undefined): pb.Reader | undefined {
-  // METADATA_VERSION_WITH_ACLS is the metadata version that introduced ACLs.
-  const needsReader =
-    metadataVersionOf(entry.state) >= METADATA_VERSION_WITH_ACLS && subscription !== undefined && subscription.pattern !== "";
-  return needsReader ? requester?.reader : undefined;
+function readerOf({ requester }: Context, subscription: pb.Subscription | undefined): pb.Reader | undefined {
+  return subscription !== undefined && subscription.pattern !== "" ? requester?.reader : undefined;
 }
 
 function sameReader(one: pb.Reader | undefined, other: pb.Reader | undefined): boolean {
@@ -163,13 +158,6 @@ function sameReader(one: pb.Reader | undefined, other: pb.Reader | undefined): b
  */
 function withoutCopies(tasks: pb.Tasks | undefined): pb.Tasks {
   return { stages: (tasks?.stages ?? []).map(({ topics }) => ({ topics, prepared: [] })), keepsCopies: false };
-}
-
-/**
- * The tasks that a member of a streams program reports in its heartbeat. They are ignored before the metadata version that introduced them.
- */
-function tasksOf({ state }: Context["entry"], { tasks }: pb.ConsumerHeartbeatCall): pb.Tasks | undefined {
-  return metadataVersionOf(state) < METADATA_VERSION_WITH_TASKS ? undefined : tasks;
 }
 
 function sameTasks(one: pb.Tasks | undefined, other: pb.Tasks | undefined): boolean {
@@ -198,7 +186,7 @@ function updateSubscription(context: Context, call: pb.ConsumerHeartbeatCall, { 
   // In a heartbeat, a timeout of 0 and an empty rack mean "unchanged".
   const rebalanceTimeoutMs = call.rebalanceTimeoutMs || member.rebalanceTimeoutMs;
   const rack = call.rack || member.consumer.rack;
-  const tasks = tasksOf(entry, call) ?? member.consumer.tasks;
+  const tasks = call.tasks ?? member.consumer.tasks;
   const isSameSubscription = sameSubscription(subscription, member.consumer.subscription);
   const reader = call.subscription ? readerOf(context, subscription) : member.consumer.reader;
   const isSameTasksAndReader = sameTasks(tasks, member.consumer.tasks) && sameReader(reader, member.consumer.reader);

@@ -1,4 +1,3 @@
-import { METADATA_VERSION_WITH_ACLS } from "@ottla/metadata";
 import { accessOperations, type pb, resourceTypes, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions } from "../../commands/decisions.test.kit.ts";
@@ -12,8 +11,8 @@ class Consumer {
   readonly decisions: Decisions;
   epoch = 0;
 
-  constructor(limitedTo: pb.Reader | undefined, level?: number) {
-    this.decisions = new Decisions({}, level);
+  constructor(limitedTo: pb.Reader | undefined) {
+    this.decisions = new Decisions();
     this.decisions.broker(1, 1);
     this.decisions.create({ name: "orders.eu" }, { name: "orders.us" });
     this.beat(
@@ -81,9 +80,4 @@ test("ACLs start to limit an existing consumer's pattern with its next full hear
   const consumer = new Consumer(undefined);
   consumer.beat({ subscription: { topics: [], pattern: "orders.*", assignor: "" } }, reader);
   expect(consumer.topics).toEqual([]);
-});
-
-test("below the metadata.version with ACLs, a member's principal is not stored", () => {
-  const { decisions } = new Consumer(reader, METADATA_VERSION_WITH_ACLS - 1);
-  expect(decisions.state.groups.get("g")?.members.get("a")?.consumer?.reader).toBeUndefined();
 });

@@ -362,7 +362,7 @@ export const Suspended: MessageType<Suspended> = messageType<Suspended>({
 
 /** Part of a snapshot: the state after the entry at (last_index, last_term), for a node that needs entries which the log no longer has. Chunks come in order, and at most
  * four are unacknowledged. A chunk with position 0 starts the snapshot again. After a broken connection the sender repeats its unacknowledged chunks. The receiver
- * skips those that it has; an earlier version refuses them, and the snapshot starts again. */
+ * skips those that it has. */
 export interface SnapshotChunk {
   lastIndex: number;
   lastTerm: number;

@@ -66,7 +66,7 @@ export interface AttachPartition {
   tombstonesRemovedTo: number;
   /** As in ReplicaProgress. */
   refusesWrites: boolean;
-  /** It answers consumers in its rack (replica.selector.class), which followers of older versions send back to the leader. */
+  /** Always true. A leader of 0.1.0 sends consumers only to followers that set it. */
   servesConsumers: boolean;
   /** The transactions that are open at `end_offset`, until this leader has accepted the log. They must be open there in its own log too. */
   open: TransactionStart[];

@@ -22,16 +22,6 @@ test.each([3, 4, 5])("version %i says by Kafka's features which release of Kafka
   expect(supportedFeatures.map(({ name }) => name)).toEqual(Object.keys(levels));
 });
 
-test("until the cluster has been upgraded, it names no feature and no API that it lacks", async () => {
-  const { controller, kafkaClient, host } = await kafkaRig();
-  controller.commit({ case: "feature", value: { name: "metadata.version", level: 1 } });
-  await host.clock.advance(50);
-  const { finalizedFeatures, apiKeys } = await kafkaClient.ask(kafka.apis.apiVersions, 4, who);
-  expect(finalizedFeatures.map(({ name }) => name)).toEqual(["metadata.version", "kraft.version", "eligible.leader.replicas.version"]);
-  expect(finalizedFeatures[0]?.maxVersionLevel).toBe(27);
-  expect(apiKeys.filter(({ apiKey }) => kafka.apiByKey(apiKey)?.name.includes("Share"))).toEqual([]);
-});
-
 test("version 5 sends a client back to its bootstrap servers if it expects another cluster or node at this address", async () => {
   const { kafkaClient } = await kafkaRig();
   const { clusterId } = await kafkaClient.ask(kafka.apis.metadata, 9, { topics: [], allowAutoTopicCreation: false });

@@ -1,12 +1,9 @@
 import { type Frame, getOrCreate } from "@ottla/host";
-import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { type ErrorName, errors, kafka } from "@ottla/protocol";
 import type { Components } from "../../../../operations/components.ts";
-import { supportsGroupMembers } from "../../../../operations/groups/members.ts";
-import { hasTransactions } from "../../../../operations/transactions/transactions.ts";
 import { type Api, defineApi, type KafkaComponents } from "../../api.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
-import { kafkaFeatures } from "./kafka-features.ts";
+import { KAFKA_FEATURES } from "./kafka-features.ts";
 
 export const apiVersions = defineApi({
   api: kafka.apis.apiVersions,
@@ -25,15 +22,13 @@ export function supportedVersions(broker: KafkaComponents, version: number, requ
   const { apis, components, metrics } = broker;
   const error = checkDestination(components, request);
   if (error !== "NONE") return { errorCode: countErrorAndGetCode(metrics, kafka.apis.apiVersions.name, version, error), apiKeys: [] };
-  const apiKeys = rangesOf(apis).filter(({ apiKey }) => isOffered(components, apiKey));
-  const features = kafkaFeatures(components);
   const ottlaFeature = { name: kafka.OTTLA_FEATURE, level: kafka.OTTLA_LEVEL_WITH_RENEWALS };
   // Only Ottla's client gets that feature. Other clients would just show it to their users.
-  const finalized = request.clientSoftwareName === "ottla" ? [...features, ottlaFeature] : features;
+  const finalized = request.clientSoftwareName === "ottla" ? [...KAFKA_FEATURES, ottlaFeature] : KAFKA_FEATURES;
   return {
     errorCode: 0,
-    apiKeys,
-    supportedFeatures: features.map(({ name, level }) => ({ name, minVersion: level, maxVersion: level })),
+    apiKeys: rangesOf(apis),
+    supportedFeatures: KAFKA_FEATURES.map(({ name, level }) => ({ name, minVersion: level, maxVersion: level })),
     finalizedFeaturesEpoch: components.image.index,
     finalizedFeatures: finalized.map(({ name, level }) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
   };
@@ -49,26 +44,6 @@ function checkDestination(components: Components<"image" | "nodeId">, { clusterI
   if (clusterId === null && nodeId === ANY_NODE) return "NONE";
   if (clusterId === null || nodeId === ANY_NODE) return "INVALID_REQUEST";
   return clusterId === components.image.clusterId && nodeId === components.nodeId ? "NONE" : "REBOOTSTRAP_REQUIRED";
-}
-
-const shareGroupApis: ReadonlySet<number> = new Set(
-  Object.values(kafka.apis)
-    .filter(({ name }) => name.includes("Share"))
-    .map(({ key }) => key),
-);
-
-/**
- * Whether the cluster can serve an API. The APIs for group membership, transactions and share groups each need a minimum level of the
- * cluster's metadata.version, such as `METADATA_VERSION_WITH_SHARE_GROUPS`.
- */
-function isOffered(components: Components<"image">, apiKey: number): boolean {
-  const { joinGroup, syncGroup, addPartitionsToTxn, txnOffsetCommit } = kafka.apis;
-  // Keys 11 to 14: JoinGroup, Heartbeat, LeaveGroup and SyncGroup.
-  if (apiKey >= joinGroup.key && apiKey <= syncGroup.key) return supportsGroupMembers(components);
-  // Keys 24 to 28: AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, WriteTxnMarkers and TxnOffsetCommit.
-  if (apiKey >= addPartitionsToTxn.key && apiKey <= txnOffsetCommit.key) return hasTransactions(components);
-  if (shareGroupApis.has(apiKey)) return components.image.metadataVersion >= METADATA_VERSION_WITH_SHARE_GROUPS;
-  return true;
 }
 
 /** Recognizes an ApiVersions request in a version that this broker does not know. Only its correlation id can be read.

@@ -3,7 +3,7 @@ import { kafka, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "../../../../access/checks.ts";
 import { defineApi } from "../../api.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
-import { type KafkaFeature, kafkaFeatures } from "./kafka-features.ts";
+import { KAFKA_FEATURES } from "./kafka-features.ts";
 
 /**
  * Accepts only updates that leave a feature at its current level. Kafka's features follow from the version of this cluster, so they cannot
@@ -16,8 +16,7 @@ export const updateFeatures = defineApi({
     const responseErrors = new ResponseErrors(broker, kafka.apis.updateFeatures, version);
     try {
       requireClusterRight(broker.components, context, requiredRights.updateFeatures);
-      const features = kafkaFeatures(broker.components);
-      for (const { feature, maxVersionLevel } of body.featureUpdates) requireUnchangedLevel(features, feature, maxVersionLevel);
+      for (const { feature, maxVersionLevel } of body.featureUpdates) requireUnchangedLevel(feature, maxVersionLevel);
       return { ...noError, results: body.featureUpdates.map(({ feature }) => ({ feature, ...noError })) };
     } catch (error) {
       return { ...responseErrors.fromCaught(error), results: [] };
@@ -27,16 +26,16 @@ export const updateFeatures = defineApi({
 
 /** Requires that a feature exists and has this level already.
  * @throws ProtocolError INVALID_UPDATE_VERSION */
-function requireUnchangedLevel(features: readonly KafkaFeature[], name: string, level: number): void {
-  const existing = features.find((feature) => feature.name === name);
+function requireUnchangedLevel(name: string, level: number): void {
+  const existing = KAFKA_FEATURES.find((feature) => feature.name === name);
   if (existing === undefined)
     throw new ProtocolError(
       "INVALID_UPDATE_VERSION",
-      `Cannot change ${name} to ${level}: this cluster has no such feature, only ${features.map((each) => each.name).join(", ")}`,
+      `Cannot change ${name} to ${level}: this cluster has no such feature, only ${KAFKA_FEATURES.map((each) => each.name).join(", ")}`,
     );
   if (existing.level !== level)
     throw new ProtocolError(
       "INVALID_UPDATE_VERSION",
-      `Cannot change ${name} from ${existing.level} to ${level}: its level is determined by the version of this cluster; once all nodes are upgraded, run ottla feature upgrade`,
+      `Cannot change ${name} from ${existing.level} to ${level}: its level is determined by the version of this cluster; to raise Ottla's own metadata.version, run ottla feature upgrade`,
     );
 }

@@ -204,16 +204,6 @@ describe("OffsetCommit", () => {
   });
 });
 
-test("until the cluster has been upgraded, groups are listed and described without asking the controllers for members", async () => {
-  const { controller, kafkaClient } = await rigWithOffsets();
-  controller.ignored.add("describeGroups");
-  controller.commit({ case: "feature", value: { name: "metadata.version", level: 1 } });
-  const { groups, errorCode } = await kafkaClient.ask(kafka.apis.listGroups, 4, {});
-  expect([errorCode, groups.map(({ groupId }) => groupId).toSorted()]).toEqual([0, ["", "billing"]]);
-  const described = await kafkaClient.ask(kafka.apis.describeGroups, 5, { groups: ["billing"] });
-  expect(described.groups).toMatchObject([{ errorCode: 0, groupState: "Empty", members: [] }]);
-});
-
 test("a single heartbeat is forwarded to the controllers immediately, and concurrent heartbeats are batched into one message", async () => {
   const rig = await kafkaRig();
   const member = { groupId: "billing", generationId: 1, memberId: "one" };
