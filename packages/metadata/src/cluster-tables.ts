@@ -7,6 +7,7 @@ import { brokerFacts, Brokers } from "./facts/brokers.ts";
 import { wholeClusterFacts } from "./facts/cluster.ts";
 import { configFacts, ResourceConfigs } from "./facts/configs.ts";
 import type { FactHandlers } from "./facts/facts.ts";
+import { type InitialSettings, initialSettingsFacts } from "./facts/group-settings.ts";
 import { markerFacts } from "./facts/markers.ts";
 import { remoteLogFacts, RemoteLogs } from "./facts/remote-logs.ts";
 import { schemaFacts } from "./facts/schemas.ts";
@@ -29,6 +30,8 @@ export class ClusterTables {
   /** Dynamic broker settings by node id. The key "" holds the cluster-wide defaults for topics. */
   readonly brokerConfigs = new ResourceConfigs();
   readonly groupConfigs = new ResourceConfigs();
+  /** The share groups whose settings all come from their first member. */
+  readonly initialSettings = new Map<string, InitialSettings>();
   /** Ended transactions whose markers are not yet written to all their partitions. By producer id. */
   readonly markers = new Map<number, pb.MarkersRecord>();
   readonly acls = new Acls();
@@ -55,6 +58,7 @@ export const clusterFacts = {
   ...brokerFacts,
   ...topicFacts,
   ...configFacts,
+  ...initialSettingsFacts,
   ...markerFacts,
   ...accessFacts,
   ...schemaFacts,

@@ -1,5 +1,5 @@
 import { pb, uuidFromBytes, type Uuid } from "@ottla/protocol";
-import { groupSettingOf } from "./facts/configs.ts";
+import { groupSettingOf } from "./facts/group-settings.ts";
 import type { Change } from "./facts/facts.ts";
 
 /** The parts of the cluster's metadata image that a delta has changed, so that listeners need to look only at those. */

@@ -11,7 +11,7 @@ export { quotaKey, type QuotaLimit, Quotas } from "./access/quotas.ts";
 export { ClusterImage } from "./cluster-image.ts";
 export { clusterFacts, ClusterTables, isClusterRecord } from "./cluster-tables.ts";
 export { isActive } from "./facts/brokers.ts";
-export { groupConfigRecord } from "./facts/configs.ts";
+export { areSettingsInitial, groupConfigAtLevel16, groupConfigRecord, initialSettingsAtLevel16 } from "./facts/group-settings.ts";
 export {
   type Change,
   type Fact,
@@ -50,14 +50,7 @@ export {
 } from "./metadata-version.ts";
 export { bounds, type BoundUsage, nearLimits, usageOfFixed } from "./bounds.ts";
 export { UNKNOWN_TRANSACTION_NUMBER } from "./unknown-number.ts";
-export {
-  decodeOutcomes,
-  encodeOutcomes,
-  type FoundOutcome,
-  type InferredOutcome,
-  type ProvenOutcome,
-  type UnknownOutcome,
-} from "./outcome-reply.ts";
+export { decodeOutcomes, encodeOutcomes } from "./outcome-reply.ts";
 export { majority, minInSync, replicationFactor } from "./min-in-sync.ts";
 export type { SchemaCatalog, SchemaContent, StoredSchema, SubjectSettings, SubjectVersion } from "./schemas/catalog.ts";
 export { type SchemaChange, SchemaChangeRefused, type SchemaChangeResult, type SchemaRefusal } from "./schemas/change.ts";

@@ -1,27 +1,22 @@
 import { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { decodeOutcomes, encodeOutcomes, type FoundOutcome } from "./outcome-reply.ts";
+import { decodeOutcomes, encodeOutcomes } from "./outcome-reply.ts";
 
 const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+const { OUTCOME_UNKNOWN, OUTCOME_LATEST_ONGOING, OUTCOME_ONGOING, OUTCOME_COMMITTED, OUTCOME_ABORTED } = pb.FoundOutcome;
 
-test("each kind of outcome has the encoding that nodes of earlier builds write and read", () => {
-  const outcomes: FoundOutcome[] = [
-    { kind: "proven", state: "ongoing" },
-    { kind: "proven", state: "committed" },
-    { kind: "proven", state: "aborted" },
-    { kind: "unknown", isLatestOngoing: true },
-    { kind: "unknown", isLatestOngoing: false },
-    { kind: "inferred", withoutGap: { kind: "proven", state: "ongoing" } },
-    { kind: "inferred", withoutGap: { kind: "unknown", isLatestOngoing: true } },
-    { kind: "inferred", withoutGap: { kind: "unknown", isLatestOngoing: false } },
-  ];
-  const findings = outcomes.map((found, index) => ({ transaction: { producerId: 100 + index, producerEpoch: 0, lastEnded: 0 }, found }));
-  const transactions = findings.map(({ transaction }) => transaction);
-  const reply = {
-    outcomes: [ONGOING, COMMITTED, ABORTED, ONGOING, ABORTED, ONGOING, ONGOING, ABORTED],
-    unknownIndexes: [3, 4, 6, 7],
-    doubtfulProducerIds: [105, 106, 107],
-  };
-  expect(encodeOutcomes(findings)).toEqual(reply);
-  expect(decodeOutcomes(transactions, reply)).toEqual(findings);
+const found = [OUTCOME_ONGOING, OUTCOME_COMMITTED, OUTCOME_ABORTED, OUTCOME_LATEST_ONGOING, OUTCOME_UNKNOWN];
+const transactions = found.map((_, index) => ({ producerId: 100 + index, producerEpoch: 0, lastEnded: 0 }));
+const atLevel16 = { found: [], outcomes: [ONGOING, COMMITTED, ABORTED, ONGOING, ABORTED], unknownIndexes: [3, 4], doubtfulProducerIds: [] };
+
+test.each([
+  [16, atLevel16],
+  [17, { found, outcomes: [], unknownIndexes: [], doubtfulProducerIds: [] }],
+])("at level %i each outcome has the encoding that all nodes of that level write and read", (level, reply) => {
+  expect(encodeOutcomes(found, level)).toEqual(reply);
+  expect(decodeOutcomes(transactions, reply)).toEqual(found);
+});
+
+test("an ongoing transaction that a controller of level 16 doubts does not count as identified", () => {
+  expect(decodeOutcomes(transactions, { ...atLevel16, doubtfulProducerIds: [100] })[0]).toBe(OUTCOME_LATEST_ONGOING);
 });

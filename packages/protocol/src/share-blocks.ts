@@ -1,5 +1,7 @@
 // The unfinished records of a share group (KIP-932), and the blocks in which the controllers store them.
 import type { ShareBlock } from "./grpc/generated/client.ts";
+import { type ShareBlockRecord, ShareRunState } from "./grpc/generated/metadata.ts";
+import { needsLevel16Forms } from "./level-16.ts";
 
 /** A block covers this many offsets. The stored metadata depends on this value, so it must never change. */
 export const OFFSETS_PER_SHARE_BLOCK = 1024;
@@ -30,39 +32,73 @@ export interface ShareRun {
   readonly pauseMs: number;
 }
 
-const ADDED_TO_DELIVERIES = { available: 0, backlog: 0, "failed too often": 1_000_000, rejected: 2_000_000 };
+const STORED_STATES: Readonly<Record<ShareRun["state"], ShareRunState>> = {
+  available: ShareRunState.RUN_AVAILABLE,
+  backlog: ShareRunState.RUN_BACKLOG,
+  "failed too often": ShareRunState.RUN_FAILED_TOO_OFTEN,
+  rejected: ShareRunState.RUN_REJECTED,
+};
+/** By the number of the stored state. */
+const STATES = ["available", "backlog", "failed too often", "rejected"] as const;
 
-export function decodeShareBlock({ block, starts, lengths, deliveries, notBeforeMs, pausedUntilMs, pauseMs }: ShareBlock): ShareRun[] {
-  return starts.map((start, at) => {
-    const count = deliveries[at] ?? 0;
-    const isBacklog = notBeforeMs[at] === SHARE_BACKLOG_MARK_MS;
-    return {
-      offset: block * OFFSETS_PER_SHARE_BLOCK + start,
-      length: lengths[at] ?? 0,
-      state: isBacklog ? "backlog" : count >= 2_000_000 ? "rejected" : count >= 1_000_000 ? "failed too often" : "available",
-      deliveries: count % 1_000_000,
-      notBeforeMs: isBacklog ? 0 : (notBeforeMs[at] ?? 0),
-      pausedUntilMs: pausedUntilMs[at] ?? 0,
-      pauseMs: pauseMs[at] ?? 0,
-    };
-  });
+type StoredBlock = Omit<ShareBlockRecord, "group" | "topicId" | "partition">;
+
+/** Accepts the stored form of every level, and the form in which mirrors copy a block. */
+export function decodeShareBlock(stored: ShareBlock | StoredBlock): ShareRun[] {
+  const { block, starts, lengths, deliveries, notBeforeMs, pausedUntilMs, pauseMs } = stored;
+  const states = "states" in stored ? stored.states : [];
+  const runs = starts.map((start, at) => ({
+    offset: block * OFFSETS_PER_SHARE_BLOCK + start,
+    length: lengths[at] ?? 0,
+    state: STATES[states[at] ?? 0] ?? "available",
+    deliveries: deliveries[at] ?? 0,
+    // These lists are stored empty if all their values are 0.
+    notBeforeMs: notBeforeMs[at] ?? 0,
+    pausedUntilMs: pausedUntilMs[at] ?? 0,
+    pauseMs: pauseMs[at] ?? 0,
+  }));
+  return states.length > 0 ? runs : runs.map(unpackState);
 }
 
 /**
  * The controllers delete a block that has no runs.
  * @param runs all runs of the block, in ascending order
- * @param _metadataVersion the level of the cluster, whose nodes must all understand the block
+ * @param metadataVersion the level of the cluster, whose nodes must all understand the block
  */
-export function encodeShareBlock(block: number, runs: readonly ShareRun[], _metadataVersion: number): ShareBlock {
-  const times = runs.map(({ state, notBeforeMs }) => (state === "backlog" ? SHARE_BACKLOG_MARK_MS : notBeforeMs));
-  const hasPauses = runs.some(({ pausedUntilMs }) => pausedUntilMs > 0);
+export function encodeShareBlock(block: number, runs: readonly ShareRun[], metadataVersion: number): StoredBlock {
+  const isPacked = needsLevel16Forms(metadataVersion);
+  const written = isPacked ? runs.map(packState) : runs;
+  const hasPauses = written.some(({ pausedUntilMs }) => pausedUntilMs > 0);
   return {
     block,
-    starts: runs.map(({ offset }) => offset - block * OFFSETS_PER_SHARE_BLOCK),
-    lengths: runs.map(({ length }) => length),
-    deliveries: runs.map(({ state, deliveries }) => Math.min(deliveries, MAX_SHARE_DELIVERIES) + ADDED_TO_DELIVERIES[state]),
-    notBeforeMs: times.some((timeMs) => timeMs > 0) ? times : [],
-    pausedUntilMs: hasPauses ? runs.map(({ pausedUntilMs }) => pausedUntilMs) : [],
-    pauseMs: hasPauses ? runs.map(({ pauseMs }) => pauseMs) : [],
+    starts: written.map(({ offset }) => offset - block * OFFSETS_PER_SHARE_BLOCK),
+    lengths: written.map(({ length }) => length),
+    deliveries: written.map(({ deliveries }) => deliveries),
+    notBeforeMs: written.some(({ notBeforeMs }) => notBeforeMs > 0) ? written.map(({ notBeforeMs }) => notBeforeMs) : [],
+    pausedUntilMs: hasPauses ? written.map(({ pausedUntilMs }) => pausedUntilMs) : [],
+    pauseMs: hasPauses ? written.map(({ pauseMs }) => pauseMs) : [],
+    states: isPacked ? [] : written.map(({ state }) => STORED_STATES[state]),
   };
+}
+
+/** The block as mirrors read it. They pass it to a cluster that may run any level, so it keeps the form of level 16. */
+export function shareBlockForMirror(stored: StoredBlock): ShareBlock {
+  return stored.states.length === 0 ? stored : encodeShareBlock(stored.block, decodeShareBlock(stored), 16);
+}
+
+// Up to metadata.version 16 a block has no states. A run's delivery time marks it as backlog, and its delivery count as dead.
+
+const FAILED_TOO_OFTEN = MAX_SHARE_DELIVERIES + 1;
+const REJECTED = 2 * FAILED_TOO_OFTEN;
+
+function packState(run: ShareRun): ShareRun {
+  if (run.state === "backlog") return { ...run, notBeforeMs: SHARE_BACKLOG_MARK_MS };
+  const added = run.state === "rejected" ? REJECTED : run.state === "failed too often" ? FAILED_TOO_OFTEN : 0;
+  return { ...run, deliveries: Math.min(run.deliveries, MAX_SHARE_DELIVERIES) + added };
+}
+
+function unpackState(run: ShareRun): ShareRun {
+  if (run.notBeforeMs === SHARE_BACKLOG_MARK_MS) return { ...run, state: "backlog", notBeforeMs: 0 };
+  if (run.deliveries < FAILED_TOO_OFTEN) return run;
+  return { ...run, state: run.deliveries < REJECTED ? "failed too often" : "rejected", deliveries: run.deliveries % FAILED_TOO_OFTEN };
 }

@@ -102,7 +102,17 @@ test("a group whose members read a topic that the client may not describe is ref
     generation: 1,
   };
   rig.controller.described.push({
-    group: { group: "mine", generation: 1, phase: 3, protocolType: "consumer", protocol: "uniform", leader: "", changedMs: 0, type: 1 },
+    group: {
+      group: "mine",
+      generation: 1,
+      phase: 3,
+      protocolType: "consumer",
+      protocol: "uniform",
+      leader: "",
+      shareMembers: undefined,
+      changedMs: 0,
+      type: 1,
+    },
     members: [{ ...member, assignment: new Uint8Array(0), consumer: { ...consumer, tasks: undefined, reader: undefined } }],
   });
   const described = async (): Promise<[errorCode: number, members: number] | undefined> => {

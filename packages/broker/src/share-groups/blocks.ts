@@ -1,20 +1,13 @@
 import { METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } from "@ottla/metadata";
-import { OFFSETS_PER_SHARE_BLOCK, type pb } from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, type pb, shareBlockForMirror } from "@ottla/protocol";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /**
  * Decodes one block of a share group's progress. The controllers store the records that the group has not finished in blocks of
  * OFFSETS_PER_SHARE_BLOCK offsets, as runs of consecutive records in the same state.
  */
-export function decodeRuns({
-  block,
-  starts,
-  lengths,
-  deliveries,
-  notBeforeMs,
-  pausedUntilMs,
-  pauseMs,
-}: pb.ShareBlockRecord): UnfinishedRun[] {
+export function decodeRuns(record: pb.ShareBlockRecord): UnfinishedRun[] {
+  const { block, starts, lengths, deliveries, notBeforeMs, pausedUntilMs, pauseMs } = shareBlockForMirror(record);
   return starts.map((start, at) => ({
     offset: block * OFFSETS_PER_SHARE_BLOCK + start,
     length: lengths[at] ?? 0,
@@ -48,5 +41,6 @@ export function encodeRuns(
     notBeforeMs: runs.some(({ notBeforeMs }) => notBeforeMs > 0) ? runs.map(({ notBeforeMs }) => notBeforeMs) : [],
     pausedUntilMs: storesPauses ? runs.map(({ pausedUntilMs }) => pausedUntilMs) : [],
     pauseMs: storesPauses ? runs.map(({ pauseMs }) => pauseMs) : [],
+    states: [],
   };
 }

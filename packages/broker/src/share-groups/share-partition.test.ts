@@ -11,9 +11,9 @@ test("unfinished records that were deleted before the leader loaded the group's 
   const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 5 }] }];
   await kafkaClient.ask(kafka.apis.deleteRecords, 1, { topics, timeoutMs: 1000 });
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
-  const unfinished = { starts: [2, 6], lengths: [2, 1], deliveries: [1, 1], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] };
+  const unfinished = { starts: [2, 6], lengths: [2, 1], deliveries: [1, 1], notBeforeMs: [], pausedUntilMs: [], pauseMs: [], states: [] };
   controller.shareProgress = {
-    progress: { ...place, end: 8, reset: 0, leaderEpoch: controller.brokerEpoch, write: 1 },
+    progress: { ...place, end: 8, reset: 0, leaderEpoch: controller.brokerEpoch, write: 1, origin: undefined },
     blocks: [{ ...place, block: 0, ...unfinished }],
   };
   const { responses } = await kafkaClient.ask(kafka.apis.shareFetch, 1, {
@@ -45,8 +45,20 @@ test("deleted records do not block others, and a member can still accept a delet
   const { controller, kafkaClient, topicId } = await kafkaRig({ batches: 10 });
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
   controller.shareProgress = {
-    progress: { ...place, end: 8, reset: 0, leaderEpoch: controller.brokerEpoch, write: 1 },
-    blocks: [{ ...place, block: 0, starts: [2, 6], lengths: [2, 1], deliveries: [1, 1], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] }],
+    progress: { ...place, end: 8, reset: 0, leaderEpoch: controller.brokerEpoch, write: 1, origin: undefined },
+    blocks: [
+      {
+        ...place,
+        block: 0,
+        starts: [2, 6],
+        lengths: [2, 1],
+        deliveries: [1, 1],
+        notBeforeMs: [],
+        pausedUntilMs: [],
+        pauseMs: [],
+        states: [],
+      },
+    ],
   };
   await kafkaClient.ask(kafka.apis.shareFetch, 1, fetchOf(topicId, "one", 1));
   const topics = [{ name: "orders", partitions: [{ partitionIndex: 0, offset: 5 }] }];

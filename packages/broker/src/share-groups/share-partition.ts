@@ -643,7 +643,7 @@ export class SharePartition implements WaitingFetch {
     const { leaderEpoch, reset } = this.#fence;
     const groupPartition = { group: this.group, topicId: uuidToBytes(this.partition.topicId), partition: this.partition.index };
     return {
-      progress: { ...groupPartition, end: changes.end, reset, leaderEpoch, write: ++this.#fence.write },
+      progress: { ...groupPartition, end: changes.end, reset, leaderEpoch, write: ++this.#fence.write, origin: undefined },
       blocks: Array.from(changes.blocks, ([block, runs]) =>
         encodeRuns(groupPartition, block, runs, this.#components.image.metadataVersion),
       ),

@@ -1,15 +1,14 @@
-import type { ProvenOutcome, UnknownOutcome } from "@ottla/metadata";
+import { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { decideOutcome, type LocalFacts, type Outcome } from "./decide-outcome.ts";
-import { decideInferredOutcome } from "./inferred-outcome.ts";
 
 const replies = {
-  ongoing: { kind: "proven", state: "ongoing" },
-  committed: { kind: "proven", state: "committed" },
-  aborted: { kind: "proven", state: "aborted" },
-  "unknown, but the latest is ongoing": { kind: "unknown", isLatestOngoing: true },
-  unknown: { kind: "unknown", isLatestOngoing: false },
-} satisfies Record<string, ProvenOutcome | UnknownOutcome>;
+  ongoing: pb.FoundOutcome.OUTCOME_ONGOING,
+  committed: pb.FoundOutcome.OUTCOME_COMMITTED,
+  aborted: pb.FoundOutcome.OUTCOME_ABORTED,
+  "unknown, but the latest is ongoing": pb.FoundOutcome.OUTCOME_LATEST_ONGOING,
+  unknown: pb.FoundOutcome.OUTCOME_UNKNOWN,
+};
 
 const circumstances = {
   "an unclean election": { hasOnlyCleanElections: false },
@@ -50,20 +49,4 @@ test.each<Row>([
   ["unknown", ["damage after the transaction", "deleted records", "unclean elections allowed"], "in doubt"],
 ])("if the controllers reply %j and the partition has %j, the transaction is %s", (reply, names, expected) => {
   expect(decideOutcome(replies[reply], factsWith(names))).toBe(expected);
-});
-
-test.each<Row>([
-  ["ongoing", [], "ongoing"],
-  ["ongoing", ["a gap"], "in doubt"],
-  ["ongoing", ["a gap", "deleted records"], "ongoing"],
-  ["ongoing", ["a gap", "unclean elections allowed"], "presumed aborted"],
-  ["unknown, but the latest is ongoing", [], "in doubt"],
-  ["unknown, but the latest is ongoing", ["a gap", "deleted records"], "ongoing"],
-  ["unknown", ["deleted records"], "presumed aborted"],
-  ["unknown", ["unclean elections allowed"], "in doubt"],
-  ["unknown", ["a gap", "unclean elections allowed"], "presumed aborted"],
-])("below metadata.version 16, if the controllers infer %j and the partition has %j, the transaction is %s", (reply, names, expected) => {
-  // At these versions, the partition's metadata never proves that its elections were clean.
-  const local = { ...factsWith(names), hasOnlyCleanElections: false };
-  expect(decideInferredOutcome({ kind: "inferred", withoutGap: replies[reply] }, local)).toBe(expected);
 });

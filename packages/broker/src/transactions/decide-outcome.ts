@@ -1,4 +1,6 @@
-import type { ProvenOutcome, UnknownOutcome } from "@ottla/metadata";
+import { pb } from "@ottla/protocol";
+
+const { OUTCOME_LATEST_ONGOING, OUTCOME_ONGOING, OUTCOME_COMMITTED, OUTCOME_ABORTED } = pb.FoundOutcome;
 
 /**
  * What a new leader concludes about a transaction that is open in its log. "in doubt": the leader cannot safely end the transaction, so it
@@ -29,20 +31,19 @@ export interface LocalFacts {
  * 2. The producer had no other transaction in that epoch, or all its transactions in that epoch had the same outcome.
  * 3. The partition has had no gap and no unclean election, so the transaction is the producer's latest.
  *
- * Rules 1 and 2 need the producer's history, which only the controllers have. `found` is "proven" if one of the two rules applies and the
- * controllers still know the outcome.
+ * Rules 1 and 2 need the producer's history, which only the controllers have. `found` names the transaction's state if one of the two
+ * rules applies and the controllers still know the outcome.
  */
-export function decideOutcome(found: ProvenOutcome | UnknownOutcome, local: LocalFacts): Outcome {
-  if (found.kind === "proven") {
-    // Rule 1 or 2. No marker is written after damaged offsets: a later repair may show that they hold the start of the producer's next
-    // transaction, and the new marker would then end that transaction instead.
-    return found.state !== "ongoing" && local.isFollowedByDamage ? "in doubt" : found.state;
-  }
+export function decideOutcome(found: pb.FoundOutcome, local: LocalFacts): Outcome {
+  if (found === OUTCOME_ONGOING) return "ongoing";
   // Rule 3. A transaction whose records are all deleted also counts as ongoing, because it does no harm to mistake it for the producer's
   // latest transaction.
   const cannotHaveLostMarker = !local.hasGap && local.hasOnlyCleanElections;
-  if (found.isLatestOngoing && (cannotHaveLostMarker || local.isDeleted)) return "ongoing";
-  // No rule gives an outcome. A presumed abort needs a marker too, so it must not follow damaged offsets either.
+  if (found === OUTCOME_LATEST_ONGOING && (cannotHaveLostMarker || local.isDeleted)) return "ongoing";
+  // No marker is written after damaged offsets: a later repair may show that they hold the start of the producer's next transaction, and
+  // the new marker would then end that transaction instead.
   if (local.isFollowedByDamage) return "in doubt";
+  if (found === OUTCOME_COMMITTED) return "committed";
+  if (found === OUTCOME_ABORTED) return "aborted";
   return local.isDeleted || local.allowsUncleanElection ? "presumed aborted" : "in doubt";
 }

@@ -8,12 +8,12 @@ import { damage, nodeOf, writeTo } from "../partition/producers/copies.test.kit.
 import { ReplicationCluster } from "../replication/replication.test.kit.ts";
 import { LostMarkers } from "./lost-markers.ts";
 
-const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+const { OUTCOME_UNKNOWN, OUTCOME_LATEST_ONGOING, OUTCOME_ONGOING, OUTCOME_COMMITTED, OUTCOME_ABORTED } = pb.FoundOutcome;
 const following = { leader: 2, epoch: 3, topicId: new Uint8Array(16) };
 
 /** A new leader that finds a transaction open in its log, and controllers that say how it ended.
  * @param answer gives the controllers' reply to the leader's n-th request */
-async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.TransactionState>): Promise<Rig> {
+async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.FoundOutcome>): Promise<Rig> {
   const rig = await openRig();
   await beginTransaction(rig, 1);
   rig.partition.lead(recordOf({ leaderEpoch: 4 }));
@@ -24,29 +24,29 @@ async function newLeader(answer: (rig: Rig, n: number) => Promise<pb.Transaction
     partitions: { get: () => rig.partition },
     findOutcomes: async ({ transactions }) => {
       expect(transactions).toMatchObject([{ ...transactional, lastEnded: 0 }]);
-      return { outcomes: [await answer(rig, ++asked)], doubtfulProducerIds: [], unknownIndexes: [] };
+      return pb.FindOutcomesReply.create({ found: [await answer(rig, ++asked)] });
     },
   });
   await rig.run(markers.writeMissing(rig.partition.requireLeader(4)));
   return rig;
 }
 
-test("a new leader keeps asking controllers that lack the command, and writes the missing end marker once they are upgraded", async () => {
-  const rig = await newLeader(async (_, n) => {
-    if (n < 3) throw new ProtocolError("UNSUPPORTED_VERSION", "This controller does not know the command");
-    return COMMITTED;
+test("a new leader keeps asking controllers that do not answer, and then writes the missing end marker", async () => {
+  const rig = await newLeader(async ({ partition }, n) => {
+    expect(partition.lastStableOffset).toBe(0);
+    if (n < 3) throw new ProtocolError("REQUEST_TIMED_OUT", "No controller is active");
+    return OUTCOME_COMMITTED;
   });
-  expect(rig.partition.lastStableOffset).toBe(0);
   await rig.host.clock.advance(60_000);
   expect([rig.partition.lastStableOffset, rig.partition.producers.abortedWithin(0, 2)]).toEqual([2, []]);
 });
 
 test("if a producer appends a batch while the leader waits for the controllers, the leader does not apply their outdated reply", async () => {
   const rig = await newLeader(async ({ partition, host }, n) => {
-    if (n > 1) return ONGOING;
+    if (n > 1) return OUTCOME_ONGOING;
     const batch = batchOf(host, { producerId: transactional.producerId, sequence: 1, isTransactional: true });
     partition.produce(batch, { acks: -1, timeoutMs: 1_000, nowMs: host.clock.wallMs() });
-    return ABORTED;
+    return OUTCOME_ABORTED;
   });
   await rig.host.clock.advance(60_000);
   expect([rig.partition.log.endOffset, rig.partition.producers.openSince(transactional.producerId)]).toEqual([2, 0]);
@@ -72,7 +72,7 @@ function skip({ partition, run }: Rig, from: number, until: number, accepted = t
 
 /** Elects the replica in epoch 4, after batches of epoch 3.
  * @param latest the number of the producer's open transaction according to the controllers, who report the previous one as committed */
-async function elect(rig: Rig, latest: number, { isClean = true, doubtfulProducerIds = [] as number[] } = {}) {
+async function elect(rig: Rig, latest: number, { isClean = true } = {}) {
   rig.partition.lead(recordOf({ leaderEpoch: 4, completeSinceEpoch: isClean ? 3 : 4 }));
   await rig.host.clock.runUntil(() => rig.partition.leader !== null);
   const errors: unknown[] = [];
@@ -82,9 +82,9 @@ async function elect(rig: Rig, latest: number, { isClean = true, doubtfulProduce
     partitions: { get: () => rig.partition },
     async findOutcomes({ transactions }) {
       const lastEnded = transactions[0]?.lastEnded ?? NaN;
-      const outcome = { [latest - 1]: ONGOING, [latest - 2]: COMMITTED }[lastEnded];
-      const guess = lastEnded === UNKNOWN_TRANSACTION_NUMBER ? ONGOING : ABORTED;
-      return { outcomes: [outcome ?? guess], doubtfulProducerIds, unknownIndexes: outcome === undefined ? [0] : [] };
+      const outcome = { [latest - 1]: OUTCOME_ONGOING, [latest - 2]: OUTCOME_COMMITTED }[lastEnded];
+      const guess = lastEnded === UNKNOWN_TRANSACTION_NUMBER ? OUTCOME_LATEST_ONGOING : OUTCOME_UNKNOWN;
+      return pb.FindOutcomesReply.create({ found: [outcome ?? guess] });
     },
   });
   const leader = rig.partition.requireLeader(4);
@@ -223,7 +223,7 @@ test("a transaction in doubt gets its outcome once the damaged offsets after it 
   cluster.elect(1, [1]);
   await cluster.until(() => cluster.partition(1).leader !== null);
   const partition = cluster.partition(1);
-  const findOutcomes = async () => ({ outcomes: [COMMITTED], doubtfulProducerIds: [], unknownIndexes: [] });
+  const findOutcomes = async () => pb.FindOutcomesReply.create({ found: [OUTCOME_COMMITTED] });
   const markers = new LostMarkers({ clock: first!.clock, logger: silentLogger, partitions: { get: () => partition }, findOutcomes });
   const leader = partition.requireLeader();
   await cluster.run(markers.writeMissing(leader));
@@ -244,27 +244,8 @@ test("a follower that has forgotten a producer learns the transaction number fro
   expect(await elect(follower, 2, { isClean: false })).toEqual({ state: "open", errors: [] });
 });
 
-test("below metadata.version 16, a gap after an unproven transaction puts it in doubt", async () => {
-  const rig = await openRig();
-  await beginTransaction(rig, 1);
-  await skip(rig, 1, 2);
-  expect(await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] })).toMatchObject({ state: "in doubt" });
-});
-
-test("below metadata.version 16, the leader logs an error when it takes an unproven transaction for its producer's latest", async () => {
-  const rig = await openRig();
-  await beginTransaction(rig, 1);
-  const { errors } = await elect(rig, 1, { doubtfulProducerIds: [transactional.producerId] });
-  expect(errors).toEqual([
-    expect.stringMatching(/producer 5 at offset 0 .* is treated as the producer's current transaction.*feature upgrade/),
-  ]);
-});
-
-test.each([
-  ["is aborted after an unclean election", [], "aborted"],
-  ["is in doubt if the unclean election may have been in another partition", [transactional.producerId], "in doubt"],
-])("in a topic that allows unclean elections, an unproven transaction %s", async (_, doubtfulProducerIds, state) => {
+test("in a topic that allows unclean elections, an unproven transaction is aborted after one", async () => {
   const rig = await withoutNumber["had forgotten the idle producer"]!();
   Object.assign(rig.partition.requireLeader().replica.settings, { uncleanLeaderElectionEnable: true });
-  expect(await elect(rig, 2, { isClean: false, doubtfulProducerIds })).toMatchObject({ state, errors: [expect.stringContaining(state)] });
+  expect(await elect(rig, 2, { isClean: false })).toMatchObject({ state: "aborted", errors: [expect.stringContaining("aborted")] });
 });

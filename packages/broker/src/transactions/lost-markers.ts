@@ -1,13 +1,12 @@
 import { type Clock, delay, type Logger } from "@ottla/host";
 import { decodeOutcomes } from "@ottla/metadata";
-import { type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
+import { pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { inDoubtError } from "../partition/errors.ts";
 import type { Leader } from "../partition/leader/leader.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import type { OpenTransaction } from "../partition/producers/producers.ts";
 import { decideOutcome, type Outcome } from "./decide-outcome.ts";
 import { localFactsOf, provenLastEnded } from "./identify.ts";
-import { decideInferredOutcome } from "./inferred-outcome.ts";
 
 /** The pause before the controllers are asked again for outcomes, after a request has failed or has not covered every open transaction. */
 const ASK_AGAIN_MS = 1_000;
@@ -80,32 +79,20 @@ export class LostMarkers {
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       logger.debug({ err: error }, `Cannot find out yet whether ${name} has lost end markers of transactions; trying again`);
-      // Controllers of an earlier version do not support this command. Their upgrade may take long, so the producers are unblocked without
-      // an answer.
-      if (error.error === "UNSUPPORTED_VERSION") leader.inheritedTransactions.unblockProducers();
       return false;
     }
   }
 
   /** @returns the outcomes, by the {@link keyOf} of each transaction */
   async #findOutcomes(leader: Leader, open: readonly OpenTransaction[]): Promise<Map<string, Outcome>> {
-    const { logger, findOutcomes } = this.#options;
+    const { findOutcomes } = this.#options;
     const { replica } = leader;
     const transactions = open.map((each) => ({ ...each, lastEnded: provenLastEnded(replica, each) }));
     const reply = await findOutcomes({ topicId: uuidToBytes(replica.topicId), partition: replica.index, transactions });
-    const outcomes = new Map<string, Outcome>();
-    for (const { transaction, found } of decodeOutcomes(transactions, reply)) {
-      const { producerId, firstOffset } = transaction;
-      const local = localFactsOf(leader, transaction);
-      const outcome = found.kind === "inferred" ? decideInferredOutcome(found, local) : decideOutcome(found, local);
-      outcomes.set(keyOf(transaction), outcome);
-      if (found.kind === "inferred" && outcome === "ongoing")
-        logger.error(
-          { partition: replica.name, producerId, firstOffset },
-          `The transaction of producer ${producerId} at offset ${firstOffset} of ${replica.name} is treated as the producer's current transaction and gets that transaction's outcome, because the cluster's events show no unclean election. If an earlier release of Ottla had listed this transaction as in doubt, compare its records with your application's results. Run ottla feature upgrade, so that the controllers no longer have to infer outcomes from the events`,
-        );
-    }
-    return outcomes;
+    const found = decodeOutcomes(transactions, reply);
+    return new Map(
+      open.map((each, at) => [keyOf(each), decideOutcome(found[at] ?? pb.FoundOutcome.OUTCOME_UNKNOWN, localFactsOf(leader, each))]),
+    );
   }
 
   /** The transactions from earlier leader epochs that are open in the leader's log; none when the broker no longer leads. */

@@ -104,7 +104,7 @@ test("a new leader that has forgotten a producer does not end its second transac
       await delay(rig.host.clock, 5);
       // A broker's metadata has caught up with the controllers by the time that it gets their reply.
       markers.applyChange(apply(2, { case: "removeMarkers", value: { producerId } }));
-      return { outcomes: [pb.TransactionState.ONGOING], doubtfulProducerIds: [], unknownIndexes: [0] };
+      return pb.FindOutcomesReply.create({ found: [pb.FoundOutcome.OUTCOME_LATEST_ONGOING] });
     },
   });
   const asking = lostMarkers.writeMissing(rig.partition.requireLeader(4));

@@ -50,7 +50,7 @@ test("the fingerprint has a share group's progress, but not how often it was wri
   const decisions = withTopic();
   const after = (end: number, write: number): Promise<Uint8Array> => {
     const value = { group: "g", topicId: decisions.topicId("orders"), partition: 0, end, reset: 0, leaderEpoch: write, write };
-    decisions.entry((entry) => entry.write({ case: "shareProgress", value }));
+    decisions.entry((entry) => entry.write({ case: "shareProgress", value: { ...value, origin: undefined } }));
     return clock.run(fingerprintOf(clock, snapshotOf(decisions), []));
   };
   const first = await after(5, 1);

@@ -5,7 +5,7 @@ import type { Context } from "../commands/context.ts";
 import { checkGroupId } from "../groups/group-id.ts";
 import type { State } from "../state/state.ts";
 import type { ConfigTarget } from "./config-target.ts";
-import { configuredGroupCount, isConfigured, markAsConfigured, withoutNote } from "./initial-group-settings.ts";
+import { configuredGroupCount, isConfigured, markAsConfigured } from "./initial-group-settings.ts";
 
 /** Gives AlterConfigs access to the settings of a group. A group may have settings before its first member joins. */
 export function groupTarget({ entry, config }: Context, group: string): ConfigTarget {
@@ -13,7 +13,7 @@ export function groupTarget({ entry, config }: Context, group: string): ConfigTa
     throw new ProtocolError("INVALID_REQUEST", "There are no cluster-wide group settings: name the group whose settings to change");
   checkGroupId(group);
   const { groupConfigs, groups } = entry.state;
-  const configs = withoutNote(groupConfigs.of(group));
+  const configs = groupConfigs.of(group);
   return {
     record: (name, value) => groupConfigRecord(group, name, value),
     configs,

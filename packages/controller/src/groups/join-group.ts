@@ -148,6 +148,7 @@ function addMember(context: Context, call: pb.JoinGroupCommand, memberId: string
       protocolType: call.protocolType,
       protocol: "",
       leader: "",
+      shareMembers: undefined,
       changedMs: entry.decidedAtMs,
       type: pb.GroupType.CLASSIC,
     };

@@ -1,4 +1,3 @@
-import { groupConfigRecord } from "@ottla/metadata";
 import { errorName, pb } from "@ottla/protocol";
 import { groupLimits, type NodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
@@ -51,7 +50,14 @@ class Rig extends Decisions {
   /** Stores the group's progress in a partition, with this many runs of waiting jobs. */
   progress(group: string, partition: number, runs = 0): string {
     const key = { group, topicId: this.topicId("emails"), partition };
-    const progress = { ...key, end: 1000, reset: 0, leaderEpoch: this.partitions("emails")[partition]?.leaderEpoch ?? 0, write: 1 };
+    const progress = {
+      ...key,
+      end: 1000,
+      reset: 0,
+      leaderEpoch: this.partitions("emails")[partition]?.leaderEpoch ?? 0,
+      write: 1,
+      origin: undefined,
+    };
     const starts = Array.from({ length: runs }, (_, at) => at);
     const blocks = [pb.ShareBlockRecord.create({ ...key, starts, lengths: starts.map(() => 1) })];
     const { reply } = this.command(1, { case: "writeShareProgress", value: { changes: [{ progress, blocks }] } });
@@ -174,9 +180,6 @@ test("only the most recently deleted share groups keep the settings that their f
   rig.shortLived("configured first");
   rig.shortLived("configured later", () => rig.configure("configured later", "share.order", "key"));
   rig.shortLived("confirmed", () => rig.configure("confirmed", "share.auto.offset.reset", "earliest"));
-  // An older controller changes settings without knowing about the note.
-  const change = groupConfigRecord("older controller", "share.order", "key");
-  rig.shortLived("older controller", () => rig.entry((entry) => entry.write({ case: "config", value: change })));
   rig.worker("running");
   rig.worker("deleted last");
   for (let count = 0; count < kept; count++) rig.shortLived(`job-${count}`);
@@ -184,7 +187,7 @@ test("only the most recently deleted share groups keep the settings that their f
   rig.shortLived("deleted last");
   rig.shortLived("one more");
   expect([rig.startOf("job-0"), rig.startOf("job-1"), rig.startOf("job-2")]).toEqual([undefined, undefined, "earliest"]);
-  const others = ["in advance", "configured first", "configured later", "confirmed", "older controller", "running", "deleted last"];
+  const others = ["in advance", "configured first", "configured later", "confirmed", "running", "deleted last"];
   expect(others.filter((group) => rig.startOf(group) === undefined)).toEqual([]);
   expect(rig.state.groupConfigs.size).toBe(kept + others.length - 1);
 });

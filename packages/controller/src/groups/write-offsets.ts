@@ -52,7 +52,15 @@ function hasOffset({ state }: PendingEntry, { group, topicId, partition }: Group
 export function ensureGroupExists(entry: PendingEntry, group: string): void {
   const { groups, offsets } = entry.state;
   if (groups.get(group) || offsets.ofGroup(group) || metadataVersionOf(entry.state) < METADATA_VERSION_WITH_GROUPS) return;
-  const record = { group, generation: 0, phase: pb.GroupRecord_Phase.EMPTY, protocolType: "", protocol: "", leader: "" };
+  const record = {
+    group,
+    generation: 0,
+    phase: pb.GroupRecord_Phase.EMPTY,
+    protocolType: "",
+    protocol: "",
+    leader: "",
+    shareMembers: undefined,
+  };
   entry.write({ case: "group", value: { ...record, changedMs: entry.decidedAtMs, type: pb.GroupType.CLASSIC } });
 }
 

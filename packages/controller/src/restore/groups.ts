@@ -7,7 +7,7 @@ export type EndOf = (partition: { readonly topicId: Uint8Array; readonly partiti
 /** The group without its members. */
 export function restoredGroup(group: pb.GroupRecord, nowMs: number): pb.GroupRecord {
   const protocol = group.type === pb.GroupType.CLASSIC ? "" : group.protocol;
-  return { ...group, phase: pb.GroupRecord_Phase.EMPTY, protocol, leader: "", changedMs: nowMs };
+  return { ...group, phase: pb.GroupRecord_Phase.EMPTY, protocol, leader: "", shareMembers: undefined, changedMs: nowMs };
 }
 
 /** The offset's retention begins again, or the offsets of an old restore point would expire before their consumers return. */

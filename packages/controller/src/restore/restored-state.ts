@@ -25,6 +25,7 @@ const TREATMENTS: Readonly<Record<Fact["case"], "unchanged" | "adapted" | "dropp
   acl: "unchanged",
   credential: "unchanged",
   quota: "unchanged",
+  initialSettings: "unchanged",
   shareBlock: "unchanged",
   shareSubscription: "unchanged",
   schema: "unchanged",

@@ -1,6 +1,7 @@
 import type { Random } from "@ottla/host";
 import { isClusterRecord, type Change } from "@ottla/metadata";
 import { pb } from "@ottla/protocol";
+import { storedForm } from "./level-16.ts";
 import type { State } from "./state.ts";
 
 /** A savepoint in a pending entry that {@link PendingEntry.rollBack} returns to. `records` and `changes` are the lengths of those lists. */
@@ -55,9 +56,9 @@ export class PendingEntry {
     return this.#holdsClusterRecords ? this.index : this.#lastClusterIndex;
   }
 
-  /** Adds a record to the entry, and applies it to the state. */
+  /** Adds a record to the entry, in the form that the cluster's level allows, and applies it to the state. */
   write(record: pb.MetadataRecord["record"]): void {
-    const written = { record };
+    const written = { record: storedForm(this.state, record) };
     this.records.push(written);
     const recordBytes = this.state.replay(written, this.changes);
     this.#bytes += RECORD_OVERHEAD_BYTES + recordBytes;

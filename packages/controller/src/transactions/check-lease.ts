@@ -12,14 +12,9 @@ export type LeaseCheck = Pick<pb.CommitTopicOffsetsReply, "lease" | "isStale">;
  */
 export function checkLease(context: Context, { transaction: producer, group, lease }: pb.CommitTopicOffsetsCommand): LeaseCheck {
   const { entry, offsetLeases } = context;
-  if (!producer) return { lease: 0, isStale: false };
+  // With transactions v2 a commit has no lease, because every transaction has its own epoch.
+  if (!producer || lease === undefined) return { lease: 0, isStale: false };
   const { transactionalId, producerId } = producer;
-  if (lease === undefined) {
-    // A broker of an earlier version sends no lease. The producer may have moved to that broker and abandoned the connection that holds the
-    // lease, so the lease is revoked.
-    offsetLeases.revoke(producerId, group);
-    return { lease: 0, isStale: false };
-  }
   const { number } = joinTransaction(context, { producer, partitions: [], group, onlyCheck: true, expectedNumber: 0 });
   if (offsetLeases.isCurrent(producerId, group, lease)) return { lease: 0, isStale: false };
   // The group's first commit in the first transaction of an epoch needs no lease. It cannot belong to an earlier transaction, and there

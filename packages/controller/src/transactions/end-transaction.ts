@@ -1,6 +1,4 @@
-import { METADATA_VERSION_WITH_FENCED_NUMBERS } from "@ottla/metadata";
 import { assert, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { isLatestCommitted } from "../state/transactions.ts";
@@ -81,7 +79,7 @@ function replyFor(record: pb.TransactionRecord): pb.EndTransactionReply {
 /** Aborts an open transaction at an operator's request, and fences its producer.
  * @throws ProtocolError TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE */
 export function abortTransaction({ entry }: Context, { transactionalId }: pb.AbortTransactionCall): pb.AbortTransactionAnswer {
-  checkTransactionalId(entry.state, transactionalId);
+  checkTransactionalId(transactionalId);
   const record = entry.state.transactions.get(transactionalId);
   if (!record) throw new ProtocolError("TRANSACTIONAL_ID_NOT_FOUND", `There is no transactional id "${transactionalId}"`);
   if (record.state !== ONGOING)
@@ -110,8 +108,7 @@ export function endTransactionOf(
   if (partitions.length > 0) {
     // `number` counts the transactions within one producer epoch, so it is 0 when the epoch is raised.
     const marker = o.raiseEpoch ? { producerEpoch: producerEpoch + 1, number: 0 } : { producerEpoch, number };
-    const keepsNumber = o.raiseEpoch && metadataVersionOf(entry.state) >= METADATA_VERSION_WITH_FENCED_NUMBERS;
-    const fencedNumber = keepsNumber ? number : undefined;
+    const fencedNumber = o.raiseEpoch ? number : undefined;
     entry.write({ case: "markers", value: { producerId, ...marker, fencedNumber, committed: o.commit, transactionalId, partitions } });
   }
   const next = o.raiseEpoch ? { ...nextProducerEpoch(entry, record), number: 0 } : { producerId, producerEpoch, number };

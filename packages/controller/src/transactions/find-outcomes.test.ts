@@ -6,20 +6,24 @@ import { writeEvent } from "../cluster/events.ts";
 import { changePartition } from "../partitions/partition-change.ts";
 import { Rig } from "./transactions.test.kit.ts";
 
-const { ONGOING, COMMITTED, ABORTED } = pb.TransactionState;
+const {
+  OUTCOME_UNKNOWN: UNKNOWN,
+  OUTCOME_LATEST_ONGOING: LATEST_ONGOING,
+  OUTCOME_ONGOING: ONGOING,
+  OUTCOME_COMMITTED: COMMITTED,
+  OUTCOME_ABORTED: ABORTED,
+} = pb.FoundOutcome;
 
 function outcome(rig: Rig, { producerId, producerEpoch }: pb.TransactionalProducer, lastEnded = 0, partition = 0): unknown {
   const transactions = [{ producerId, producerEpoch, lastEnded }];
   const reply = rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition, transactions });
-  return typeof reply === "string" ? reply : reply.outcomes[0];
+  return typeof reply === "string" ? reply : reply.found[0];
 }
 
-/** Like `outcome`, but returns "unknown" if the reply marks the outcome as unproven. */
-function provenOutcome(rig: Rig, { producerId, producerEpoch }: pb.TransactionalProducer, lastEnded: number): unknown {
-  const transactions = [{ producerId, producerEpoch, lastEnded }];
-  const reply = rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions });
-  if (typeof reply === "string") throw new Error(reply);
-  return reply.unknownIndexes.includes(0) ? "unknown" : reply.outcomes[0];
+/** Gives the producer's pending marker the form that it had below metadata.version 15. */
+function dropFencedNumber(rig: Rig, producer: pb.TransactionalProducer): void {
+  const value = { ...rig.owed(producer)!, fencedNumber: undefined };
+  rig.decisions.entry((entry) => entry.write({ case: "markers", value }));
 }
 
 /** A new producer that has already reached this epoch. */
@@ -59,7 +63,7 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
     if (typeof last === "string") throw new Error(last);
     rig.confirm(next);
     rig.join(last, 1);
-    expect(outcome(rig, producer)).toBe(ABORTED);
+    expect(outcome(rig, producer)).toBe(UNKNOWN);
   });
 
   test("is not taken from the producer's next transaction, whether that is open or its marker is pending", () => {
@@ -95,7 +99,7 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
     const next = rig.begin();
     rig.join(next, 0);
     rig.end(next, true, false);
-    expect([outcome(rig, producer), outcome(rig, next)]).toEqual([ABORTED, ONGOING]);
+    expect([outcome(rig, producer), outcome(rig, next)]).toEqual([UNKNOWN, ONGOING]);
   });
 
   test.each([
@@ -113,34 +117,27 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
     rig.join(producer, 0, 1);
     rig.ask("abortTransaction", { transactionalId: "tx" });
     rig.confirm(producer, 1);
-    expect([0, 1, 2].map((lastEnded) => outcome(rig, producer, lastEnded))).toEqual([ABORTED, committed ? COMMITTED : ABORTED, ONGOING]);
+    expect([0, 1, 2].map((lastEnded) => outcome(rig, producer, lastEnded))).toEqual([UNKNOWN, committed ? COMMITTED : ABORTED, ONGOING]);
   });
 
   test.each([
-    { level: 14, commit: false, isUnproven: true },
-    { level: 14, commit: true, isUnproven: false },
-    { level: 15, commit: false, isUnproven: false },
+    { isNumbered: false, commit: false, expected: [LATEST_ONGOING, UNKNOWN] },
+    { isNumbered: false, commit: true, expected: [ONGOING, COMMITTED] },
+    { isNumbered: true, commit: false, expected: [ONGOING, ABORTED] },
   ])(
-    "is unproven only if the pending marker is an abort without a transaction number (level $level, commit: $commit)",
-    ({ level, commit, isUnproven }) => {
-      const rig = new Rig({}, level);
+    "is unproven only if the pending marker is an abort without a transaction number (numbered: $isNumbered, commit: $commit)",
+    ({ isNumbered, commit, expected }) => {
+      const rig = new Rig();
       const producer = rig.begin();
-      const { producerId, producerEpoch } = producer;
       rig.join(producer, 0, 1);
       rig.end(producer, commit, true);
+      if (!isNumbered) dropFencedNumber(rig, producer);
       rig.confirm(producer, 1);
-      const ask = (partition: number): unknown =>
-        rig.ask("findOutcomes", {
-          topicId: rig.decisions.topicId("t"),
-          partition,
-          transactions: [{ producerId, producerEpoch, lastEnded: 0 }],
-        });
-      expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: isUnproven ? [producerId] : [], unknownIndexes: [] });
-      expect(ask(1)).toEqual({ outcomes: [commit ? COMMITTED : ABORTED], doubtfulProducerIds: [], unknownIndexes: isUnproven ? [0] : [] });
+      expect([outcome(rig, producer, 0, 0), outcome(rig, producer, 0, 1)]).toEqual(expected);
     },
   );
 
-  test("is ONGOING despite a lower number in the log, if the latest transaction began before the upgrade to numbered markers", () => {
+  test("is the latest ongoing one despite a lower number in the log, if the latest transaction began before the upgrade to numbered markers", () => {
     const rig = new Rig();
     const producer = rig.begin();
     rig.join(producer, 1);
@@ -150,10 +147,10 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
     const { transactions } = rig.decisions.state;
     const before = { ...transactions.get("tx")!, formerState: pb.TransactionState.NO_TRANSACTION };
     rig.decisions.entry((entry) => entry.write({ case: "transaction", value: before }));
-    expect(outcome(rig, producer)).toBe(ONGOING);
+    expect([outcome(rig, producer), outcome(rig, producer, 1)]).toEqual([LATEST_ONGOING, ONGOING]);
   });
 
-  test("is ABORTED if it was aborted, even after a later commit, and if the producer is unknown", () => {
+  test("is ABORTED if it was aborted, even after a later commit, and unknown if the producer is", () => {
     const rig = new Rig();
     const producer = rig.begin();
     for (const commit of [false, true]) {
@@ -163,7 +160,7 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
       expect(outcome(rig, producer)).toBe(ABORTED);
     }
     expect(outcome(rig, producer, 1)).toBe(COMMITTED);
-    expect(outcome(rig, { ...producer, producerId: 999 })).toBe(ABORTED);
+    expect(outcome(rig, { ...producer, producerId: 999 })).toBe(UNKNOWN);
   });
 });
 
@@ -184,7 +181,7 @@ test("a commit that used up the epochs of its producer id is still known while t
   expect([outcome(rig, producer), outcome(rig, next), outcome(rig, { ...producer, producerEpoch: 0 })]).toEqual([
     COMMITTED,
     ONGOING,
-    ABORTED,
+    UNKNOWN,
   ]);
 });
 
@@ -192,11 +189,11 @@ test.each([
   { commits: [true], opensIn: null, expected: COMMITTED },
   { commits: [true, true], opensIn: null, expected: COMMITTED },
   { commits: [true], opensIn: 1, expected: COMMITTED },
-  { commits: [true], opensIn: 0, expected: ONGOING },
-  { commits: [], opensIn: 1, expected: ABORTED },
-  { commits: [true, false], opensIn: null, expected: ABORTED },
-  { commits: [false, true], opensIn: null, expected: ABORTED },
-  { commits: [false, true, true], opensIn: null, expected: ABORTED },
+  { commits: [true], opensIn: 0, expected: LATEST_ONGOING },
+  { commits: [], opensIn: 1, expected: UNKNOWN },
+  { commits: [true, false], opensIn: null, expected: UNKNOWN },
+  { commits: [false, true], opensIn: null, expected: UNKNOWN },
+  { commits: [false, true, true], opensIn: null, expected: UNKNOWN },
 ])(
   "a transaction whose number is unknown counts as committed only if every transaction that it could be was committed ($commits, next in $opensIn)",
   ({ commits, opensIn, expected }) => {
@@ -234,38 +231,28 @@ test.each([true, false])(
   },
 );
 
-test("below metadata.version 5, ONGOING is unproven if the log's open transaction may be an earlier one", () => {
-  const rig = new Rig({}, 4);
-  const producer = transact(rig, rig.begin(), false, false);
-  rig.join(producer, 0);
-  const ask = (lastEnded: number): unknown =>
-    rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions: [{ ...producer, lastEnded }] });
-  expect(ask(0)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [producer.producerId], unknownIndexes: [] });
-  expect(ask(1)).toEqual({ outcomes: [ONGOING], doubtfulProducerIds: [], unknownIndexes: [] });
-});
-
 test.each([true, false])("the outcome of a transaction is unknown once two more have begun (committed: %s)", (committed) => {
   for (const raiseEpoch of [true, false]) {
     const rig = new Rig();
     const producer = rig.begin();
     const next = transact(rig, transact(rig, producer, committed, raiseEpoch), true, raiseEpoch);
-    expect(provenOutcome(rig, producer, 0)).toBe(committed ? COMMITTED : ABORTED);
+    expect(outcome(rig, producer, 0)).toBe(committed ? COMMITTED : ABORTED);
     rig.join(next, 1);
-    expect([provenOutcome(rig, producer, 0), provenOutcome(rig, { ...producer, producerId: 999 }, 0)]).toEqual(["unknown", "unknown"]);
+    expect([outcome(rig, producer, 0), outcome(rig, { ...producer, producerId: 999 }, 0)]).toEqual([UNKNOWN, UNKNOWN]);
   }
 });
 
 test("whatever a producer does, a transaction is never reported with the opposite outcome", { tags: "slow" }, async () => {
   const step = fc.constantFrom("commit", "commit", "abort", "fence", "abort nothing", "restart with v1", "restart with v2");
   const history = fc.array(step, { maxLength: 10, size: "max" });
-  const property = fc.property(fc.constantFrom(0, 32_764), fc.constantFrom(14, 15), fc.boolean(), history, (epoch, level, isV2, steps) => {
-    const rig = new Rig({}, level);
+  const property = fc.property(fc.constantFrom(0, 32_764), fc.boolean(), fc.boolean(), history, (epoch, isOld, isV2, steps) => {
+    const rig = new Rig();
     let [producer, raiseEpoch] = [beginIn(rig, epoch), isV2];
-    let begun: { producer: pb.TransactionalProducer; number: number; opposite: pb.TransactionState }[] = [];
+    let begun: { producer: pb.TransactionalProducer; number: number; opposite: pb.FoundOutcome }[] = [];
     const check = (): void => {
       for (const each of begun)
         for (const lastEnded of [each.number - 1, UNKNOWN_TRANSACTION_NUMBER])
-          expect(provenOutcome(rig, each.producer, lastEnded)).not.toBe(each.opposite);
+          expect(outcome(rig, each.producer, lastEnded)).not.toBe(each.opposite);
     };
     for (const each of steps) {
       let next: pb.TransactionalProducer | string;
@@ -278,10 +265,13 @@ test("whatever a producer does, a transaction is never reported with the opposit
         begun.push({ producer, number, opposite: each === "commit" ? ABORTED : COMMITTED });
         check();
         next = rig.end(producer, each === "commit", raiseEpoch || each === "fence");
+        if (isOld) dropFencedNumber(rig, producer);
         rig.confirm(producer, 0);
         check();
         rig.confirm(producer);
-        expect(outcome(rig, producer, number - 1)).toBe(each === "commit" ? COMMITTED : ABORTED);
+        // An abort that raises the epoch is forgotten with its marker.
+        const expected = each === "commit" ? COMMITTED : raiseEpoch || each === "fence" ? UNKNOWN : ABORTED;
+        expect(outcome(rig, producer, number - 1)).toBe(expected);
         // No real client with transactions v1 continues in the raised epoch. If a client did, its commits might be reported as aborts, but
         // its aborts never as commits.
         if (each === "fence" && !raiseEpoch) begun = begun.filter(({ opposite }) => opposite === COMMITTED);
@@ -295,81 +285,41 @@ test("whatever a producer does, a transaction is never reported with the opposit
 });
 
 test.each([
-  { level: 16, begun: 2, reply: { doubtfulProducerIds: [], unknownIndexes: [0] } },
-  { level: 16, begun: 1, reply: { doubtfulProducerIds: [], unknownIndexes: [] } },
-])(
-  "if the log lacks the number, ONGOING is proven only for an epoch's first transaction (level $level, begun: $begun)",
-  ({ level, begun, reply }) => {
-    const rig = new Rig({}, level);
-    const producer = rig.begin();
-    const { decisions } = rig;
-    const [partition] = decisions.partitions("t");
-    decisions.entry((entry) => void changePartition(entry, decisions.environment, partition!, { addingRate: 1 }));
-    if (begun > 1) transact(rig, producer, true, false);
-    rig.join(producer, 0);
-    const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
-    expect(rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions })).toEqual({
-      outcomes: [ONGOING],
-      ...reply,
-    });
-  },
-);
+  { begun: 1, expected: ONGOING },
+  { begun: 2, expected: LATEST_ONGOING },
+])("if the log lacks the number, ONGOING is proven only for an epoch's first transaction (begun: $begun)", ({ begun, expected }) => {
+  const rig = new Rig();
+  const producer = rig.begin();
+  if (begun > 1) transact(rig, producer, true, false);
+  rig.join(producer, 0);
+  expect(outcome(rig, producer, UNKNOWN_TRANSACTION_NUMBER)).toBe(expected);
+});
 
 test("controllers that have lost log entries report an unknown outcome for a transaction that is newer than any they know", () => {
   const rig = new Rig();
   const producer = transact(rig, rig.begin(), true, false);
   rig.join(producer, 0);
-  expect([1, 3].map((lastEnded) => provenOutcome(rig, producer, lastEnded))).toEqual([ONGOING, "unknown"]);
+  expect([1, 3].map((lastEnded) => outcome(rig, producer, lastEnded))).toEqual([ONGOING, UNKNOWN]);
 });
 
-describe("below metadata.version 16, when the event history has overflowed", () => {
-  function secondTransaction({ isUnclean }: { isUnclean: boolean }) {
-    const rig = new Rig({}, 15);
-    const { decisions } = rig;
-    const producer = transact(rig, rig.begin(), true, false);
-    rig.join(producer, 0);
+// A leader takes a transaction without a number for the producer's latest only if `completeSinceEpoch` shows no unclean election since.
+describe.each([true, false])("a partition from below metadata.version 16 whose events have overflowed (unclean: %s)", (isUnclean) => {
+  test("tells its next leader whether it may have lost a marker", () => {
+    const { decisions } = new Rig();
     const partition = () => decisions.partitions("t")[0]!;
     const write = (kind: "unclean" | "isr", count: number) =>
       decisions.entry((entry) => {
         for (let each = 0; each < count; each++) writeEvent(entry, kind, { partition: partition() }, "it happened");
       });
-    if (isUnclean) {
-      decisions.entry((entry) => entry.write({ case: "partition", value: { ...partition(), leaderEpoch: 1 } }));
-      write("unclean", 1_001);
-    }
-    write("isr", 2_500);
-    const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
-    const ask = () => rig.ask("findOutcomes", { topicId: decisions.topicId("t"), partition: 0, transactions });
     const reminders = () => [...decisions.state.events.after(0)].filter(({ kind }) => kind !== "isr").length;
-    return { decisions, partition, write, ask, reminders };
-  }
-
-  test.each([true, false])(
-    "a transaction without a number is reported as unknown only after an unclean election (unclean: %s)",
-    (isUnclean) => {
-      const { ask, reminders } = secondTransaction({ isUnclean });
-      expect(ask()).toMatchObject({ unknownIndexes: isUnclean ? [0] : [], doubtfulProducerIds: [expect.any(Number)] });
-      expect(reminders()).toBe(isUnclean ? 1 : 0);
-    },
-  );
-
-  test("the events keep a reminder of an unclean election after the upgrade, until the partition's record has completeSinceEpoch", () => {
-    const { decisions, partition, write, reminders } = secondTransaction({ isUnclean: true });
-    decisions.entry((entry) => entry.write({ case: "feature", value: { name: "metadata.version", level: 16 } }));
-    write("isr", 1_000);
+    const value = { ...partition(), leaderEpoch: 1, completeSinceEpoch: undefined };
+    decisions.entry((entry) => entry.write({ case: "partition", value }));
+    if (isUnclean) write("unclean", 1_001);
+    write("isr", 2_500);
+    expect(reminders()).toBe(isUnclean ? 1 : 0);
     decisions.entry((entry) => void changePartition(entry, decisions.environment, partition(), { addingRate: 1 }));
-    expect(partition()).toMatchObject({ leaderEpoch: 1, completeSinceEpoch: 1 });
+    expect(partition()).toMatchObject({ leaderEpoch: 1, completeSinceEpoch: isUnclean ? 1 : 0 });
     write("isr", 1_000);
     expect(reminders()).toBe(0);
   });
-});
-
-test("once an unclean election has left the event history, the reply for an unknown outcome also lists its producer", () => {
-  const rig = new Rig({}, 15);
-  const producer = transact(rig, transact(rig, transact(rig, rig.begin(), true, false), true, false), true, false);
-  const transactions = [{ ...producer, lastEnded: UNKNOWN_TRANSACTION_NUMBER }];
-  const ask = () => rig.ask("findOutcomes", { topicId: rig.decisions.topicId("t"), partition: 0, transactions });
-  expect(ask()).toMatchObject({ unknownIndexes: [0], doubtfulProducerIds: [] });
-  rig.decisions.entry((entry) => writeEvent(entry, "forgotten", {}, "it has left"));
-  expect(ask()).toMatchObject({ unknownIndexes: [0], doubtfulProducerIds: [producer.producerId] });
 });

@@ -1,24 +1,21 @@
-import { encodeOutcomes, type ProvenOutcome, UNKNOWN_TRANSACTION_NUMBER, type UnknownOutcome } from "@ottla/metadata";
+import { encodeOutcomes, UNKNOWN_TRANSACTION_NUMBER } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import type { State } from "../state/state.ts";
-import { inferenceFromEvents } from "./inferred-outcome.ts";
 import { endedTransactions, latestTransaction, type NumberedTransaction } from "./known-transactions.ts";
 
 const { NO_TRANSACTION, ONGOING } = pb.TransactionState;
+const { OUTCOME_UNKNOWN, OUTCOME_LATEST_ONGOING, OUTCOME_ONGOING, OUTCOME_COMMITTED, OUTCOME_ABORTED } = pb.FoundOutcome;
 
 /**
  * Returns the outcomes of transactions that are still open in a partition's log. The partition's leader asks when its log may have lost
  * their markers, and decides what to do about an outcome that is unknown ("Lost markers" in ADR 0012).
  */
 export function findOutcomes({ entry }: Context, command: pb.FindOutcomesCommand): pb.FindOutcomesReply {
-  const infer = inferenceFromEvents(entry.state, command.topicId, command.partition);
-  const findings = command.transactions.map((transaction) => {
-    const found = findOutcome(entry.state, command, transaction);
-    return { transaction, found: found.kind === "unknown" ? infer(found) : found };
-  });
-  return encodeOutcomes(findings);
+  const found = command.transactions.map((transaction) => findOutcome(entry.state, command, transaction));
+  return encodeOutcomes(found, metadataVersionOf(entry.state));
 }
 
 /**
@@ -30,7 +27,7 @@ function findOutcome(
   { transactions: known, markers }: State,
   { topicId, partition }: pb.FindOutcomesCommand,
   open: pb.OpenTransaction,
-): ProvenOutcome | UnknownOutcome {
+): pb.FoundOutcome {
   const { producerId } = open;
   const pending = markers.get(producerId);
   const record = pending ? known.get(pending.transactionalId) : (known.ofProducer(producerId) ?? known.ofFormerProducer(producerId));
@@ -50,11 +47,11 @@ function findOutcome(
   const isOpenInPartition = PartitionSet.of(openIn).has(uuidFromBytes(topicId), partition);
   if (isOpenInPartition && !(isAnother && open.lastEnded !== UNKNOWN_TRANSACTION_NUMBER)) {
     const isLatest = latestNumber === 1 || latestNumber === number;
-    return isLatest ? { kind: "proven", state: "ongoing" } : { kind: "unknown", isLatestOngoing: true };
+    return isLatest ? OUTCOME_ONGOING : OUTCOME_LATEST_ONGOING;
   }
   const committed = record && latest && wasCommitted(record, latest, open);
-  if (committed === undefined) return { kind: "unknown", isLatestOngoing: false };
-  return { kind: "proven", state: committed ? "committed" : "aborted" };
+  if (committed === undefined) return OUTCOME_UNKNOWN;
+  return committed ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
 }
 
 /** The producer epoch of the transaction that a marker ends. A marker with the number 0 carries the raised epoch, which is one higher. */
@@ -67,9 +64,9 @@ function isSameEpoch(one: Omit<NumberedTransaction, "number">, other: pb.OpenTra
 }
 
 /**
- * Whether a log's `lastEnded` is exactly the number of the producer's previous transaction. That holds from the metadata.version at which
- * `formerState` is set, because leaders then write the previous transaction's marker before the first batch of the next transaction. At
- * lower versions, `lastEnded` can be too low merely because the partition took no part in some transactions.
+ * Whether a log's `lastEnded` is exactly the number of the producer's previous transaction, because leaders write that transaction's marker
+ * before the first batch of the next one. A transaction that began below metadata.version 5 has no `formerState`. Its `lastEnded` can be
+ * too low merely because the partition took no part in some transactions.
  */
 function areNumbersInLogs(record: pb.TransactionRecord | undefined): boolean {
   return record?.formerState !== NO_TRANSACTION;

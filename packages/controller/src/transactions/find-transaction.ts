@@ -1,15 +1,11 @@
-import { METADATA_VERSION_WITH_TRANSACTIONS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
-import { requireMetadataVersion } from "../cluster/metadata-version.ts";
 import { type Context, RetryLaterError } from "../commands/context.ts";
-import type { State } from "../state/state.ts";
 
 const { ONGOING, COMMITTING, ABORTING } = pb.TransactionState;
 const MAX_ID_LENGTH = 1000;
 
-/** @throws ProtocolError INVALID_REQUEST, UNSUPPORTED_VERSION */
-export function checkTransactionalId(state: State, id: string): void {
-  requireMetadataVersion(state, METADATA_VERSION_WITH_TRANSACTIONS, "Transactions are supported");
+/** @throws ProtocolError INVALID_REQUEST */
+export function checkTransactionalId(id: string): void {
   if (id === "") throw new ProtocolError("INVALID_REQUEST", "A transactional id must not be empty");
   if (id.length > MAX_ID_LENGTH)
     throw new ProtocolError(
@@ -22,7 +18,7 @@ export function checkTransactionalId(state: State, id: string): void {
  * @throws ProtocolError INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, and the errors of {@link checkTransactionalId} */
 export function transactionOf({ entry: { state } }: Pick<Context, "entry">, producer: pb.TransactionalProducer): pb.TransactionRecord {
   const { transactionalId: id, producerId, producerEpoch } = producer;
-  checkTransactionalId(state, id);
+  checkTransactionalId(id);
   // `formerProducerId` is the producer's previous id. A request with that id is fenced rather than unknown.
   const record = state.transactions.get(id);
   if (record?.producerId !== producerId && record?.formerProducerId !== producerId)
@@ -51,7 +47,7 @@ export function currentNumber({ state, number }: pb.TransactionRecord): number {
 /**
  * Whether a request may have arrived late, and be meant for an earlier transaction than the current one (ADR 0029).
  * @param expectedNumber the number of the transaction that the broker takes the request to be for. It is 0, and nothing is checked, if each
- *   of the producer's transactions has its own epoch, or if the broker runs an earlier version
+ *   of the producer's transactions has its own epoch
  */
 export function isStaleNumber(record: pb.TransactionRecord, expectedNumber: number): boolean {
   return expectedNumber !== 0 && expectedNumber !== currentNumber(record);

@@ -14,7 +14,7 @@ import { identityOf, isFormerIdentity, newProducerId, nextProducerEpoch } from "
 export function initProducer(context: Context, { transactionalId, timeoutMs, former }: pb.InitProducerCommand): pb.InitProducerReply {
   const { entry, config, requester } = context;
   const { transactions } = entry.state;
-  checkTransactionalId(entry.state, transactionalId);
+  checkTransactionalId(transactionalId);
   if (timeoutMs < 1 || timeoutMs > config.transactionMaxTimeoutMs)
     throw new ProtocolError(
       "INVALID_TRANSACTION_TIMEOUT",

@@ -1,7 +1,5 @@
-import { METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS } from "@ottla/metadata";
 import { assert, pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 import { findPartition } from "../topics/find-topic.ts";
 import { currentNumber, throwStillEnding, isEnding, isStaleNumber, transactionOf } from "./find-transaction.ts";
@@ -38,9 +36,6 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
     );
   assert(entry.state.markers.get(record.producerId) === undefined, `producer ${record.producerId} joins while a marker is pending (T1)`);
   // `formerState` keeps how the previous transaction ended, for a partition leader that has lost its marker and asks (findOutcomes).
-  // It is not recorded while the cluster's metadata.version is below METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS.
-  const lastState =
-    metadataVersionOf(entry.state) < METADATA_VERSION_WITH_NUMBERED_TRANSACTIONS ? pb.TransactionState.NO_TRANSACTION : record.state;
   entry.write({
     case: "transaction",
     value: {
@@ -49,7 +44,7 @@ export function joinTransaction(context: Context, command: pb.JoinTransactionCom
       number,
       changedMs: entry.decidedAtMs,
       startedMs: isOpen ? record.startedMs : entry.decidedAtMs,
-      formerState: isOpen ? record.formerState : lastState,
+      formerState: isOpen ? record.formerState : record.state,
       partitions: joined.toTopics(),
       groups: group === "" || groups.includes(group) ? groups : [...groups, group],
       clientId: requester?.clientId ?? record.clientId,

@@ -1,5 +1,5 @@
 // The progress of a share group in one partition, and how it is read. A "job" is a record that a share group consumes.
-import { OFFSETS_PER_SHARE_BLOCK, type pb, uuidFromBytes } from "@ottla/protocol";
+import { decodeShareBlock, OFFSETS_PER_SHARE_BLOCK, type pb, uuidFromBytes } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
 import { keyOf, keyOfResponse, offsetIn, type Side } from "../side.ts";
 
@@ -81,7 +81,8 @@ export function startOf({ blocks: [first], endOffset }: Progress): number {
 }
 
 export function isSameProgress(one: Progress, other: Progress | undefined): boolean {
-  return one.endOffset === other?.endOffset && JSON.stringify(one.blocks) === JSON.stringify(other.blocks);
+  const runsOf = ({ blocks }: Progress): string => JSON.stringify(blocks.map(decodeShareBlock));
+  return one.endOffset === other?.endOffset && runsOf(one) === runsOf(other);
 }
 
 /** Drops the progress from `endOffset` on, because those offsets may be given to other jobs. */

@@ -36,9 +36,17 @@ test("a member gets back the lock of a record that is stored as the backlog of a
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
   const earlierEpoch = controller.brokerEpoch;
   const leaderEpoch = earlierEpoch + 1;
-  const backlog = { starts: [1], lengths: [2], deliveries: [0], notBeforeMs: [SHARE_BACKLOG_MARK_MS], pausedUntilMs: [], pauseMs: [] };
+  const backlog = {
+    starts: [1],
+    lengths: [2],
+    deliveries: [0],
+    notBeforeMs: [SHARE_BACKLOG_MARK_MS],
+    pausedUntilMs: [],
+    pauseMs: [],
+    states: [],
+  };
   controller.shareProgress = {
-    progress: { ...place, end: 3, reset: 0, leaderEpoch: earlierEpoch, write: 1 },
+    progress: { ...place, end: 3, reset: 0, leaderEpoch: earlierEpoch, write: 1, origin: undefined },
     blocks: [{ ...place, block: 0, ...backlog }],
   };
   const elected = controller.partition(topicId, 0, { leaderEpoch, partitionEpoch: 1, completeSinceEpoch: 0 });
@@ -58,7 +66,10 @@ test("a member gets its lock back although the new leader's first write was stor
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
   const earlierEpoch = controller.brokerEpoch;
   const leaderEpoch = earlierEpoch + 1;
-  controller.shareProgress = { progress: { ...place, end: 0, reset: 0, leaderEpoch: earlierEpoch, write: 1 }, blocks: [] };
+  controller.shareProgress = {
+    progress: { ...place, end: 0, reset: 0, leaderEpoch: earlierEpoch, write: 1, origin: undefined },
+    blocks: [],
+  };
   const elected = controller.partition(topicId, 0, { leaderEpoch, partitionEpoch: 1, completeSinceEpoch: 0 });
   controller.commit({ case: "partition", value: elected });
   await host.clock.advance(100);

@@ -1,4 +1,4 @@
-import { METADATA_VERSION_WITH_TRANSACTIONS, requiredRights } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { mayList, authorizationErrorByTopicId, requireIdempotentWrite, requireRight } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
@@ -14,14 +14,6 @@ import { relay } from "../relay.ts";
 const MARKERS_TIMEOUT_MS = 5_000;
 
 type ProducerIdAndEpoch = Pick<pb.TransactionalProducer, "producerId" | "producerEpoch">;
-
-/**
- * False until the cluster's metadata.version has reached METADATA_VERSION_WITH_TRANSACTIONS. Until then a controller may run a version
- * without transactions.
- */
-export function hasTransactions({ image }: Components<"image">): boolean {
-  return image.metadataVersion >= METADATA_VERSION_WITH_TRANSACTIONS;
-}
 
 /**
  * Gives a producer an id that was never used before, or, if it is transactional, the id and the next epoch that belong to its transactional
@@ -46,7 +38,6 @@ export async function initProducer(
   command: pb.InitProducerCommand,
 ): Promise<ProducerIdAndEpoch> {
   requireRight(components, context, requiredRights.initProducerId, "transactionalId", command.transactionalId);
-  requireTransactions(components);
   let { former } = command;
   for (;;) {
     const { ending, producerId, producerEpoch } = await relay(
@@ -70,7 +61,6 @@ export async function joinTransaction(
   command: pb.JoinTransactionCommand,
 ): Promise<pb.JoinTransactionReply> {
   if (components.access.hasAuthorizer) requireJoinRights(components, context, command);
-  requireTransactions(components);
   checkProducer(command.producer);
   return relay(components, context, "joinTransaction", command, { waitMs: MARKERS_TIMEOUT_MS });
 }
@@ -111,7 +101,6 @@ export async function endNumberedTransaction(
 ): Promise<pb.EndTransactionReply> {
   const { producer } = command;
   requireRight(components, context, requiredRights.endTransaction, "transactionalId", producer?.transactionalId ?? "");
-  requireTransactions(components);
   checkProducer(producer);
   const reply = await relay(components, context, "endTransaction", command);
   if (reply.ending) await components.markers.whenEnded(producer?.producerId ?? reply.producerId, MARKERS_TIMEOUT_MS);
@@ -126,7 +115,7 @@ export async function describeTransactions(
   call: pb.DescribeTransactionsCall,
 ): Promise<pb.DescribeTransactionsAnswer> {
   for (const id of call.transactionalIds) requireRight(components, context, requiredRights.describeTransactions, "transactionalId", id);
-  const { transactions } = await allTransactions(components, context, call);
+  const { transactions } = await relay(components, context, "describeTransactions", call);
   if (!components.access.hasAuthorizer) return { transactions };
   const maySee = ({ topicId }: pb.TopicPartitions): boolean => {
     const name = components.image.topic(uuidFromBytes(topicId))?.name;
@@ -141,14 +130,6 @@ export async function describeTransactions(
   };
 }
 
-async function allTransactions(
-  components: Components<"access" | "clock" | "controllerLink" | "image">,
-  context: RequestContext,
-  call: pb.DescribeTransactionsCall,
-): Promise<pb.DescribeTransactionsAnswer> {
-  return hasTransactions(components) ? relay(components, context, "describeTransactions", call) : { transactions: [] };
-}
-
 /** Aborts the open transaction of the producer with this producer id and epoch.
  * @returns false if it has none */
 export async function abortTransactionOf(
@@ -156,7 +137,7 @@ export async function abortTransactionOf(
   context: RequestContext,
   { producerId, producerEpoch }: ProducerIdAndEpoch,
 ): Promise<boolean> {
-  const { transactions } = await allTransactions(components, context, { transactionalIds: [], onlyUnfinished: true });
+  const { transactions } = await relay(components, context, "describeTransactions", { transactionalIds: [], onlyUnfinished: true });
   const open = transactions.find(
     (each) => each.producerId === producerId && each.producerEpoch === producerEpoch && each.state === pb.TransactionState.ONGOING,
   );
@@ -170,7 +151,6 @@ export async function abortTransaction(
   context: RequestContext,
   call: pb.AbortTransactionCall,
 ): Promise<pb.AbortTransactionAnswer> {
-  requireTransactions(components);
   return relay(components, context, "abortTransaction", call);
 }
 
@@ -182,14 +162,5 @@ export function checkProducer(producer: pb.TransactionalProducer | undefined): v
   throw new ProtocolError(
     "INVALID_PRODUCER_ID_MAPPING",
     `Transactional id "${transactionalId}" has no producer ${producerId} in epoch ${producerEpoch}: the id and the epoch must not be negative; call InitProducerId first`,
-  );
-}
-
-/** @throws ProtocolError UNSUPPORTED_VERSION */
-function requireTransactions(components: Components<"image">): void {
-  if (hasTransactions(components)) return;
-  throw new ProtocolError(
-    "UNSUPPORTED_VERSION",
-    `Transactions need metadata.version ${METADATA_VERSION_WITH_TRANSACTIONS}: once every node has this version of Ottla, run ottla feature upgrade`,
   );
 }

@@ -28,7 +28,15 @@ export function groupToJoin(context: Context, id: string): Group {
   const group = entry.state.groups.get(id);
   if (group?.record.type !== CONSUMER) {
     const members = [...(group?.members.values() ?? [])].map((member) => asConsumer(entry.state, member, group?.record.generation ?? 0));
-    const record = { group: id, protocolType: CONSUMER_PROTOCOL, protocol: "", leader: "", type: CONSUMER, changedMs: entry.decidedAtMs };
+    const record = {
+      group: id,
+      protocolType: CONSUMER_PROTOCOL,
+      protocol: "",
+      leader: "",
+      shareMembers: undefined,
+      type: CONSUMER,
+      changedMs: entry.decidedAtMs,
+    };
     const phase = members.length === 0 ? EMPTY : STABLE;
     entry.write({ case: "group", value: { ...record, phase, generation: group?.record.generation ?? 0 } });
     for (const value of members) entry.write({ case: "groupMember", value });

@@ -1,5 +1,5 @@
 import type { Topic } from "@ottla/metadata";
-import { OFFSETS_PER_SHARE_BLOCK, type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { decodeShareBlock, type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { groupConfig } from "@ottla/settings";
 import type { Context } from "../../commands/context.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
@@ -26,7 +26,7 @@ export function readShareBacklogs(context: Context, command: pb.ReadShareBacklog
   const topic = topics.get(uuidFromBytes(command.topicId));
   if (topic === undefined) throw new ProtocolError("UNKNOWN_TOPIC_ID", `There is no topic with the id ${uuidFromBytes(command.topicId)}`);
   const partitions = command.partition === undefined ? [...topic.partitions.keys()] : [command.partition];
-  // A group that has not run since metadata.version 9 has progress, but no stored subscription.
+  // A group that last ran below metadata.version 9 has progress, but no stored subscription.
   const groups = new Set(shareSubscriptions.groupsOf(topic.name));
   for (const partition of partitions) for (const group of shareProgress.groupsIn(topic.id, partition)) groups.add(group);
   return { backlogs: [...groups].flatMap((group) => backlogsOf(context, command, group, topic, partitions)) };
@@ -44,7 +44,7 @@ function backlogsOf(
   // With `latest` the group will skip all that a partition has at its first fetch. With `by_duration` the start is not known until then.
   const mayReadFromStart = state.shareSubscriptions.of(group).has(topic.name) && shareAutoOffsetReset !== "latest";
   // A new controller does not know the topics of the members that have yet to send it a heartbeat.
-  const expectsMembers = shareMembers.expectedIn(group).length > 0;
+  const expectsMembers = shareMembers.expectsAnyIn(group);
   const hasMembers = expectsMembers || shareMembers.countOf(group) > 0;
   const hasSubscribers = expectsMembers || shareMembers.of(group).some(({ topics }) => topics.includes(topic.name));
   return partitions.flatMap((partition) => {
@@ -66,9 +66,9 @@ function backlogsOf(
 /** The first unfinished offset, without the delayed jobs that are due after `dueUntilMs`. */
 function firstUnfinished(end: number, blocks: PartitionProgress["blocks"], dueUntilMs: number): number {
   let first = end;
-  for (const { block, starts, notBeforeMs } of blocks.values()) {
-    const start = starts.find((_, at) => (notBeforeMs[at] ?? 0) <= Math.max(0, dueUntilMs));
-    if (start !== undefined) first = Math.min(first, block * OFFSETS_PER_SHARE_BLOCK + start);
+  for (const block of blocks.values()) {
+    const run = decodeShareBlock(block).find(({ notBeforeMs }) => notBeforeMs <= Math.max(0, dueUntilMs));
+    if (run !== undefined) first = Math.min(first, run.offset);
   }
   return first;
 }

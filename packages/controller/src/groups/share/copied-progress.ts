@@ -1,22 +1,22 @@
 // The progress of a share group that a mirror copies from another cluster (M5).
-import { METADATA_VERSION_WITH_MIRRORS } from "@ottla/metadata";
 import {
+  decodeShareBlock,
+  encodeShareBlock,
   OFFSETS_PER_SHARE_BLOCK,
   type pb,
   ProtocolError,
-  SHARE_BACKLOG_MARK_MS,
   shareProgressOrigin,
   shareProgressOriginFields,
+  type ShareRun,
   type Uuid,
 } from "@ottla/protocol";
-import { requireMetadataVersion } from "../../cluster/metadata-version.ts";
+import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";
 import { findPartition } from "../../topics/find-topic.ts";
 import { isMirror } from "../../topics/mirrors.ts";
 
 /** The leader loads each unfinished record into memory. It has little more than 100,000 when it finds them itself. */
 const MAX_UNFINISHED = 300_000;
-const NO_RUNS = { starts: [], lengths: [], deliveries: [], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] };
 const LISTS = ["starts", "lengths", "deliveries", "notBeforeMs", "pausedUntilMs", "pauseMs"] as const;
 
 /** Whether the group has fetched or was reset in this cluster. The start that a subscription implies is neither. */
@@ -38,7 +38,6 @@ export function bindCopiesToEpochs(entry: PendingEntry, topicId: Uuid): void {
  * @throws ProtocolError NON_EMPTY_GROUP if it would replace the group's own progress or a newer copy, INVALID_REQUEST */
 export function copyProgress(entry: PendingEntry, group: string, copy: pb.ShareProgressCopy): void {
   const { topicId, partition, endOffset: end, blocks, seenReset } = copy;
-  requireMetadataVersion(entry.state, METADATA_VERSION_WITH_MIRRORS, "Share groups can be copied");
   const stored = findPartition(entry.state, topicId, partition);
   checkBlocks(copy);
   const key = { group, topicId, partition };
@@ -51,37 +50,32 @@ export function copyProgress(entry: PendingEntry, group: string, copy: pb.ShareP
   const finishEpoch = earlier?.by === "mirror" ? earlier.epoch : stored.leaderEpoch;
   const origin = shareProgressOriginFields("mirror", isMirror(entry.state.topics.of(stored).configs) ? -1 : finishEpoch);
   entry.write({ case: "shareProgress", value: { ...key, end, reset: seenReset + 1, ...origin } });
+  const write = (block: number, runs: readonly ShareRun[]): void =>
+    entry.write({ case: "shareBlock", value: { ...key, ...encodeShareBlock(block, runs, metadataVersionOf(entry.state)) } });
   for (const block of blocks) {
     const present = left.get(block.block);
     left.delete(block.block);
-    if (present === undefined || !isSameBlock(present, block)) entry.write({ case: "shareBlock", value: { ...block, ...key } });
+    const runs = decodeShareBlock(block);
+    if (present === undefined || JSON.stringify(decodeShareBlock(present)) !== JSON.stringify(runs)) write(block.block, runs);
   }
-  for (const block of left.keys()) entry.write({ case: "shareBlock", value: { ...key, block, ...NO_RUNS } });
-}
-
-function isSameBlock(one: pb.ShareBlock, other: pb.ShareBlock): boolean {
-  return LISTS.every((list) => one[list].length === other[list].length && one[list].every((value, at) => value === other[list][at]));
+  for (const block of left.keys()) write(block, []);
 }
 
 function checkBlocks({ blocks, endOffset }: pb.ShareProgressCopy): void {
   let next = 0;
   let unfinished = 0;
   for (const each of blocks) {
-    const { block, starts, lengths, notBeforeMs } = each;
+    const { block, starts } = each;
     const invalid = (why: string): ProtocolError =>
       new ProtocolError("INVALID_REQUEST", `Cannot copy block ${block} of a share group: ${why}`);
     if (starts.length === 0 || LISTS.some((list) => each[list].length > 0 && each[list].length !== starts.length))
       throw invalid("it must have runs, and each of its lists a value for every run or for none");
-    const base = block * OFFSETS_PER_SHARE_BLOCK;
-    const limit = Math.min(endOffset, base + OFFSETS_PER_SHARE_BLOCK);
-    for (const [at, start] of starts.entries()) {
-      const length = lengths[at] ?? 0;
-      if (length === 0 || base + start < next || base + start + length > limit)
-        throw invalid(
-          `the run of ${length} records at offset ${base + start} must not be empty, and must lie between ${next} and ${limit}`,
-        );
-      next = base + start + length;
-      unfinished += notBeforeMs[at] === SHARE_BACKLOG_MARK_MS ? 1 : length;
+    const limit = Math.min(endOffset, (block + 1) * OFFSETS_PER_SHARE_BLOCK);
+    for (const { offset, length, state } of decodeShareBlock(each)) {
+      if (length === 0 || offset < next || offset + length > limit)
+        throw invalid(`the run of ${length} records at offset ${offset} must not be empty, and must lie between ${next} and ${limit}`);
+      next = offset + length;
+      unfinished += state === "backlog" ? 1 : length;
     }
     if (unfinished > MAX_UNFINISHED) throw invalid(`a partition may have at most ${MAX_UNFINISHED} unfinished records`);
     next = limit;

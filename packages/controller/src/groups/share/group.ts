@@ -1,7 +1,5 @@
-import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import { checkGroupConfig } from "@ottla/settings";
-import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import { writeInitialSettings } from "../../configs/initial-group-settings.ts";
 import type { PendingEntry } from "../../state/pending-entry.ts";
@@ -11,15 +9,6 @@ import { requireRoomForShareGroup } from "../limits.ts";
 const SHARE_PROTOCOL = "share";
 /** Limit on the settings that the first member may set for a new group. */
 const MAX_INITIAL_CONFIGS = 20;
-
-/** @throws ProtocolError UNSUPPORTED_VERSION while the cluster may have nodes that do not know share groups */
-export function requireShareGroupSupport({ entry }: Context): void {
-  if (metadataVersionOf(entry.state) < METADATA_VERSION_WITH_SHARE_GROUPS)
-    throw new ProtocolError(
-      "UNSUPPORTED_VERSION",
-      `Share groups need metadata.version ${METADATA_VERSION_WITH_SHARE_GROUPS}: once all nodes run this version, enable them with "ottla feature upgrade"`,
-    );
-}
 
 /** @throws ProtocolError GROUP_ID_NOT_FOUND */
 export function requireShareGroup({ state }: PendingEntry, group: string): void {
@@ -65,6 +54,6 @@ export function createShareGroup(
     settings.set(name, value);
   }
   writeInitialSettings(entry, group, settings);
-  const record = { group, generation: 0, phase: pb.GroupRecord_Phase.EMPTY, protocolType: SHARE_PROTOCOL, protocol: "", leader: "" };
-  entry.write({ case: "group", value: { ...record, changedMs: entry.decidedAtMs, type: pb.GroupType.SHARE } });
+  const value = pb.GroupRecord.create({ group, protocolType: SHARE_PROTOCOL, changedMs: entry.decidedAtMs, type: pb.GroupType.SHARE });
+  entry.write({ case: "group", value });
 }

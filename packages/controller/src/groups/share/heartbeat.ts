@@ -5,7 +5,7 @@ import { checkGroupId } from "../group-id.ts";
 import { requireRoomForMember } from "../limits.ts";
 import { unknownMember } from "../members.ts";
 import { shareAssignment } from "./assign.ts";
-import { createShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
+import { createShareGroup, shareGroupExists } from "./group.ts";
 import type { ShareMember } from "./members.ts";
 import { storeMembers } from "./stored-members.ts";
 import { storeSubscriptions } from "./subscriptions.ts";
@@ -14,12 +14,11 @@ import { storeSubscriptions } from "./subscriptions.ts";
 const LEAVE_EPOCH = -1;
 
 /** Handles the heartbeat of a share group's member: it joins or leaves, and learns from which partitions it is to fetch.
- * @throws ProtocolError UNSUPPORTED_VERSION, INVALID_GROUP_ID, INVALID_REQUEST, GROUP_ID_NOT_FOUND for a group of another type,
+ * @throws ProtocolError INVALID_GROUP_ID, INVALID_REQUEST, GROUP_ID_NOT_FOUND for a group of another type,
  * INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED */
 export function shareHeartbeat(context: Context, call: pb.ShareHeartbeatCall): pb.ShareHeartbeatAnswer {
   const { entry, config, shareMembers } = context;
   const { group, memberId, memberEpoch, topics } = call;
-  requireShareGroupSupport(context);
   checkGroupId(group);
   if (memberId === "")
     throw new ProtocolError("INVALID_REQUEST", "A member of a share group must send a member id: a UUID that it generates");

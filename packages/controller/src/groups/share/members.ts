@@ -1,4 +1,5 @@
 import { type Clock, getOrCreate } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
 
 /** A member of a share group, as its heartbeats describe it. */
 export interface ShareMember {
@@ -33,7 +34,7 @@ export class ShareMembers {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #groups = new Map<string, ShareGroup>();
   /** By group, the members of the previous controller that have neither rejoined nor left. */
-  readonly #expected = new Map<string, { readonly ids: Set<string>; readonly sinceMs: number }>();
+  readonly #expected = new Map<string, { readonly ids: Set<string>; readonly hasUnlisted: boolean; readonly sinceMs: number }>();
   #sweptMs = -Infinity;
   #count = 0;
 
@@ -59,12 +60,18 @@ export class ShareMembers {
     return this.#groups.get(group)?.members.get(memberId);
   }
 
-  expect(group: string, memberIds: readonly string[]): void {
-    this.#expected.set(group, { ids: new Set(memberIds), sinceMs: this.#clock.monotonicMs() });
+  expect(group: string, { ids, hasUnlisted }: pb.ShareMemberList): void {
+    this.#expected.set(group, { ids: new Set(ids), hasUnlisted, sinceMs: this.#clock.monotonicMs() });
   }
 
-  expectedIn(group: string): string[] {
-    return [...(this.#expected.get(group)?.ids ?? [])];
+  expectedIn(group: string): pb.ShareMemberList {
+    const { ids = [], hasUnlisted = false } = this.#expected.get(group) ?? {};
+    return { ids: [...ids], hasUnlisted };
+  }
+
+  expectsAnyIn(group: string): boolean {
+    const { ids, hasUnlisted } = this.expectedIn(group);
+    return hasUnlisted || ids.length > 0;
   }
 
   join(group: string, joining: Omit<ShareMember, "epoch" | "lastHeartbeatMs">): ShareMember {
@@ -120,10 +127,10 @@ export class ShareMembers {
         changed.add(group);
       }
     }
-    for (const [group, { ids, sinceMs }] of this.#expected) {
+    for (const [group, { sinceMs }] of this.#expected) {
       if (nowMs - sinceMs <= sessionTimeoutMsOf(group)) continue;
+      if (this.expectsAnyIn(group)) changed.add(group);
       this.#expected.delete(group);
-      if (ids.size > 0) changed.add(group);
     }
     return changed;
   }

@@ -2,6 +2,7 @@ import {
   OFFSETS_PER_SHARE_BLOCK,
   type pb,
   ProtocolError,
+  shareBlockForMirror,
   shareProgressOrigin,
   shareProgressOriginFields,
   uuidFromBytes,
@@ -12,7 +13,7 @@ import type { PartitionProgress } from "../../state/share-progress.ts";
 import { findPartition } from "../../topics/find-topic.ts";
 import { checkGroupId } from "../group-id.ts";
 import { copyProgress, isOwnProgress } from "./copied-progress.ts";
-import { createShareGroup, requireShareGroup, requireShareGroupSupport, shareGroupExists } from "./group.ts";
+import { createShareGroup, requireShareGroup, shareGroupExists } from "./group.ts";
 import { requireNoShareMembers } from "./stored-members.ts";
 import { allProgress, progressIn, updateSubscriptionAfterReset } from "./subscriptions.ts";
 
@@ -36,7 +37,7 @@ export function describeShareOffsets(
         "MESSAGE_TOO_LARGE",
         `Cannot list more than ${MAX_LISTED_RUNS} runs of unfinished records: name fewer partitions`,
       );
-    return [...blocks.values()].sort((one, other) => one.block - other.block);
+    return Array.from(blocks.values(), shareBlockForMirror).sort((one, other) => one.block - other.block);
   };
   const described =
     partitions.length === 0
@@ -83,7 +84,6 @@ function describe({ record, blocks }: PartitionProgress, listed: pb.ShareBlock[]
  * @throws ProtocolError GROUP_ID_NOT_FOUND for a group of another type, INVALID_GROUP_ID, NON_EMPTY_GROUP */
 export function alterShareOffsets(context: Context, { group, partitions, copies }: pb.AlterShareOffsetsCall): pb.AlterShareOffsetsAnswer {
   const { entry, shareMembers } = context;
-  requireShareGroupSupport(context);
   checkGroupId(group);
   if (!shareGroupExists(entry, group)) createShareGroup(context, { group, topics: [], initialConfigs: [] });
   requireNoShareMembers(shareMembers, group, `change the offsets of share group "${group}"`);

@@ -2,7 +2,6 @@ import { type pb, ProtocolError, RECLAIMING_MEMBER_PREFIX, uuidFromBytes } from 
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import { findPartition } from "../../topics/find-topic.ts";
-import { requireShareGroupSupport } from "./group.ts";
 import { progressIn } from "./subscriptions.ts";
 
 /** A reply lists at most this many members, because a broker that takes over many partitions gets one reply for each. */
@@ -31,13 +30,13 @@ export function readShareProgress(context: Context, command: pb.ReadShareProgres
 function reclaimingMembersOf({ entry, shareMembers }: Context, { group, topicId }: ProgressKey): string[] {
   const topic = entry.state.topics.get(uuidFromBytes(topicId))?.name ?? "";
   const subscribers = shareMembers.of(group).flatMap(({ memberId, topics }) => (topics.includes(topic) ? memberId : []));
-  const ids = [...subscribers, ...shareMembers.expectedIn(group)].filter((id) => id === "" || id.startsWith(RECLAIMING_MEMBER_PREFIX));
-  return ids.length > MAX_LISTED_MEMBERS ? [""] : ids;
+  const expected = shareMembers.expectedIn(group);
+  const ids = [...subscribers, ...expected.ids].filter((id) => id.startsWith(RECLAIMING_MEMBER_PREFIX));
+  return expected.hasUnlisted || ids.length > MAX_LISTED_MEMBERS ? [""] : ids;
 }
 
 /** Stores the progress of share groups, as reported by the partition leaders. */
 export function writeShareProgress(context: Context, { changes }: pb.WriteShareProgressCommand): pb.WriteShareProgressReply {
-  requireShareGroupSupport(context);
   return { outcomes: changes.map((change) => outcomeOf(() => writeChange(context, change))) };
 }
 

@@ -31,6 +31,7 @@ function write(nodeId: number, o: Partial<pb.ShareProgressRecord> = {}, blocks: 
     reset: 0,
     leaderEpoch: epoch(),
     write: 1,
+    origin: undefined,
     ...o,
   };
   const { reply } = cluster.command(nodeId, { case: "writeShareProgress", value: { changes: [{ progress, blocks }] } });
@@ -88,6 +89,7 @@ test("only the current leader of a partition may store a share group's progress,
     notBeforeMs: [],
     pausedUntilMs: [],
     pauseMs: [],
+    states: [],
   };
   write(leader);
   expect(write(leader, { write: 2 }, [block])).toBe("NONE");
@@ -154,6 +156,7 @@ test("deleting a topic removes a share group's progress but keeps its subscripti
     notBeforeMs: [],
     pausedUntilMs: [],
     pauseMs: [],
+    states: [],
   };
   write(leader, {}, [block]);
   heartbeat("one", { memberEpoch: -1 });

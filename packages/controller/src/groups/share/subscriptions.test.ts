@@ -1,4 +1,3 @@
-import { METADATA_VERSION_WITH_SHARE_GROUPS, METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } from "@ottla/metadata";
 import { beforeEach, expect, test } from "vitest";
 import { Decisions } from "../../commands/decisions.test.kit.ts";
 import { MAX_MISSING_TOPICS } from "./subscriptions.ts";
@@ -6,13 +5,11 @@ import { MAX_MISSING_TOPICS } from "./subscriptions.ts";
 const group = "senders";
 let cluster: Decisions;
 
-function start(level?: number): void {
-  cluster = new Decisions({}, level);
+beforeEach(() => {
+  cluster = new Decisions();
   cluster.broker(1, 1);
   create("emails", 2);
-}
-
-beforeEach(() => start());
+});
 
 function create(name: string, partitions: number): void {
   cluster.create({ name, partitions, replicationFactor: 1 });
@@ -71,18 +68,16 @@ test("a new group with the name of a deleted one has none of its subscriptions",
 });
 
 test("a group that began before the upgrade gets the partitions that were added since its last fetch", () => {
-  start(METADATA_VERSION_WITH_SHARE_GROUPS);
   joinAndLeave();
   const changes = cluster.partitions("emails").map(({ topicId, partition, leaderEpoch }) => ({
-    progress: { group, topicId, partition, end: 5, reset: 0, leaderEpoch, write: 1 },
+    progress: { group, topicId, partition, end: 5, reset: 0, leaderEpoch, write: 1, origin: undefined },
     blocks: [],
   }));
   cluster.command(1, { case: "writeShareProgress", value: { changes } });
+  // Below metadata.version 9 the controllers stored no subscriptions.
+  cluster.entry((entry) => entry.write({ case: "removeShareSubscription", value: { group, topic: "emails" } }));
   grow(3);
   expect(storedCount()).toBe(0);
-  cluster.entry((entry) =>
-    entry.write({ case: "feature", value: { name: "metadata.version", level: METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } }),
-  );
   joinAndLeave();
   expect(starts()).toEqual([5, 5, 0]);
 });

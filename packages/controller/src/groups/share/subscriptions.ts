@@ -1,7 +1,6 @@
-import { METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS, type Topic } from "@ottla/metadata";
-import { type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import type { Topic } from "@ottla/metadata";
+import { type pb, shareProgressOriginFields, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { checkTopicName } from "@ottla/settings";
-import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
@@ -20,7 +19,7 @@ type GroupPartition = Pick<pb.ShareProgressRecord, "group" | "topicId" | "partit
 export function storeSubscriptions({ entry }: Context, group: string, names: readonly string[]): void {
   const { state } = entry;
   const stored = state.shareSubscriptions.of(group);
-  if (names.every((name) => stored.has(name)) || metadataVersionOf(state) < METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS) return;
+  if (names.every((name) => stored.has(name))) return;
   const wanted = new Set(names);
   const added = [...wanted].filter((name) => !stored.has(name));
   const isMissing = (name: string): boolean => state.topics.byName(name) === undefined;
@@ -74,7 +73,7 @@ export function progressIn(state: State, { group, topicId, partition }: GroupPar
 
 /** The progress of a group that will read a partition from its beginning. */
 export function progressFromStart({ group, topicId, partition }: GroupPartition): PartitionProgress {
-  return { record: { group, topicId, partition, end: 0, reset: 0, leaderEpoch: 0, write: 0 }, blocks: new Map() };
+  return { record: { group, topicId, partition, end: 0, reset: 0, ...shareProgressOriginFields("reset", -1) }, blocks: new Map() };
 }
 
 /** {@link progressIn} for all partitions in which the group has any. */

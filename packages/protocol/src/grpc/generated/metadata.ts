@@ -92,6 +92,8 @@ export interface MetadataRecord {
     | { case: "backup"; value: BackupRecord }
     | { case: "remoteLog"; value: RemoteLogRecord }
     | { case: "removeRemoteLogs"; value: RemoveRemoteLogsRecord }
+    | { case: "initialSettings"; value: InitialSettingsRecord }
+    | { case: "removeInitialSettings"; value: RemoveInitialSettingsRecord }
     | { case: undefined };
 }
 export const MetadataRecord: MessageType<MetadataRecord> = messageType<MetadataRecord>({
@@ -259,6 +261,12 @@ export const MetadataRecord: MessageType<MetadataRecord> = messageType<MetadataR
         case 426:
           m.record = { case: "removeRemoteLogs", value: r.message(RemoveRemoteLogsRecord, "MetadataRecord.removeRemoteLogs") };
           break;
+        case 434:
+          m.record = { case: "initialSettings", value: r.message(InitialSettingsRecord, "MetadataRecord.initialSettings") };
+          break;
+        case 442:
+          m.record = { case: "removeInitialSettings", value: r.message(RemoveInitialSettingsRecord, "MetadataRecord.removeInitialSettings") };
+          break;
         default:
           r.skip(tag, "MetadataRecord");
       }
@@ -424,6 +432,12 @@ export const MetadataRecord: MessageType<MetadataRecord> = messageType<MetadataR
         break;
       case "removeRemoteLogs":
         w.message(m.record.value, RemoveRemoteLogsRecord, "MetadataRecord.removeRemoteLogs").tag(426);
+        break;
+      case "initialSettings":
+        w.message(m.record.value, InitialSettingsRecord, "MetadataRecord.initialSettings").tag(434);
+        break;
+      case "removeInitialSettings":
+        w.message(m.record.value, RemoveInitialSettingsRecord, "MetadataRecord.removeInitialSettings").tag(442);
         break;
       case undefined:
     }
@@ -902,11 +916,10 @@ export const ReplicaReport: MessageType<ReplicaReport> = messageType<ReplicaRepo
 
 /** One setting of a topic, of a broker, of all brokers, or of a group; without a value it is removed. */
 export interface ConfigRecord {
-  /** As in client.proto: 2 topic, 4 broker. */
+  /** As in client.proto: 2 topic, 4 broker, and since metadata.version 17 also 32 group. */
   resourceType: number;
-  /** The topic id as 32 hexadecimal digits, the broker's id in decimal ones, or "" for the cluster-wide default. */
+  /** The topic id as 32 hexadecimal digits, the broker's id in decimal ones, "" for the cluster-wide default, or the group's id. */
   resource: string;
-  /** A group's setting is stored among the cluster-wide defaults under the name "group ID NAME", which versions without such settings ignore. */
   name: string;
   value: string | undefined;
 }
@@ -938,6 +951,57 @@ export const ConfigRecord: MessageType<ConfigRecord> = messageType<ConfigRecord>
     if (m.name !== "") w.string(m.name).tag(26);
     if (m.resource !== "") w.string(m.resource).tag(18);
     if (m.resourceType !== 0) w.uint32(m.resourceType, "ConfigRecord.resourceType").tag(8);
+  },
+});
+
+/** All settings of this share group come from its first member, so they may be dropped once the group is deleted. Since metadata.version 17. */
+export interface InitialSettingsRecord {
+  group: string;
+  /** When the group was created or deleted. */
+  changedMs: number;
+}
+export const InitialSettingsRecord: MessageType<InitialSettingsRecord> = messageType<InitialSettingsRecord>({
+  empty: () => ({ group: "", changedMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("InitialSettingsRecord");
+      switch (tag) {
+        case 10:
+          m.group = r.string("InitialSettingsRecord.group");
+          break;
+        case 16:
+          m.changedMs = r.uint64("InitialSettingsRecord.changedMs");
+          break;
+        default:
+          r.skip(tag, "InitialSettingsRecord");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.changedMs !== 0) w.uint64(m.changedMs, "InitialSettingsRecord.changedMs").tag(16);
+    if (m.group !== "") w.string(m.group).tag(10);
+  },
+});
+
+export interface RemoveInitialSettingsRecord {
+  group: string;
+}
+export const RemoveInitialSettingsRecord: MessageType<RemoveInitialSettingsRecord> = messageType<RemoveInitialSettingsRecord>({
+  empty: () => ({ group: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("RemoveInitialSettingsRecord");
+      switch (tag) {
+        case 10:
+          m.group = r.string("RemoveInitialSettingsRecord.group");
+          break;
+        default:
+          r.skip(tag, "RemoveInitialSettingsRecord");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.group !== "") w.string(m.group).tag(10);
   },
 });
 
@@ -1238,15 +1302,17 @@ export interface GroupRecord {
   protocolType: string;
   /** The protocol that was chosen because all members know it. Empty until the members have joined for the first time. */
   protocol: string;
-  /** Id of the member that shares out the partitions. In a share group with members: their ids as a JSON array, or [""] if there are many. */
+  /** Id of the member that shares out the partitions. */
   leader: string;
   /** When it was last changed, by the controller's wall clock. */
   changedMs: number;
   /** Since metadata.version 3. In a group of type CONSUMER `generation` is the group's epoch, `protocol` the assignor, and `phase` EMPTY or STABLE. */
   type: GroupType;
+  /** Only in a share group that has members. Since metadata.version 17. */
+  shareMembers: ShareMemberList | undefined;
 }
 export const GroupRecord: MessageType<GroupRecord> = messageType<GroupRecord>({
-  empty: () => ({ group: "", generation: 0, phase: 0, protocolType: "", protocol: "", leader: "", changedMs: 0, type: 0 }),
+  empty: () => ({ group: "", generation: 0, phase: 0, protocolType: "", protocol: "", leader: "", changedMs: 0, type: 0, shareMembers: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("GroupRecord");
@@ -1275,12 +1341,16 @@ export const GroupRecord: MessageType<GroupRecord> = messageType<GroupRecord>({
         case 64:
           m.type = r.int32("GroupRecord.type");
           break;
+        case 74:
+          m.shareMembers = r.message(ShareMemberList, "GroupRecord.shareMembers");
+          break;
         default:
           r.skip(tag, "GroupRecord");
       }
     }
   },
   write: (w, m) => {
+    if (m.shareMembers !== undefined) w.message(m.shareMembers, ShareMemberList, "GroupRecord.shareMembers").tag(74);
     if (m.type !== 0) w.int32(m.type, "GroupRecord.type").tag(64);
     if (m.changedMs !== 0) w.uint64(m.changedMs, "GroupRecord.changedMs").tag(56);
     if (m.leader !== "") w.string(m.leader).tag(50);
@@ -1289,6 +1359,34 @@ export const GroupRecord: MessageType<GroupRecord> = messageType<GroupRecord>({
     if (m.phase !== 0) w.int32(m.phase, "GroupRecord.phase").tag(24);
     if (m.generation !== 0) w.uint32(m.generation, "GroupRecord.generation").tag(16);
     if (m.group !== "") w.string(m.group).tag(10);
+  },
+});
+
+export interface ShareMemberList {
+  ids: string[];
+  /** The group has members that `ids` does not name, because they are too many. */
+  hasUnlisted: boolean;
+}
+export const ShareMemberList: MessageType<ShareMemberList> = messageType<ShareMemberList>({
+  empty: () => ({ ids: [], hasUnlisted: false }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareMemberList");
+      switch (tag) {
+        case 10:
+          r.push(m.ids, r.string("ShareMemberList.ids"), "ShareMemberList.ids");
+          break;
+        case 16:
+          m.hasUnlisted = r.bool("ShareMemberList.hasUnlisted");
+          break;
+        default:
+          r.skip(tag, "ShareMemberList");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.hasUnlisted) w.bool(m.hasUnlisted).tag(16);
+    w.strings(m.ids, 10);
   },
 });
 
@@ -1616,12 +1714,14 @@ export interface ShareProgressRecord {
   end: number;
   /** Rises when an administrator changes the offsets. The partition's leader then reads its state again. */
   reset: number;
-  /** The latest write of this leader epoch. With write 0, the field is the epoch plus 1 for a reset, and plus 2^31 for a mirror's copy; that epoch may be -1. */
+  /** The leader's epoch, and the number of its latest write. Both are 0 if no leader has written this progress. */
   leaderEpoch: number;
   write: number;
+  /** Only if no leader has written this progress. Since metadata.version 17. */
+  origin: ShareReset | undefined;
 }
 export const ShareProgressRecord: MessageType<ShareProgressRecord> = messageType<ShareProgressRecord>({
-  empty: () => ({ group: "", topicId: NO_BYTES, partition: 0, end: 0, reset: 0, leaderEpoch: 0, write: 0 }),
+  empty: () => ({ group: "", topicId: NO_BYTES, partition: 0, end: 0, reset: 0, leaderEpoch: 0, write: 0, origin: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareProgressRecord");
@@ -1647,12 +1747,16 @@ export const ShareProgressRecord: MessageType<ShareProgressRecord> = messageType
         case 56:
           m.write = r.uint64("ShareProgressRecord.write");
           break;
+        case 66:
+          m.origin = r.message(ShareReset, "ShareProgressRecord.origin");
+          break;
         default:
           r.skip(tag, "ShareProgressRecord");
       }
     }
   },
   write: (w, m) => {
+    if (m.origin !== undefined) w.message(m.origin, ShareReset, "ShareProgressRecord.origin").tag(66);
     if (m.write !== 0) w.uint64(m.write, "ShareProgressRecord.write").tag(56);
     if (m.leaderEpoch !== 0) w.uint32(m.leaderEpoch, "ShareProgressRecord.leaderEpoch").tag(48);
     if (m.reset !== 0) w.uint32(m.reset, "ShareProgressRecord.reset").tag(40);
@@ -1660,6 +1764,36 @@ export const ShareProgressRecord: MessageType<ShareProgressRecord> = messageType
     if (m.partition !== 0) w.uint32(m.partition, "ShareProgressRecord.partition").tag(24);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(18);
     if (m.group !== "") w.string(m.group).tag(10);
+  },
+});
+
+/** How the progress of a share group was set from outside. */
+export interface ShareReset {
+  /** True if a mirror has copied it, and false if an administrator has set it. */
+  isCopy: boolean;
+  /** The last leader epoch whose records the progress can refer to, or -1. */
+  leaderEpoch: number;
+}
+export const ShareReset: MessageType<ShareReset> = messageType<ShareReset>({
+  empty: () => ({ isCopy: false, leaderEpoch: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("ShareReset");
+      switch (tag) {
+        case 8:
+          m.isCopy = r.bool("ShareReset.isCopy");
+          break;
+        case 16:
+          m.leaderEpoch = r.sint32("ShareReset.leaderEpoch");
+          break;
+        default:
+          r.skip(tag, "ShareReset");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.leaderEpoch !== 0) w.sint32(m.leaderEpoch, "ShareReset.leaderEpoch").tag(16);
+    if (m.isCopy) w.bool(m.isCopy).tag(8);
   },
 });
 
@@ -1673,8 +1807,7 @@ export interface ShareBlockRecord {
   /** Where each run begins in the block. The next lists are in the same order. */
   starts: number[];
   lengths: number[];
-  /** How often they were given out. 1 000 000 is added for records that are dead and are not yet in the group's dead-letter topic, and as much again if a member has
-   * rejected them. */
+  /** How many of their deliveries have ended. */
   deliveries: number[];
   /** The time for which they were sent, since the Unix epoch; 0 for no such time. Empty if all are 0. */
   notBeforeMs: number[];
@@ -1682,9 +1815,11 @@ export interface ShareBlockRecord {
   pausedUntilMs: number[];
   /** The whole length of each pause; empty with `paused_until_ms`. A new leader waits no longer than this, whatever its clock says. Since metadata.version 9. */
   pauseMs: number[];
+  /** Since metadata.version 17. A block without this list has the earlier form (docs/internals/formats/controller-log.md). */
+  states: ShareRunState[];
 }
 export const ShareBlockRecord: MessageType<ShareBlockRecord> = messageType<ShareBlockRecord>({
-  empty: () => ({ group: "", topicId: NO_BYTES, partition: 0, block: 0, starts: [], lengths: [], deliveries: [], notBeforeMs: [], pausedUntilMs: [], pauseMs: [] }),
+  empty: () => ({ group: "", topicId: NO_BYTES, partition: 0, block: 0, starts: [], lengths: [], deliveries: [], notBeforeMs: [], pausedUntilMs: [], pauseMs: [], states: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareBlockRecord");
@@ -1737,12 +1872,19 @@ export const ShareBlockRecord: MessageType<ShareBlockRecord> = messageType<Share
         case 82:
           r.packed(m.pauseMs, "ShareBlockRecord.pauseMs", (packed, item) => packed.uint32(item));
           break;
+        case 88:
+          r.push(m.states, r.int32("ShareBlockRecord.states"), "ShareBlockRecord.states");
+          break;
+        case 90:
+          r.packed(m.states, "ShareBlockRecord.states", (packed, item) => packed.int32(item));
+          break;
         default:
           r.skip(tag, "ShareBlockRecord");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.states, (packed, value, item) => packed.int32(value, item), 90, "ShareBlockRecord.states");
     w.packed(m.pauseMs, (packed, value, item) => packed.uint32(value, item), 82, "ShareBlockRecord.pauseMs");
     w.packed(m.pausedUntilMs, (packed, value, item) => packed.uint64(value, item), 74, "ShareBlockRecord.pausedUntilMs");
     w.packed(m.notBeforeMs, (packed, value, item) => packed.uint64(value, item), 66, "ShareBlockRecord.notBeforeMs");
@@ -1755,6 +1897,16 @@ export const ShareBlockRecord: MessageType<ShareBlockRecord> = messageType<Share
     if (m.group !== "") w.string(m.group).tag(10);
   },
 });
+
+export type ShareRunState = number;
+export const ShareRunState = {
+  RUN_AVAILABLE: 0,
+  /** The leader keeps the records as a range of offsets, and has yet to offer them. */
+  RUN_BACKLOG: 1,
+  /** In these two states the records are dead, and are not yet in the group's dead-letter topic. */
+  RUN_FAILED_TOO_OFTEN: 2,
+  RUN_REJECTED: 3,
+} as const;
 
 /** Removes the group's progress in the partition, with its blocks. */
 export interface RemoveShareProgressRecord {
@@ -2057,7 +2209,7 @@ export interface MarkersRecord {
   committed: boolean;
   transactionalId: string;
   partitions: TopicPartitions[];
-  /** If the end raised the epoch: the transaction's number in the old epoch. Since metadata.version 15; some builds omit a 1. */
+  /** If the end raised the epoch: the transaction's number in the old epoch. Records from before metadata.version 16 may lack it. */
   fencedNumber: number | undefined;
 }
 export const MarkersRecord: MessageType<MarkersRecord> = messageType<MarkersRecord>({

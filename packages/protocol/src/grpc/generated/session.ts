@@ -81,8 +81,7 @@ export interface Command {
   sequence: number;
   /** The caller's timeout, counted from the arrival of the command. A command that has waited longer is not decided, and gets the answer REQUEST_TIMED_OUT. */
   timeoutMs: number;
-  /** Whether the answer may be `waiting` if the command cannot be decided yet. Older brokers do not know that answer and leave the field out: the controllers keep
-   * their commands until they can be decided. */
+  /** Whether the answer may be `waiting` if the command cannot be decided yet. */
   mayWait: boolean | undefined;
   /** True for clients of Kafka's protocol, in which the empty group id is valid. For others such a group is refused, and not listed. */
   allowEmptyGroup: boolean;
@@ -795,7 +794,7 @@ export interface SessionReply {
   ready: number[];
   /** Producers whose last transaction has ended in all partitions, if a client of this broker waits for that. The metadata tell it a little later. */
   endedProducers: number[];
-  /** The longest round trip between this controller and another voter, which the broker allows for in its timeouts. 0 from older controllers. */
+  /** The longest round trip between this controller and another voter, which the broker allows for in its timeouts. */
   quorumRoundTripMs: number;
 }
 export const SessionReply: MessageType<SessionReply> = messageType<SessionReply>({
@@ -2351,7 +2350,7 @@ export interface JoinTransactionCommand {
   group: string;
   /** Adds nothing, and only checks that the partitions are part of the transaction. */
   onlyCheck: boolean;
-  /** The number of the transaction that the request is meant for, as far as its connection knows; 0 for any. Older controllers ignore it. */
+  /** The number of the transaction that the request is meant for, as far as its connection knows; 0 for any. */
   expectedNumber: number;
 }
 export const JoinTransactionCommand: MessageType<JoinTransactionCommand> = messageType<JoinTransactionCommand>({
@@ -2462,7 +2461,7 @@ export interface EndTransactionReply {
   ending: boolean;
   producerId: number;
   producerEpoch: number;
-  /** The number of the producer's open transaction, or else of its next one; 0 from older controllers. */
+  /** The number of the producer's open transaction, or else of its next one. */
   number: number;
   /** Nothing was done, because `expected_number` is not `number`. */
   isStale: boolean;
@@ -2622,7 +2621,7 @@ export interface OpenTransaction {
   producerId: number;
   producerEpoch: number;
   /** The number of the producer's last transaction in this epoch whose end is in the log; 0 for none.
-   * 2^31 - 1 if it is unknown: the reply is ONGOING if the latest is open here, and COMMITTED only if all that it can be were committed. */
+   * 2^31 - 1 if it is unknown, as in the log's markers. */
   lastEnded: number;
 }
 export const OpenTransaction: MessageType<OpenTransaction> = messageType<OpenTransaction>({
@@ -2653,20 +2652,25 @@ export const OpenTransaction: MessageType<OpenTransaction> = messageType<OpenTra
 });
 
 export interface FindOutcomesReply {
-  /** The outcome of each transaction in the command, in the same order: COMMITTED, ABORTED, or ONGOING while the partition has yet to learn it. */
+  /** One for each transaction of the command, in the same order. Since metadata.version 17. */
+  found: FoundOutcome[];
+  /** At metadata.version 16 these three say the same instead: see packages/metadata/src/outcome-reply.ts. */
   outcomes: TransactionState[];
-  /** Below metadata.version 16: the producers whose ONGOING transaction is not proven to be their latest, with no unclean election in the events.
-   * Once an unclean election, of whichever partition, has left the events, they are in `unknown_indexes` too, and need not be ONGOING. */
   doubtfulProducerIds: number[];
-  /** The positions in `outcomes` that are not proven: ABORTED for a forgotten outcome, ONGOING for a transaction that may be an earlier one. */
   unknownIndexes: number[];
 }
 export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<FindOutcomesReply>({
-  empty: () => ({ outcomes: [], doubtfulProducerIds: [], unknownIndexes: [] }),
+  empty: () => ({ found: [], outcomes: [], doubtfulProducerIds: [], unknownIndexes: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FindOutcomesReply");
       switch (tag) {
+        case 32:
+          r.push(m.found, r.int32("FindOutcomesReply.found"), "FindOutcomesReply.found");
+          break;
+        case 34:
+          r.packed(m.found, "FindOutcomesReply.found", (packed, item) => packed.int32(item));
+          break;
         case 8:
           r.push(m.outcomes, r.int32("FindOutcomesReply.outcomes"), "FindOutcomesReply.outcomes");
           break;
@@ -2691,19 +2695,32 @@ export const FindOutcomesReply: MessageType<FindOutcomesReply> = messageType<Fin
     }
   },
   write: (w, m) => {
+    w.packed(m.found, (packed, value, item) => packed.int32(value, item), 34, "FindOutcomesReply.found");
     w.packed(m.unknownIndexes, (packed, value, item) => packed.uint32(value, item), 26, "FindOutcomesReply.unknownIndexes");
     w.packed(m.doubtfulProducerIds, (packed, value, item) => packed.uint64(value, item), 18, "FindOutcomesReply.doubtfulProducerIds");
     w.packed(m.outcomes, (packed, value, item) => packed.int32(value, item), 10, "FindOutcomesReply.outcomes");
   },
 });
 
-/** The same as CommitOffsetsCall in fewer bytes. Since metadata.version 5. */
+export type FoundOutcome = number;
+export const FoundOutcome = {
+  /** The controllers cannot tell which of the producer's transactions is meant, or have forgotten its outcome. */
+  OUTCOME_UNKNOWN: 0,
+  /** The same, but the producer's latest transaction is ongoing in this partition. The log's open transaction may still be an earlier one. */
+  OUTCOME_LATEST_ONGOING: 1,
+  /** With the other values the controllers have identified the transaction. One that is decided stays ongoing until the partition has confirmed its marker. */
+  OUTCOME_ONGOING: 2,
+  OUTCOME_COMMITTED: 3,
+  OUTCOME_ABORTED: 4,
+} as const;
+
+/** The same as CommitOffsetsCall in fewer bytes. */
 export interface CommitTopicOffsetsCommand {
   group: string;
   retentionMs: number;
   transaction: TransactionalProducer | undefined;
   topics: TopicOffsets[];
-  /** With transactions v1: the lease that the client's connection was granted last for this producer and group, or 0. Older controllers ignore it. */
+  /** With transactions v1: the lease that the client's connection was granted last for this producer and group, or 0. */
   lease: number | undefined;
 }
 export const CommitTopicOffsetsCommand: MessageType<CommitTopicOffsetsCommand> = messageType<CommitTopicOffsetsCommand>({
@@ -2829,7 +2846,7 @@ export const CommitTopicOffsetsReply: MessageType<CommitTopicOffsetsReply> = mes
   },
 });
 
-/** Heartbeats of members without any news. Since metadata.version 5. */
+/** Heartbeats of members without any news. */
 export interface HeartbeatsCommand {
   members: MemberHeartbeat[];
 }
@@ -3005,7 +3022,7 @@ export const ReadShareProgressReply: MessageType<ReadShareProgressReply> = messa
   },
 });
 
-/** Asks which topics have a share group that has subscribed or has progress. Older controllers answer UNSUPPORTED_VERSION. */
+/** Asks which topics have a share group that has subscribed or has progress. Controllers of release 0.1.0 answer UNSUPPORTED_VERSION. */
 export type ListShareTopicsCommand = Record<never, never>;
 export const ListShareTopicsCommand: MessageType<ListShareTopicsCommand> = messageType<ListShareTopicsCommand>({
   empty: () => ({}),
@@ -3040,8 +3057,8 @@ export const ListShareTopicsReply: MessageType<ListShareTopicsReply> = messageTy
   },
 });
 
-/** Asks for the lowest offset that a consumer group has committed in a partition. Unused offsets do not count. Older controllers answer
- * UNSUPPORTED_VERSION. */
+/** Asks for the lowest offset that a consumer group has committed in a partition. Unused offsets do not count. Controllers of release 0.1.0
+ * answer UNSUPPORTED_VERSION. */
 export interface ReadLeastOffsetCommand {
   topicId: Uint8Array;
   partition: number;
@@ -3092,7 +3109,7 @@ export const ReadLeastOffsetReply: MessageType<ReadLeastOffsetReply> = messageTy
   },
 });
 
-/** Asks where the unfinished records of the share groups of a topic begin. Older controllers answer UNSUPPORTED_VERSION. */
+/** Asks where the unfinished records of the share groups of a topic begin. Controllers of release 0.1.0 answer UNSUPPORTED_VERSION. */
 export interface ReadShareBacklogsCommand {
   topicId: Uint8Array;
   /** Absent: all partitions. */
@@ -3304,7 +3321,7 @@ export const ShareProgressOutcome: MessageType<ShareProgressOutcome> = messageTy
   },
 });
 
-/** Changes the schema registry. The broker has parsed the schema and checked compatibility and mode. Since metadata.version 11. */
+/** Changes the schema registry. The broker has parsed the schema and checked compatibility and mode. */
 export interface ChangeSchemasCommand {
   /** Empty: the whole registry. */
   subject: string;
@@ -3515,7 +3532,7 @@ export const ChangeSchemasReply: MessageType<ChangeSchemasReply> = messageType<C
   },
 });
 
-/** Leaders commit what they have uploaded, or move the starts of their remote logs. Each change is decided by itself. Since metadata.version 12. */
+/** Leaders commit what they have uploaded, or move the starts of their remote logs. Each change is decided by itself. */
 export interface ChangeRemoteLogsCommand {
   /** The next three matter only to changes with an upload. */
   storeId: string;
@@ -3567,7 +3584,6 @@ export interface RemoteLogChange {
   startOffset: number;
   resetsStart: boolean;
   tiered: boolean | undefined;
-  /** Since metadata.version 13. */
   damage: DamageReport | undefined;
   /** The barrier of the restore point from which the upload took its extents, because the last manifest was lost; else 0. */
   revivedPoint: number;
@@ -3707,7 +3723,7 @@ export const RemoteLogOutcome: MessageType<RemoteLogOutcome> = messageType<Remot
   },
 });
 
-/** What a broker has to say about the newest barrier that it knows. Since metadata.version 12. */
+/** What a broker has to say about the newest barrier that it knows. */
 export interface ReportBackupCommand {
   barrier: number;
   report:
