@@ -24,7 +24,7 @@ const SUITES: Readonly<Record<string, Suite>> = {
   processes: { about: "the tests that start processes", needsBuild: true, run: () => runTests("--project", "processes") },
   applications: { about: "the console in a browser, and the examples", needsBuild: true, run: () => runTests("--project", "applications") },
   long: { about: "all tests, also the long ones, with every case of each sweep", needsBuild: true, run: () => runLongTests() },
-  upgrade: { about: "a rolling upgrade from an earlier build", needsBuild: true, run: () => runLongTests("test/upgrade") },
+  upgrade: { about: "a rolling upgrade from the last release, and back", needsBuild: true, run: () => runLongTests("test/upgrade") },
   windows: { about: "Node.js for Windows, under Wine or on Windows", needsBuild: true, run: () => runLongTests("test/windows") },
   publish: {
     about: "a release to a local registry, installed by each package manager",

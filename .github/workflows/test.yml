@@ -25,7 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade suite builds an earlier commit.
+          # The upgrade suite builds the last release.
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:

@@ -4,79 +4,82 @@ import { expect, test } from "vitest";
 import { ClusterProcesses } from "../rigs/cluster-processes.ts";
 import { command } from "../rigs/node-process.ts";
 import { ottla, temporaryDirectory } from "../command/ottla.ts";
+import { recordsOf } from "../formats/served.ts";
 import { NumberedLoad } from "./numbered-load.ts";
+import { NumberedWork } from "./numbered-work.ts";
 import { readAsGroup } from "./read-as-group.ts";
-import { earlierBuild, whyNoEarlierBuild } from "./earlier-build.ts";
+import { lastRelease, whyNoLastRelease } from "./earlier-build.ts";
 
 const topic = "orders";
 const partitions = 6;
-const whyNot = await whyNoEarlierBuild();
+const whyNot = await whyNoLastRelease();
 
 test.skipIf(whyNot !== null)(
-  `three nodes of an earlier build are upgraded one by one while clients write, and every record is there once and in order${whyNot === null ? "" : ` (skipped: ${whyNot})`}`,
+  `three nodes of the last release are upgraded, rolled back and upgraded again one by one while its clients and new ones work, and nothing is lost or doubled${whyNot === null ? "" : ` (skipped: ${whyNot})`}`,
   async () => {
     await using directory = await temporaryDirectory();
-    const earlier = await earlierBuild(directory.path);
-    const upgraded = new Set<number>();
+    const release = await lastRelease(directory.path);
+    const launchers = new Map<number, string>();
     await using nodes = await ClusterProcesses.start({
       directory: directory.path,
-      launcher: (nodeId) => (upgraded.has(nodeId) ? command : earlier.launcher),
+      launcher: (nodeId) => launchers.get(nodeId) ?? release.launcher,
     });
     const run = (...args: string[]): ReturnType<typeof ottla> => ottla(args, { env: { OTTLA_BOOTSTRAP: nodes.bootstrap.join(",") } });
-    const level = async (): Promise<unknown> => JSON.parse((await run("feature", "describe", "--json")).stdout);
+    const level = async (): Promise<unknown> => JSON.parse((await run("feature", "describe", "--json")).stdout)[0].level;
 
-    await using oldClient = new earlier.client.Ottla({ bootstrap: nodes.bootstrap });
+    await using oldClient = new release.client.Ottla({ bootstrap: nodes.bootstrap });
     await using newClient = new Ottla({ bootstrap: nodes.bootstrap });
     await oldClient.admin().createTopic({ name: topic, partitions, replicationFactor: 3 });
     await using oldLoad = new NumberedLoad("old client", oldClient, topic, partitions);
     await using newLoad = new NumberedLoad("new client", newClient, topic, partitions);
+    await using oldWork = await NumberedWork.start("old", oldClient);
+    await using newWork = await NumberedWork.start("new", newClient);
     const loads = [oldLoad, newLoad];
-    const loadsGoOn = (): Promise<unknown> => Promise.all(loads.map((load) => load.goesOn()));
+    const works = [oldWork, newWork];
+    const clientsGoOn = (): Promise<unknown> => Promise.all([...loads, ...works].map((each) => each.goesOn()));
 
-    for (const nodeId of nodes.nodeIds) {
-      await loadsGoOn();
-      const { exited } = nodes.node(nodeId);
-      await nodes.stopNode(nodeId);
-      expect(await exited).toEqual({ code: 0, signal: null });
-      upgraded.add(nodeId);
-      await nodes.startNode(nodeId);
-      // Not while the node is down: a follower of that build may keep from its new leader that it has synced its log, and then writes wait.
-      await loadsGoOn();
-      await expect.poll(() => run("cluster", "status", "--exit-code")).toMatchObject({ code: 0 });
+    async function restartWith(launcher: string, nodeIds: readonly number[]): Promise<void> {
+      for (const nodeId of nodeIds) {
+        await clientsGoOn();
+        const { exited } = nodes.node(nodeId);
+        await nodes.stopNode(nodeId);
+        expect(await exited).toEqual({ code: 0, signal: null });
+        await clientsGoOn();
+        launchers.set(nodeId, launcher);
+        await nodes.startNode(nodeId);
+        await expect.poll(() => run("cluster", "status", "--exit-code")).toMatchObject({ code: 0 });
+      }
     }
 
-    expect(await level()).toMatchObject([{ name: "metadata.version", level: 1 }]);
-    await expect(joinGroup(newClient)).rejects.toThrow("run ottla feature upgrade");
-    await newClient.admin().createTopic({ name: "payments", partitions: 1 });
-    await using cashier = newClient.producer({ transactionalId: "cashier" });
-    const pay = (): Promise<unknown> => cashier.transaction((tx) => tx.send("payments", { value: "paid" }));
-    await expect(pay()).rejects.toThrow("ottla feature upgrade");
-    await expect(readAsGroup(nodes.kafkaBootstrap, topic, await endOffsets(newClient))).rejects.toThrow(
-      "does not support the requested API",
-    );
-    const validate = (): ReturnType<typeof ottla> => run("topic", "alter", "payments", "--set", "confluent.key.schema.validation=true");
-    expect((await validate()).stderr).toContain("ottla feature upgrade");
+    await restartWith(command, nodes.nodeIds);
+    expect(await level()).toBe(metadataVersions.min);
+    await restartWith(release.launcher, nodes.nodeIds);
+    await restartWith(command, [1, 2]);
+    expect((await run("feature", "upgrade", "--level", `${metadataVersions.max}`)).stderr).toMatch(/ 3 .*upgrade it first/);
+    await restartWith(command, [3]);
     expect(await run("feature", "upgrade")).toMatchObject({ code: 0 });
-    expect(await level()).toMatchObject([{ name: "metadata.version", level: metadataVersions.max }]);
-    expect(await joinGroup(newClient)).toHaveLength(partitions);
-    await expect(pay()).resolves.toMatchObject({ topic: "payments", offset: 0 });
-    expect(await validate()).toMatchObject({ code: 0 });
-    await loadsGoOn();
-    await Promise.all(loads.map((load) => load.stop()));
+    expect(await level()).toBe(metadataVersions.max);
+    await clientsGoOn();
 
+    await nodes.stopNode(3);
+    launchers.set(3, release.launcher);
+    await expect(nodes.startNode(3)).rejects.toThrow(`metadata.version ${metadataVersions.max}`);
+    launchers.set(3, command);
+    await nodes.startNode(3);
+    await clientsGoOn();
+
+    await Promise.all(loads.map((load) => load.stop()));
     expect(loads.flatMap(({ failures }) => failures)).toEqual([]);
     const stored = await readAsGroup(nodes.kafkaBootstrap, topic, await endOffsets(newClient));
     expect(stored.flatMap((values, partition) => loads.flatMap((load) => load.problemsIn(partition, values)))).toEqual([]);
+    for (const work of works) {
+      const sent = await work.finish();
+      expect((await recordsOf(newClient, [work.outputTopic])).map(({ value }) => value)).toEqual(sent);
+    }
   },
 );
 
 async function endOffsets(client: Ottla): Promise<number[]> {
   const ends = await client.admin().listOffsets(Array.from({ length: partitions }, (_, partition) => ({ topic, partition, at: "latest" })));
   return ends.map(({ offset }) => offset);
-}
-
-/** @returns the partitions that the only member of a group gets */
-async function joinGroup(client: Ottla): Promise<unknown> {
-  await using consumer = client.consumer({ group: "members", topics: [topic] });
-  return await consumer.assignment();
 }
