@@ -99,7 +99,7 @@ const besideTheBundle: readonly string[] = ["classic-level", "@node-rs/crc32", "
 const COMMAND_LIBRARY = "packages/cli/src/index.ts";
 
 /** The build copies these into the package that imports them, so they are among its `devDependencies`. */
-const CONTAINED = new Set(["@grpc/grpc-js", "@peculiar/x509"]);
+const CONTAINED = new Set(["@exodus/bytes", "@grpc/grpc-js", "@peculiar/x509"]);
 
 /** Folders that may import from within themselves alone. */
 const closedFolders = ["packages/quorum/src/raft"];
@@ -146,7 +146,7 @@ export function violations(pack: PackageFiles): string[] {
       const reason = forbidden(file, name, pack, allowed, isTest);
       if (reason !== null) found.push(`${file}: imports "${name}": ${reason}`);
       if (name.startsWith(".") || name.startsWith("node:")) continue;
-      if (!isTest && !isBundled && !CONTAINED.has(name)) used.add(packageOf(name));
+      if (!isTest && !isBundled && !CONTAINED.has(packageOf(name))) used.add(packageOf(name));
       else if (!declared.has(packageOf(name)) && !testTools.has(name) && !pack.devDependencies.includes(packageOf(name)))
         found.push(`${file}: imports "${name}", which ${pack.directory}/package.json does not depend on`);
     }

@@ -13,7 +13,7 @@ import { replace } from "./replace.ts";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Dependencies that exist only as ES modules. Jest cannot load those, so the package that uses them contains them. */
-const contained = new Set(["@peculiar/x509", "jose"]);
+const contained = new Set(["@exodus/bytes", "@peculiar/x509", "jose"]);
 
 /**
  * The test kit loads no other package into a test runner's sandbox, where globals may be missing or mocked. It contains the one function

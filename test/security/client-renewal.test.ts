@@ -47,7 +47,7 @@ describe.each<Protocol>(["grpc", "kafka"])("over %s", (protocol) => {
   const client = (node: Node, options: Partial<OttlaOptions>): Ottla =>
     new Ottla({ bootstrap: addressOf(node), logger: false, ...options });
   const command = (node: Node, flags: ConnectionFlags): Ottla =>
-    client(node, renewingSecurity(resolveConnection({ bootstrap: addressOf(node), ...flags }, {}, () => {})));
+    client(node, renewingSecurity(resolveConnection({ bootstrap: addressOf(node), ...flags }, {})));
   const send = (ottla: Ottla): Promise<unknown> => ottla.producer().send("orders", { value: "tea" });
   const expired = { days: -1 };
 
@@ -74,7 +74,7 @@ describe.each<Protocol>(["grpc", "kafka"])("over %s", (protocol) => {
     await using ottla = command(mutual, flags);
     await send(ottla);
     await using served = await StandaloneConsole.open({
-      cluster: { ...renewingSecurity(resolveConnection(flags, {}, () => {})), bootstrap: flags.bootstrap, protocol },
+      cluster: { ...renewingSecurity(resolveConnection(flags, {})), bootstrap: flags.bootstrap, protocol },
       kind: protocol === "grpc" ? "ottla" : "kafka",
       name: "mutual",
       flags: { cluster: "", registry: "" },

@@ -68,7 +68,7 @@ export interface ClusterFlags extends ConnectionFlags {
 /** @throws UsageError */
 export function clusterOptions(options: ClusterFlags, context: CommandContext): ClusterOptions {
   return {
-    ...resolveConnection(options, context.env, (text) => context.terminal.error(`Warning: ${text}\n`)),
+    ...resolveConnection(options, context.env),
     json: options.json,
     timeoutMs: parseWholeNumber("--timeout", options.timeout, 1),
     context,

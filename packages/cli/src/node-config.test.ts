@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtempDisposable, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -6,26 +6,24 @@ import { nodeConfig } from "./node-config.ts";
 
 const text = "# für Zürich\nbroker.rack=Zürich\n";
 
+async function rackIn(bytes: Buffer): Promise<unknown> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), "ottla-settings-"));
+  const file = join(folder.path, "server.properties");
+  await writeFile(file, bytes);
+  return (await nodeConfig({}, file, {})).config.brokerRack;
+}
+
 test.each([
-  ["UTF-8", Buffer.from(text), "Zürich", []],
-  ["UTF-16 with its mark", Buffer.from(`\uFEFF${text}`, "utf16le"), "Zürich", []],
-  ["Latin-1", Buffer.from(text, "latin1"), "Zürich", ["is not in UTF-8 and was read as Latin-1: check the value on line 2"]],
-  ["Latin-1 in a comment only", Buffer.from("# für\nbroker.rack=a", "latin1"), "a", []],
-  [
-    "UTF-8 with a stray byte",
-    Buffer.concat([Buffer.from("# "), Buffer.from([0xff, 0x0a]), Buffer.from(text)]),
-    "ZÃ¼rich",
-    ["check the value on line 3"],
-  ],
-])("a settings file in %s is read, with a warning for values that may be decoded wrongly", async (_, bytes, rack, warnings) => {
-  const folder = await mkdtemp(join(tmpdir(), "ottla-settings-"));
-  try {
-    const file = join(folder, "server.properties");
-    await writeFile(file, bytes);
-    const { config, warnings: told } = await nodeConfig({}, file, {});
-    expect(config.brokerRack).toBe(rack);
-    expect(told).toEqual(warnings.map((warning) => expect.stringContaining(warning)));
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  ["UTF-8", Buffer.from(text)],
+  ["UTF-16 with its mark", Buffer.from(`\uFEFF${text}`, "utf16le")],
+  ["UTF-8 with a comment in Latin-1", Buffer.concat([Buffer.from("# für\n", "latin1"), Buffer.from(text)])],
+])("a settings file in %s is read", async (_, bytes) => {
+  expect(await rackIn(bytes)).toBe("Zürich");
+});
+
+test.each([
+  ["Latin-1", Buffer.from(text, "latin1")],
+  ["UTF-16 without its mark", Buffer.from(text, "utf16le")],
+])("a setting in %s is rejected with its line", async (_, bytes) => {
+  await expect(rackIn(bytes)).rejects.toThrow("server.properties: line 2 is not text in UTF-8; save the file as UTF-8");
 });

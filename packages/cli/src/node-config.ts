@@ -15,7 +15,5 @@ export async function nodeConfig(
 ): Promise<LoadedConfig> {
   const sources = { env: nodeEnvironment(env), flags, readFile: readValueFile, ...(implied && { implied }) };
   if (file === undefined) return loadNodeConfig(sources);
-  const { text, warning } = await readSettingsFile(file);
-  const loaded = loadNodeConfig({ ...sources, file: { path: file, text } });
-  return warning === null ? loaded : { ...loaded, warnings: [warning, ...loaded.warnings] };
+  return loadNodeConfig({ ...sources, file: { path: file, text: await readSettingsFile(file) } });
 }

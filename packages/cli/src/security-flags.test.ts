@@ -32,6 +32,10 @@ test("a password is the same in whatever file editors and shells save it", () =>
   const utf16 = Buffer.from("\ufeffpä ss\r\n", "utf16le");
   for (const saved of ["pä ss", "pä ss\n\n", "\ufeffpä ss\r\n", utf16, Buffer.from(utf16).swap16()])
     expect(securityOf({ user: "alice", passwordFile: file("saved", saved) }, {})).toEqual({ user: "alice", password: "pä ss" });
+  for (const saved of [Buffer.from("pä ss", "latin1"), utf16.subarray(2)])
+    expect(() => securityOf({ user: "alice", passwordFile: file("saved", saved) }, {})).toThrow(
+      "Cannot read the file of --password-file: it is not text in UTF-8; save it as UTF-8",
+    );
 });
 
 test("an error about missing credentials names the flag that gives them", () => {

@@ -1,11 +1,10 @@
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
-import { messageOf } from "@ottla/host";
+import { decodeText, messageOf } from "@ottla/host";
 import { type Command, Option } from "commander";
 import { onlyName, withoutCredentials } from "@ottla/protocol";
 import { readCredentialFile, whyUnreadable } from "./credential-files.ts";
 import { UsageError } from "./exit-codes.ts";
 import type { CommandContext } from "./invocation.ts";
-import { decodeValue } from "./text-files.ts";
 
 export type Environment = CommandContext["env"];
 
@@ -158,7 +157,8 @@ export function fileReaderOf(flag: string, path: string | undefined, variable: s
   if (file === undefined) return undefined;
   return () => {
     try {
-      return decodeValue(readCredentialFile(file)).replace(/[\r\n]+$/, "");
+      const isPem = !/password|token/.test(flag);
+      return decodeText(readCredentialFile(file), { lenient: isPem }).replace(/[\r\n]+$/, "");
     } catch (error) {
       const why = /password|token|key/.test(flag) ? whyUnreadable(error) : withoutCredentials(messageOf(error));
       throw new UsageError(`Cannot read the file of ${path === undefined ? variable : flag}: ${why}`);

@@ -14,4 +14,5 @@ export { exposedFiles } from "./node/exposed-files.ts";
 export { FORWARDING_HEADERS, LocalProxies } from "./node/local-proxies.ts";
 export { nodeHost } from "./node/node-host.ts";
 export { restrictToOwner } from "./node/owner-only.ts";
+export { decodeText, getBOMEncoding } from "./text.ts";
 export { isMissing, readWhole, removeIfExists, replaceFile, withFile, writeWhole } from "./whole-file.ts";

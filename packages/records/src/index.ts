@@ -2,7 +2,6 @@
 // share this code.
 
 export { worded, type Wording } from "./advice.ts";
-export { bomEncoding } from "./byte-order-mark.ts";
 export { checkedDelimiter } from "./csv-layout.ts";
 export {
   type CapturedSchema,

@@ -195,10 +195,14 @@ test.each([
   expect(await values(plain, input)).toEqual(["n\u00e4", "b"]);
 });
 
-test("UTF-16 without a byte-order mark is refused until it is named", async () => {
+test("UTF-16 without a byte-order mark gets a message that asks for its encoding", async () => {
   const text = Buffer.from("Ann\nBob\n", "utf16le");
-  await expect(read(plain, text)).rejects.toThrow(/^Cannot read .*in1.txt: it looks like UTF-16 .* --encoding utf-16le;/);
-  await expect(read(csv, Buffer.from(text).swap16())).rejects.toThrow("--encoding utf-16be;");
+  for (const format of [csv, json])
+    for (const saved of [text, Buffer.from(text).swap16()])
+      await expect(read(format, saved)).rejects.toThrow(/^Cannot read .*in1.txt: its first line has zero bytes; .* --encoding utf-16le/);
+  expect(await values(plain, "a\0b\0")).toEqual(["a\0b\0"]);
+  expect(warnings).toEqual([expect.stringMatching(/line 1 has zero bytes; .* --encoding utf-16le/)]);
+  await expect(read(plain, Buffer.from([0xff, 0xfe, 0x41]))).rejects.toThrow("in1.txt: it is not valid utf-16le; save it as UTF-8");
   expect(await values({ ...plain, encoding: "utf-16le" }, text)).toEqual(["Ann", "Bob"]);
   expect(await values({ ...plain, encoding: "utf-8" }, Buffer.from("a\0b\0"))).toEqual(["a\0b\0"]);
 });

@@ -128,7 +128,7 @@ export async function* inputRecords(
   reading: for (const source of sources) {
     let line = linesBefore;
     const meter = new Meter(format);
-    for await (const entry of read(nameOf(source), meter.measure(readText(source, format.encoding, signal)))) {
+    for await (const entry of read(nameOf(source), meter.measure(readText(source, format, signal)))) {
       if (meter.countEntry()) await meter.pause();
       if (signal.aborted) return;
       line = linesBefore + entry.line;
@@ -201,7 +201,7 @@ async function findNumbers(sources: readonly Source[], format: InputFormat, sign
   for (const source of sources) {
     const forFirstPass = typeof source === "string" || source.reopen === undefined ? source : { ...source, bytes: source.reopen() };
     const meter = new Meter(format);
-    for await (const entry of read(nameOf(source), meter.measure(readText(forFirstPass, format.encoding, signal)))) {
+    for await (const entry of read(nameOf(source), meter.measure(readText(forFirstPass, format, signal)))) {
       if (meter.countEntry()) await meter.pause();
       try {
         // Parsing passes each cell to `columns.observe`.

@@ -6,13 +6,21 @@ import { type Line, lineLocation, splitLines } from "./lines.ts";
 import { advice, option } from "./advice.ts";
 
 /** Turns each line into a record, byte for byte. */
-export function lineReader({ keySeparator, isDefault = false }: InputFormat, { maxRecordBytes, warnOnce, encodes }: ReaderOptions): Reader {
+export function lineReader(
+  { keySeparator, encoding, isDefault = false }: InputFormat,
+  { maxRecordBytes, warnOnce, encodes }: ReaderOptions,
+): Reader {
   const parse = (line: Line): ParsedRecord | null => {
     if (encodes && line.bytes.length === 0) return null;
     if (!encodes && !isUtf8(line.bytes))
       warnOnce(
         "encoding",
         advice`Warning: ${lineLocation(line)} is not UTF-8 and is stored byte for byte; if it is text, name its encoding, such as ${option("encoding", "windows-1252")}\n`,
+      );
+    else if (line.number === 1 && encoding === undefined && line.bytes.includes(0))
+      warnOnce(
+        "encoding",
+        advice`Warning: ${lineLocation(line)} has zero bytes; if it is text, name its encoding, such as ${option("encoding", "utf-16le")}\n`,
       );
     return keySeparator === undefined ? { value: line.bytes } : parseKeyed(line, keySeparator);
   };

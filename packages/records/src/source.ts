@@ -4,6 +4,7 @@ import type { Readable } from "node:stream";
 import { messageOf } from "@ottla/host";
 import { InputError } from "./errors.ts";
 import { decompress } from "./decompress.ts";
+import type { InputFormat } from "./input.ts";
 import { toUtf8 } from "./text-encoding.ts";
 
 /** The name of standard input on the command line. */
@@ -32,16 +33,16 @@ export async function isRereadable(source: Source): Promise<boolean> {
   return source !== STANDARD_INPUT && ((await stat(source).catch(() => null))?.isFile() ?? true);
 }
 
-/** Reads a source until its end or the signal. Decompresses gzip, and converts text to UTF-8 if a byte-order mark or `encoding` names
+/** Reads a source until its end or the signal. Decompresses gzip, and converts text to UTF-8 if a byte-order mark or the format names
  * another encoding.
  * @throws InputError when it cannot be read */
-export async function* readText(source: Source, encoding: string | undefined, signal: AbortSignal): AsyncIterable<Buffer> {
+export async function* readText(source: Source, format: InputFormat, signal: AbortSignal): AsyncIterable<Buffer> {
   if (signal.aborted) return;
   const input = open(source);
   const stop = (): void => void input.destroy();
   signal.addEventListener("abort", stop, { once: true });
   try {
-    yield* toUtf8(decompress(input, nameOf(source)), encoding, nameOf(source));
+    yield* toUtf8(decompress(input, nameOf(source)), format, nameOf(source));
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof InputError) throw error;

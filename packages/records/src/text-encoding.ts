@@ -1,6 +1,7 @@
 import { TextDecoder } from "node:util";
+import { getBOMEncoding } from "@ottla/host";
 import { InputError, UsageError } from "./errors.ts";
-import { mayBeIncompleteBom, bomEncoding } from "./byte-order-mark.ts";
+import type { InputFormat } from "./input.ts";
 import { peek } from "./peek.ts";
 import { advice, option } from "./advice.ts";
 
@@ -17,38 +18,45 @@ export function checkedEncoding(label: string, name: string): string {
   }
 }
 
-/** How many bytes are examined to recognize UTF-16 without a byte-order mark. */
-const SAMPLE_BYTES = 64;
+const UTF8_MARK_BYTES = 3;
 
 /**
- * Converts text to UTF-8 from the encoding that its byte-order mark names, else from the encoding `named`. With neither, the bytes pass
- * through unchanged.
- * @throws InputError if no encoding is known and the input looks like UTF-16: each letter would be stored with a zero byte
+ * Converts text to UTF-8 from the encoding that its byte-order mark names, else from the `encoding` of the format. UTF-8 passes through
+ * unchecked, because each format checks its own lines.
+ * @throws InputError if the input is not valid in its encoding, or if CSV or JSON begins with a line that is not text
  */
-export async function* toUtf8(input: AsyncIterable<Buffer>, named: string | undefined, sourceName: string): AsyncIterable<Buffer> {
-  // Reads ahead until a byte-order mark can be recognized.
-  const [beginning, all] = await peek(input, mayBeIncompleteBom);
-  const marked = bomEncoding(beginning);
-  const unmarked = marked === null && named === undefined ? unmarkedUtf16(beginning) : null;
-  if (unmarked !== null)
+export async function* toUtf8(
+  input: AsyncIterable<Buffer>,
+  { format, encoding: named }: Pick<InputFormat, "format" | "encoding">,
+  sourceName: string,
+): AsyncIterable<Buffer> {
+  // No mark contains ASCII, so a short line that somebody types does not wait for more input.
+  const [beginning, all] = await peek(input, (bytes) => bytes.length < UTF8_MARK_BYTES && bytes.every((byte) => byte > 0x7f));
+  const marked = getBOMEncoding(beginning);
+  const encoding = marked ?? named ?? "utf-8";
+  const zeroAt = beginning.indexOf(0);
+  if (format !== "line" && (marked ?? named) === undefined && zeroAt >= 0 && !beginning.subarray(0, zeroAt).includes("\n"))
     throw new InputError(
-      advice`Cannot read ${sourceName}: it looks like UTF-16 without a byte-order mark. Convert it with ${option("encoding", unmarked)}; to keep the bytes unchanged, use ${option("encoding", "utf-8")}`,
+      advice`Cannot read ${sourceName}: its first line has zero bytes; save it as UTF-8, or name its encoding, such as ${option("encoding", "utf-16le")}`,
     );
-  const encoding = marked?.name ?? named ?? "utf-8";
-  const decoder = encoding === "utf-8" ? null : new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
-  let skip = marked?.length ?? 0;
-  for await (const chunk of all) {
-    const bytes = chunk.subarray(skip);
-    skip = 0;
-    yield decoder === null ? bytes : Buffer.from(decoder.decode(bytes, { stream: true }));
+  if (encoding === "utf-8") {
+    let skip = marked === null ? 0 : UTF8_MARK_BYTES;
+    for await (const chunk of all) {
+      yield chunk.subarray(skip);
+      skip = 0;
+    }
+    return;
   }
-  if (decoder !== null) yield Buffer.from(decoder.decode());
-}
-
-/** @returns the encoding of text in which every other byte is zero, as in UTF-16 with Latin letters; null for any other */
-function unmarkedUtf16(beginning: Buffer): "utf-16le" | "utf-16be" | null {
-  const bytes = beginning.subarray(0, SAMPLE_BYTES);
-  if (bytes.length < 4) return null;
-  const isZeroAt = (parity: number): boolean => bytes.every((byte, at) => (byte === 0) === (at % 2 === parity));
-  return isZeroAt(1) ? "utf-16le" : isZeroAt(0) ? "utf-16be" : null;
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  const convert = (chunk?: Buffer): Buffer => {
+    try {
+      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+    } catch (cause) {
+      throw new InputError(`Cannot read ${sourceName}: it is not valid ${encoding}; save it as UTF-8, or name its real encoding`, {
+        cause,
+      });
+    }
+  };
+  for await (const chunk of all) yield convert(chunk);
+  yield convert();
 }

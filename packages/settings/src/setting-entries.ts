@@ -1,3 +1,4 @@
+import { messageOf } from "@ottla/runtime";
 import { didYouMean, editDistance, nearestName } from "@ottla/protocol";
 import type { ConfigProblem } from "./config-error.ts";
 import { type ReadFile, ValueNotFound } from "./external-values.ts";
@@ -108,7 +109,7 @@ export function trackSecretFiles(name: string, readFile: ReadFile | undefined, {
     try {
       return readFile(path);
     } catch (error) {
-      throw new ValueNotFound(`names a file that cannot be read (${(error as { code?: string }).code ?? "no error code"})`);
+      throw new ValueNotFound(`names a file that cannot be read (${(error as { code?: string }).code ?? messageOf(error)})`);
     }
   };
 }

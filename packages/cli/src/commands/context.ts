@@ -121,7 +121,7 @@ function withAbsolutePaths(flags: SavedContext): SavedContext {
 /** Lets the client check addresses and certificates, without connecting. The variables with secrets need not be set yet. */
 async function checkUsable(name: string, saved: SavedContext): Promise<void> {
   const env: Environment = Object.fromEntries(variableFields.map((field) => [saved[field] ?? "", "placeholder"]));
-  const { bootstrap, protocol, security } = resolveContext(name, saved, {}, env, () => {});
+  const { bootstrap, protocol, security } = resolveContext(name, saved, {}, env);
   const { Ottla } = await import("@ottla/client");
   const tls = saved.tlsKeyPasswordEnv === undefined ? security.tls : true;
   await new Ottla({ ...security, tls, bootstrap, ...(protocol !== undefined && { protocol }), logger: false }).close();

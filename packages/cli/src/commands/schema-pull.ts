@@ -6,7 +6,7 @@ import { ExitWithCode, exitCodes, UsageError } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
 import type { PulledSchema } from "../schemas/pulled-file.ts";
-import { decodeText } from "../schemas/schema-file.ts";
+import { schemaText } from "../schemas/schema-file.ts";
 import {
   connect,
   parseVersion,
@@ -94,7 +94,7 @@ async function pull(named: string | undefined, flags: PullFlags, context: Comman
 
 async function readExisting(path: string): Promise<string | null> {
   try {
-    return decodeText(await readFile(path), path);
+    return schemaText(await readFile(path), path);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
     throw new UsageError(`Cannot use ${path}: ${(error as Error).message}`);

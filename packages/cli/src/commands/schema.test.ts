@@ -83,10 +83,11 @@ test("files are read as people save them, or the message names the cause", async
   const windows = text.replaceAll("\n", "\r\n");
   await schema("register", "saved", await file("saved.avsc", text));
   const utf16 = Buffer.from(`\ufeff${windows}`, "utf16le");
-  for (const content of [`\ufeff${windows}`, utf16, Buffer.from(utf16).swap16(), utf16.subarray(2), `// A comment\n${text}`])
+  for (const content of [`\ufeff${windows}`, utf16, Buffer.from(utf16).swap16(), `// A comment\n${text}`])
     expect((await schema("register", "saved", await file("saved.txt", content))).text).toContain("Already registered");
   for (const [content, message] of [
     [Buffer.from(text, "latin1"), "save it as UTF-8"],
+    [utf16.subarray(2), "save it as UTF-8"],
     ['{\n"type": "string",\n}', "a comma before the closing bracket at line 3, column 1"],
     ['{"type": "string"}', "add --type"],
     [JSON.stringify({ schema: text }), "give the schema itself"],

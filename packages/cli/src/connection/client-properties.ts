@@ -1,13 +1,13 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { SecurityOptions, TlsOptions } from "@ottla/client";
-import { messageOf } from "@ottla/host";
+import { decodeText, messageOf } from "@ottla/host";
 import { shellQuote, withoutCredentials } from "@ottla/protocol";
 import { insteadOfJavaPlugin, parseProperties } from "@ottla/settings";
 import { readCredentialFile } from "../credential-files.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type Environment, parsePairs, saslMechanisms } from "../security-flags.ts";
-import { decodeSettings, decodeValue } from "../text-files.ts";
+import { decodeSettings } from "../text-files.ts";
 import { jaasOption, jaasOptions } from "./jaas.ts";
 
 const securityProtocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
@@ -20,16 +20,13 @@ const DER_SEQUENCE = /^308[0-3]/;
  * never quote a value that may be secret.
  */
 export class ClientProperties {
-  /** Names the line where characters may have been decoded wrongly; null if there is none. */
-  readonly warning: string | null;
   readonly #path: string;
   readonly #properties: ReadonlyMap<string, ReturnType<typeof parseProperties>[number]>;
 
   /** @throws UsageError, as do all methods */
   constructor(path: string) {
     this.#path = path;
-    const { text, warning } = decodeSettings(path, readBytes(path, `Cannot read ${path}`));
-    this.warning = warning;
+    const text = decodeSettings(path, readBytes(path, `Cannot read ${path}`));
     this.#properties = new Map(parseProperties(text).map((property) => [property.name, property]));
     if (![...this.#properties.keys()].some((name) => /^(bootstrap|metadata|security|sasl|ssl|schema|client)\./.test(name)))
       throw this.#error("it has no setting of a Kafka client, such as bootstrap.servers=HOST:PORT or security.protocol=SASL_SSL");
@@ -146,7 +143,7 @@ export class ClientProperties {
       const file = this.#location(name);
       if (file === undefined) continue;
       const bytes = readBytes(file, `${this.#path}: cannot read the file of ${name}`);
-      const text = decodeValue(bytes);
+      const text = decodeText(bytes, { lenient: true });
       if (text.includes("-----BEGIN ")) return text;
       throw this.#error(`${name}=${file} ${conversionAdvice(name, file, bytes.toString("hex", 0, 4))}`);
     }

@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto";
-import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { linkSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { messageOf } from "@ottla/host";
 import { UsageError } from "../exit-codes.ts";
 import { type Environment, saslMechanisms } from "../security-flags.ts";
-import { decodeValue } from "../text-files.ts";
+import { readValueFile } from "../text-files.ts";
 import { type ConnectionFlags, protocols } from "./connection-flags.ts";
 
 /** The fields of a context that are paths. They are stored as absolute paths. */
@@ -68,7 +68,7 @@ export function readContext(name: string, env: Environment): SavedContext {
     new UsageError(`Cannot read context "${name}" from ${file}: ${why}. Fix the file, or use ottla context add ${name} --replace`);
   let parsed: unknown;
   try {
-    parsed = JSON.parse(decodeValue(readFileSync(file)));
+    parsed = JSON.parse(readValueFile(file));
   } catch (error) {
     if (hasCode(error, "ENOENT")) throw unknownContext(name, env);
     // A SyntaxError quotes the text, into which somebody may have typed a password.

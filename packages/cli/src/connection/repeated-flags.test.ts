@@ -4,7 +4,7 @@ import { resolveConnection } from "./resolve-connection.ts";
 
 test("a printed command gets the addresses from OTTLA_BOOTSTRAP as --bootstrap, but not the password from OTTLA_PASSWORD", () => {
   const flags = { user: "alice", tls: true };
-  const connection = resolveConnection(flags, { OTTLA_BOOTSTRAP: "a:9093,b:9093", OTTLA_PASSWORD: "secret" }, () => {});
+  const connection = resolveConnection(flags, { OTTLA_BOOTSTRAP: "a:9093,b:9093", OTTLA_PASSWORD: "secret" });
   expect(repeatedFlags(flags, connection)).toEqual(["--bootstrap", "a:9093,b:9093", "--tls", "--user", "alice"]);
 });
 

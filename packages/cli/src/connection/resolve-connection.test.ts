@@ -33,7 +33,7 @@ function file(name: string, content: string | Uint8Array): string {
 }
 
 function resolved(flags: Parameters<typeof resolveConnection>[0], env: Record<string, string> = {}): Connection {
-  return resolveConnection(flags, { ...home, ...env }, () => {});
+  return resolveConnection(flags, { ...home, ...env });
 }
 
 function registryOf(connection: Connection, env: Record<string, string> = {}): object {
@@ -47,10 +47,15 @@ async function ottla(...args: string[]): Promise<{ code: number; text: string }>
   return { code: await run(args, { terminal, env: home, signal: new AbortController().signal }), text };
 }
 
+test("a client.properties file with a password in Latin-1 is rejected with its line, and the password is not shown", () => {
+  const commandConfig = file("client.properties", Buffer.from(JAVA, "latin1"));
+  expect(() => resolved({ commandConfig })).toThrow(/client.properties: line 7 is not text in UTF-8; save the file as UTF-8$/);
+});
+
 test("a client.properties file gives addresses, TLS, login and registry, however an editor has saved it", () => {
   file("ca.pem", PEM);
   const windows = `\ufeff${JAVA.replaceAll("\n", "\r\n")}`;
-  for (const saved of [JAVA, windows, Buffer.from(windows, "utf16le"), Buffer.from(JAVA, "latin1")]) {
+  for (const saved of [JAVA, windows, Buffer.from(windows, "utf16le")]) {
     const connection = resolved({ commandConfig: file("client.properties", saved) }, { OTTLA_USER: "bob", OTTLA_BOOTSTRAP: "x:1" });
     expect(connection.bootstrap).toEqual(["one:9092", "two:9092"]);
     expect(connection.security).toEqual({

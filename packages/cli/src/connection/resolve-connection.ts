@@ -27,8 +27,6 @@ export interface Connection {
   readonly registryVariables?: (() => Environment | null) | undefined;
 }
 
-type Warn = (text: string) => void;
-
 /** Commands reach a node at this address without --bootstrap. */
 export const DEFAULT_BOOTSTRAP = "127.0.0.1:9093";
 
@@ -37,20 +35,20 @@ export const DEFAULT_BOOTSTRAP = "127.0.0.1:9093";
  * them, so that the login of one cluster is not sent to another.
  * @throws UsageError
  */
-export function resolveConnection(flags: ConnectionFlags & { readonly context?: string }, env: Environment, warn: Warn): Connection {
+export function resolveConnection(flags: ConnectionFlags & { readonly context?: string }, env: Environment): Connection {
   const clusterFlag = flags.bootstrap !== undefined ? "--bootstrap" : flags.commandConfig !== undefined ? "--command-config" : null;
   if (flags.context !== undefined && clusterFlag !== null)
     throw new UsageError(`--context and ${clusterFlag} both name a cluster: use one of them`);
   const name = flags.context ?? (clusterFlag === null ? env.OTTLA_CONTEXT || undefined : undefined);
-  if (name === undefined) return connectionOf(flags, env, warn);
+  if (name === undefined) return connectionOf(flags, env);
   if (flags.context === undefined && env.OTTLA_BOOTSTRAP)
     throw new UsageError("OTTLA_CONTEXT and OTTLA_BOOTSTRAP both name a cluster: unset one, or choose with --context or --bootstrap");
-  return resolveContext(name, readContext(name, env), flags, env, warn);
+  return resolveContext(name, readContext(name, env), flags, env);
 }
 
 /** @throws UsageError */
-export function resolveContext(name: string, saved: SavedContext, flags: ConnectionFlags, env: Environment, warn: Warn): Connection {
-  return inContext(name, () => contextConnection(name, saved, flags, env, warn));
+export function resolveContext(name: string, saved: SavedContext, flags: ConnectionFlags, env: Environment): Connection {
+  return inContext(name, () => contextConnection(name, saved, flags, env));
 }
 
 /** The security options for a client, which then uses renewed certificates and passwords for its new connections. */
@@ -58,10 +56,9 @@ export function renewingSecurity({ security, readSecurity }: Connection): Securi
   return { ...security, ...(readSecurity && renewing(security, readSecurity)) };
 }
 
-function connectionOf(flags: ConnectionFlags, env: Environment, warn: Warn): Connection {
+function connectionOf(flags: ConnectionFlags, env: Environment): Connection {
   const readFile = (): ClientProperties | null => (flags.commandConfig === undefined ? null : new ClientProperties(flags.commandConfig));
   const file = readFile();
-  if (file?.warning) warn(file.warning);
   const text = flags.bootstrap ?? file?.bootstrap() ?? env.OTTLA_BOOTSTRAP;
   if (text === undefined && file !== null)
     throw new UsageError(`${flags.commandConfig} has no bootstrap.servers: add it, or pass --bootstrap HOST:PORT`);
@@ -101,7 +98,7 @@ function secretsFor(flags: ConnectionFlags, env: Environment): Environment {
   };
 }
 
-function contextConnection(name: string, saved: SavedContext, flags: ConnectionFlags, env: Environment, warn: Warn): Connection {
+function contextConnection(name: string, saved: SavedContext, flags: ConnectionFlags, env: Environment): Connection {
   const { user: _user, passwordFile: _password, tokenFile: _token, saslMechanism: _mechanism, ...withoutLogin } = saved;
   const hasOwnLogin = flags.user !== undefined || flags.tokenFile !== undefined;
   const needsSecret = !hasOwnLogin && flags.passwordFile === undefined;
@@ -114,7 +111,7 @@ function contextConnection(name: string, saved: SavedContext, flags: ConnectionF
   };
   const base = hasOwnLogin ? withoutLogin : saved;
   const usesToken = needsSecret && saved.tokenEnv !== undefined && saved.commandConfig !== undefined;
-  const connection = connectionOf({ ...base, ...(usesToken && { saslMechanism: "OAUTHBEARER" }), ...flags }, secrets, warn);
+  const connection = connectionOf({ ...base, ...(usesToken && { saslMechanism: "OAUTHBEARER" }), ...flags }, secrets);
   const registryVariables = (): Environment =>
     saved.registry === undefined ? (connection.registryVariables?.() ?? registryHeaders(saved, env)) : savedRegistry(saved, env);
   return { ...connection, contextName: name, registryVariables: () => inContext(name, registryVariables) };

@@ -43,6 +43,7 @@ test.each([
   ["topic,partition\norders,0\n", 'FILE has no column "offset"; it has topic, partition'],
   ["shipping,orders,0,1\n", 'FILE has no rows for group "billing", only for shipping'],
   ["PK\u0003\u0004…", "FILE is a spreadsheet workbook; save it as CSV"],
+  ["o\0r\0d\0", "Cannot read FILE as CSV: it is not text in UTF-8; save it as UTF-8"],
   ["", "FILE has no offsets"],
 ])("%j is refused by name", async (content, message) => {
   expect(await read(content)).toContain(message);

@@ -1,8 +1,7 @@
 import { readFile } from "node:fs/promises";
 import type { TopicPartitionOffset } from "@ottla/client";
-import { messageOf } from "@ottla/host";
+import { decodeText, messageOf } from "@ottla/host";
 import { InputError } from "../exit-codes.ts";
-import { bomEncoding } from "@ottla/records";
 
 /** The accepted header titles of each column, in order of preference. */
 const headerTitles = {
@@ -39,7 +38,7 @@ export async function readOffsetsFile(path: string, group: string): Promise<Topi
   // The signature of a ZIP archive, which .xlsx and .ods files are.
   if (bytes.subarray(0, 4).equals(Buffer.from("PK\u0003\u0004")))
     throw new InputError(`${path} is a spreadsheet workbook; save it as CSV and pass that file instead`);
-  const rows = await parseRows(textOf(bytes), path);
+  const rows = await parseRows(bytes, path);
   // The index of the header row; -1 if the file has none. Rows above the header are skipped.
   const header = rows.findIndex(({ cells }) => columnAt(cells, "topic") >= 0 && columnAt(cells, "partition") >= 0);
   const [first] = rows;
@@ -66,19 +65,11 @@ export async function readOffsetsFile(path: string, group: string): Promise<Topi
   throw new InputError(`${path} has no rows for group "${group}", only for ${[...groups].slice(0, 5).join(", ")}`);
 }
 
-function textOf(bytes: Buffer): string {
-  const marked = bomEncoding(bytes)?.name;
-  // Without a byte-order mark, guess from the first character, which is ASCII. In UTF-16 one of its two bytes is zero; UTF-8 text has no
-  // zero bytes.
-  const guessed = bytes[0] === 0 ? "utf-16be" : bytes[1] === 0 ? "utf-16le" : "utf-8";
-  return new TextDecoder(marked ?? guessed).decode(bytes);
-}
-
-async function parseRows(text: string, path: string): Promise<Row[]> {
+async function parseRows(bytes: Buffer, path: string): Promise<Row[]> {
   const { parse } = await import("csv-parse/sync");
   const rows: Row[] = [];
   try {
-    parse(text, {
+    parse(decodeText(bytes), {
       // All usual delimiters are accepted, because none can be in the name of a topic or in a number.
       delimiter: [",", ";", "\t", "|"],
       record_delimiter: ["\r\n", "\n", "\r"],
@@ -93,7 +84,7 @@ async function parseRows(text: string, path: string): Promise<Row[]> {
       },
     });
   } catch (error) {
-    throw new InputError(`${path} is not valid CSV: ${messageOf(error)}`);
+    throw new InputError(`Cannot read ${path} as CSV: ${messageOf(error)}`);
   }
   return rows;
 }

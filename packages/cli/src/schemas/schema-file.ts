@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { extname } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { bomEncoding } from "@ottla/records";
+import { decodeText, messageOf } from "@ottla/host";
 import type { RegistrySchema, SchemaReference, SchemaRegistry, SchemaType } from "@ottla/schemas";
 import { type Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
@@ -45,7 +45,7 @@ export async function readSchemaFile(
   const bytes = await (path === "-" ? buffer(process.stdin) : readFile(path)).catch((error: Error) => {
     throw new UsageError(`Cannot read ${path}: ${error.message}`);
   });
-  const text = decodeText(bytes, name);
+  const text = schemaText(bytes, name);
   if (text.trim() === "") throw new UsageError(`${name} is empty`);
   const given = flags.type === undefined ? ({ ".avsc": "AVRO", ".proto": "PROTOBUF" } as const)[extension] : types[flags.type];
   const isProtobuf = given === undefined ? /^\s*(syntax\s*=|edition\s*=|message\s+\w)/m.test(text) : given === "PROTOBUF";
@@ -55,26 +55,21 @@ export async function readSchemaFile(
   return { ...schema, references };
 }
 
-/** Text in UTF-8 or UTF-16, without a byte-order mark and with \n for each line break.
- * @throws UsageError for any other encoding */
-export function decodeText(bytes: Buffer, name: string): string {
+/** The text of a schema file, with \n for each line break.
+ * @throws UsageError if it is not text */
+export function schemaText(bytes: Buffer, name: string): string {
   if (bytes.subarray(0, 4).equals(Buffer.from("Obj\x01")))
     throw new UsageError(`${name} is an Avro data file; extract its schema first, with avro-tools getschema`);
-  // A schema starts with ASCII, so that a zero byte shows UTF-16 without a mark.
-  const encoding = bomEncoding(bytes)?.name ?? (bytes[1] === 0 ? "utf-16le" : bytes[0] === 0 ? "utf-16be" : "utf-8");
-  let text: string | null;
   try {
-    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    text = null;
+    return decodeText(bytes).replace(/\r\n?/g, "\n");
+  } catch (error) {
+    throw new UsageError(`Cannot read ${name}: ${messageOf(error)}`);
   }
-  if (text === null || text.includes("\0")) throw new UsageError(`${name} is not text in UTF-8 or UTF-16; save it as UTF-8`);
-  return text.replace(/^\ufeff+/, "").replace(/\r\n?/g, "\n");
 }
 
 async function fromJson(source: string, name: string, given: SchemaType | undefined): Promise<{ type: SchemaType; text: string }> {
   const { parse, printParseErrorCode } = await import("jsonc-parser");
-  const { stripJsonComments } = await import("@ottla/schemas");
+  const { stripJsonComments } = await import("@ottla/schemas/internal");
   let json: unknown;
   const text = stripJsonComments(source);
   try {

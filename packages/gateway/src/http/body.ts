@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Readable } from "node:stream";
-import { onAbort } from "@ottla/host";
+import { getBOMEncoding, onAbort } from "@ottla/host";
 import { limits, ProtocolError } from "@ottla/protocol";
-import { bomEncoding, GrowingBuffer, JsonChecker } from "@ottla/records";
+import { GrowingBuffer, JsonChecker } from "@ottla/records";
 import type { BodyMemory } from "./body-budget.ts";
 import { createDecoder } from "./content-coding.ts";
 
@@ -66,8 +66,7 @@ export async function readJsonBody(
     body.append(chunk);
   }
   // Editors and shells on Windows begin a file with a byte-order mark.
-  const mark = bomEncoding(body.bytes);
-  const json = body.bytes.subarray(mark?.name === "utf-8" ? mark.length : 0);
+  const json = body.bytes.subarray(getBOMEncoding(body.bytes) === "utf-8" ? 3 : 0);
   const checker = new JsonChecker();
   checker.check(json);
   if (checker.values === 0) return {};

@@ -1,11 +1,10 @@
-import { withPemLines } from "@ottla/host";
+import { decodeText, withPemLines } from "@ottla/host";
 import { keyConversionCommands } from "@ottla/settings";
 
-/** Decodes a PEM file, whichever tool wrote it: editors on Windows add a byte-order mark, and PowerShell joins files as UTF-16. */
+/** Decodes a PEM file. The text around its blocks may have any encoding. */
 export function decodePem(bytes: Uint8Array): string {
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8";
   // OpenSSL needs the line breaks.
-  return withPemLines(new TextDecoder(encoding).decode(bytes));
+  return withPemLines(decodeText(bytes, { lenient: true }));
 }
 
 export function holdsCertificate(pem: string): boolean {

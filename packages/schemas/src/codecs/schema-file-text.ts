@@ -14,7 +14,7 @@ export function stripJsonComments(text: string): string {
  * @throws SchemaError */
 export function jsonOfFile(text: string): string {
   if (text.includes("\0"))
-    throw new SchemaError('The schema is in UTF-16; save it as UTF-8, or read it with readFileSync(path, "utf16le")');
+    throw new SchemaError('The schema has zero bytes; save it as UTF-8, or name its encoding, as in readFileSync(path, "utf16le")');
   // `trim` also removes a byte-order mark.
   return stripJsonComments(text).trim();
 }

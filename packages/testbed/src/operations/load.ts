@@ -1,16 +1,8 @@
 import { readFile } from "node:fs/promises";
 import { Readable } from "node:stream";
 import type { Admin, OutgoingRecord } from "@ottla/client";
-import {
-  ageMsOf,
-  type CapturedSchema,
-  guessPartitions,
-  type InputFormat,
-  inputRecords,
-  LineRanges,
-  bomEncoding,
-  retentionMsOf,
-} from "@ottla/records";
+import { decodeText, messageOf } from "@ottla/host";
+import { ageMsOf, type CapturedSchema, guessPartitions, type InputFormat, inputRecords, LineRanges, retentionMsOf } from "@ottla/records";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 import { registerCaptured, type TopicSchema } from "./schemas.ts";
 
@@ -95,13 +87,12 @@ export class CaptureLoader {
   }
 }
 
-/** Reads a file that an editor may have saved with a byte-order mark, or in UTF-16. */
 async function readText(path: string): Promise<string> {
   const bytes = await readFile(path);
   try {
-    return new TextDecoder(bomEncoding(bytes)?.name, { fatal: true }).decode(bytes);
+    return decodeText(bytes);
   } catch (cause) {
-    throw new Error(`${path} is not valid UTF-8; save it as UTF-8`, { cause });
+    throw new Error(`Cannot read ${path}: ${messageOf(cause)}`, { cause });
   }
 }
 

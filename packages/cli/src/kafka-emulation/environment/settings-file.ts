@@ -1,6 +1,6 @@
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { parseProperties } from "@ottla/settings";
-import { readValueFile } from "../../text-files.ts";
+import { decodeSettings } from "../../text-files.ts";
 import type { Environment } from "./kafka-variables.ts";
 
 /** The paths at which Kafka's images look for server.properties. */
@@ -22,7 +22,9 @@ export function withMountedSettingsFile(env: Environment): Environment {
 
 /** Reads a Kafka .properties file and returns each setting as its `KAFKA_…` variable. */
 export function readPropertiesAsVariables(path: string): Record<string, string> {
-  return Object.fromEntries(parseProperties(readValueFile(path)).map(({ name, value }) => [variableName(name), value]));
+  return Object.fromEntries(
+    parseProperties(decodeSettings(path, readFileSync(path))).map(({ name, value }) => [variableName(name), value]),
+  );
 }
 
 /**

@@ -73,7 +73,7 @@ async function untilOneAnswers(
 /** Reads credentials and TLS options from the .properties file of a Kafka client.
  * @throws UsageError for a truststore that is not a PEM file */
 export async function readSecurityOptions(path: string): Promise<Pick<SecurityOptions, "tls" | "user"> & { readonly password?: string }> {
-  const { text } = await readSettingsFile(path);
+  const text = await readSettingsFile(path);
   const settings = new Map(parseProperties(text).map(({ name, value }) => [name, value]));
   const jaas = settings.get("sasl.jaas.config") ?? "";
   const [user, password] = [jaasOption(jaas, "username"), jaasOption(jaas, "password")];

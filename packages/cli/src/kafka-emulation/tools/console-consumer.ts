@@ -44,7 +44,7 @@ export async function consoleConsumer(args: readonly string[], context: CommandC
   const options = new ToolOptions(args, optionTable);
   const show = formatOf(parseKeyValues("--property", [...options.all("property"), ...options.all("formatter-property")]));
   const file = options.get("command-config") ?? options.get("consumer.config");
-  const inFile = file === undefined ? [] : parseProperties((await readSettingsFile(file)).text);
+  const inFile = file === undefined ? [] : parseProperties(await readSettingsFile(file));
   const settings = new Map([
     // Ignoring this setting would print the records of aborted transactions.
     ...inFile.flatMap(({ name, value }) => (name === "isolation.level" ? [[name, value.trim()] as const] : [])),
