@@ -4,17 +4,8 @@ import type { GroupMember } from "@ottla/client";
 import type { Step } from "./program-graph.ts";
 import type { StatusRecord } from "./program-notes.ts";
 
-/**
- * The description of the program, which each process writes when it starts (docs/internals/formats/streams.md). Earlier versions leave out
- * `steps`.
- */
+/** The description of the program, which each process writes when it starts (docs/internals/formats/streams.md). */
 export interface ProcessDescription {
-  /** The input topics. */
-  readonly reads: readonly string[];
-  /** The output topics. */
-  readonly writes: readonly string[];
-  /** The names of the state stores. */
-  readonly remembers: readonly string[];
   readonly steps?: readonly Step[];
 }
 
@@ -60,10 +51,10 @@ export function mergeProcessNotes(
   const running = [...programs].filter(([name]) => members.some(({ instanceId }) => instanceId === name));
   const candidates = running.length > 0 ? running : [...programs];
   const [latest] = candidates.toSorted(([, one], [, other]) => other.timestamp - one.timestamp);
-  if (latest === undefined) return null;
-  const steps = stepsOf(latest[1].value);
+  const steps = latest?.[1].value.steps;
+  if (steps === undefined) return null;
   const latestStepsJson = JSON.stringify(steps);
-  const sameVersion = candidates.filter(([, note]) => JSON.stringify(stepsOf(note.value)) === latestStepsJson);
+  const sameVersion = candidates.filter(([, note]) => JSON.stringify(note.value.steps) === latestStepsJson);
   // Statistics are matched to steps by index, so a note with another number of steps, which another version has written, is ignored.
   const workNotes = sameVersion.flatMap(([name]) => {
     const note = work.get(name);
@@ -108,16 +99,4 @@ function rateOf({ value, timestamp, before }: StatusRecord<ProcessStats>, at: nu
 
 export function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
-}
-
-/** The steps of a program. Earlier versions of `@ottla/streams` describe only the topics that it reads and writes, and its stores. */
-function stepsOf({ steps, reads, writes, remembers }: ProcessDescription): readonly Step[] {
-  if (steps !== undefined) return steps;
-  // One step stands for the whole program, between a step for each input topic and one for each output topic.
-  const from = reads.map((_, at) => at);
-  return [
-    ...reads.map((topic) => ({ kind: "stream", stage: 0, reads: topic })),
-    { kind: "program", stage: 0, from, ...(remembers.length > 0 && { stores: remembers }) },
-    ...writes.map((topic) => ({ kind: "to", stage: 0, from: [reads.length], writes: topic })),
-  ];
 }

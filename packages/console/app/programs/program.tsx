@@ -30,7 +30,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
       callAdmin("describeGroups", [id]),
       callAdmin("groupLag", id),
       processNotes.read(),
-      workNotes.read().catch(() => {}), // earlier versions of @ottla/streams write no statistics
+      workNotes.read().catch(() => {}), // the page is useful without statistics
     ]);
     return { facts: mergeProcessNotes(group?.members ?? [], processNotes.latest, workNotes.latest), lags };
   };

@@ -20,7 +20,7 @@ export async function checkMovedOffsets(
   const moved = committed.filter(({ topic, metadata }) => layout.inputs.has(topic) && streamStateOf(metadata) === null);
   // A tool cannot commit for a group with members. So in such a group, either a process of release 0.1.0 has committed these offsets, or
   // a running member has checked them at its own start.
-  if (moved.length === 0 || (await membersOf(ottla, id))?.length !== 0) return;
+  if (moved.length === 0 || (await membersOf(ottla, id)).length !== 0) return;
   const recompute = `To compute everything again, run ${ottlaCommand("streams reset", [id])}`;
   const saved = layout.savesOffsets ? await new SavedOffsets(options).findProven(moved) : [];
   const unknown: string[] = [];

@@ -139,7 +139,7 @@ async function findRunning(options: SameIdOptions, notes: readonly Note[], seen:
 async function namesInGroup({ ottla, id }: SameIdOptions): Promise<ReadonlySet<string | null> | null> {
   try {
     const members = await membersOf(ottla, id);
-    return members && new Set(members.map(({ instanceId }) => instanceId));
+    return new Set(members.map(({ instanceId }) => instanceId));
   } catch (error) {
     if (error instanceof ProtocolError) return null;
     throw error;

@@ -157,12 +157,10 @@ export class Session implements AsyncDisposable {
       ottla,
       clock,
       id,
-      name,
       layout,
       plan,
       signal,
       skipOffsetGaps,
-      memberId: () => this.#consumer.memberId,
       onProgress: () => this.#tasks.wake(),
       onFailed: fail,
     });

@@ -3,22 +3,20 @@ import { type Input, partitionName } from "../task/input.ts";
 import type { RunningTask } from "../task/running-task.ts";
 import { HeadStartLimiter } from "../time/head-start.ts";
 import { NoteLog } from "../time/note-log.ts";
-import { findOtherProcesses, type OtherProcesses } from "../time/other-processes.ts";
 import { PendingWatermarks } from "../time/pending-watermarks.ts";
 import { QuietPartitions } from "../time/quiet-partitions.ts";
 import { noteOf, sourceOf, type TaskNote } from "../time/task-notes.ts";
 import { isAtEnd, type KnownTasks, type TimeLimits, timeLimitsOf, type TopicProgress, watermarkForReader } from "../time/time-limits.ts";
 import { HeldTopicWriters } from "../time/writers.ts";
+import { ownedTasks } from "../topics/placement.ts";
 import type { ProcessParts } from "../task/process-parts.ts";
 
 /** How often an idle process exchanges progress notes (see {@link TaskNote}) with the other processes. */
 const EXCHANGE_MS = 100;
-/** How often to look up the other processes, while stream time waits for them or one of them runs an earlier version. */
-const FIND_OTHERS_INTERVAL_MS = 2_000;
+/** How often to look for tasks that have stopped, while stream time waits for other processes. */
+const FIND_STOPPED_INTERVAL_MS = 2_000;
 
-export interface SharedTimeOptions extends Pick<ProcessParts, "ottla" | "clock" | "id" | "name" | "plan" | "layout"> {
-  /** This process's member id in the group. */
-  memberId(): string;
+export interface SharedTimeOptions extends Pick<ProcessParts, "ottla" | "clock" | "id" | "plan" | "layout"> {
   /** Aborts when this process stops running its tasks. */
   readonly signal: AbortSignal;
   /** Moves the position of an input with no buffered records past offsets that have none, such as transaction markers. */
@@ -45,14 +43,15 @@ export class SharedTime implements AsyncDisposable {
   readonly #watermarks = new PendingWatermarks();
   /** The notes of this process's tasks. */
   #ownNotes: ReadonlyMap<RunningTask, TaskNote> = new Map();
-  #others: OtherProcesses | null = null;
+  /** The tasks that cannot run because an input topic was deleted. No task waits for them. */
+  #stopped: KnownTasks["stopped"] = new Set();
   /** Whether a quiet partition could follow further if the slowest of the other partitions went on, or turned out to be deleted. */
   #waitsToFollow = false;
   /** Whether `#updateWatermarks` is running. */
   #isUpdating = false;
   /** When end offsets were last requested, for which tasks, and after how many batches of notes; null if a request is due immediately. */
   #lastRequest: { readonly batchesRead: number; readonly atMs: number; readonly tasks: readonly RunningTask[] } | null = null;
-  /** When stream time began to wait for other processes, or when they were last looked up since then; null while it does not wait. */
+  /** When stream time began to wait for other processes, or when stopped tasks were last looked for since then; null while it does not wait. */
   #waitingSinceMs: number | null = null;
 
   constructor(options: SharedTimeOptions) {
@@ -72,9 +71,7 @@ export class SharedTime implements AsyncDisposable {
     return this.#log === null ? Infinity : EXCHANGE_MS;
   }
 
-  /**
-   * Tells the other processes that this one publishes notes. Called before it joins the group and gets tasks that other processes wait for.
-   */
+  /** Starts to read the notes. Called before this process joins the group. */
   async open(): Promise<void> {
     await this.#log?.open();
   }
@@ -87,9 +84,6 @@ export class SharedTime implements AsyncDisposable {
   async exchange(tasks: readonly RunningTask[]): Promise<void> {
     const log = this.#log;
     if (log === null) return;
-    this.#others ??= await this.#findOthers(log);
-    // Processes of an earlier version publish no notes to wait for.
-    for (const { task } of tasks) task.time.ignoresHeldTopics = this.#others.hasOlderVersion;
     const inputs = tasks.flatMap((task) => task.inputs.map(({ input }) => input));
     await Promise.all(inputs.filter(({ isEmpty }) => isEmpty).map((input) => this.#options.skipOffsetGaps(input)));
     const writingTasks = tasks.filter(({ task }) => this.#writers.stages.has(task.stage));
@@ -102,10 +96,7 @@ export class SharedTime implements AsyncDisposable {
     log.publish(new Map(Array.from(this.#ownNotes, ([{ task }, note]) => [this.#writers.nameOf(task), note])));
     this.advance(tasks);
     const nowMs = this.#options.clock.monotonicMs();
-    // An earlier version counts as waiting too: while this process waits, it looks up the others regularly, and so notices when that
-    // version is gone.
-    const isWaiting =
-      this.#others.hasOlderVersion || this.#waitsToFollow || tasks.some(({ task, isAhead }) => isAhead || task.time.waitsForOthers);
+    const isWaiting = this.#waitsToFollow || tasks.some(({ task, isAhead }) => isAhead || task.time.waitsForOthers);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? nowMs) : null;
     // End offsets are requested when there are new notes or tasks, and every EXCHANGE_MS while a task waits for other processes.
     const last = this.#lastRequest;
@@ -140,9 +131,9 @@ export class SharedTime implements AsyncDisposable {
 
   /** Computes up to which time the inputs of these tasks are complete, and which tasks are too far ahead. */
   async #updateWatermarks(log: NoteLog, tasks: readonly RunningTask[]): Promise<void> {
-    if (this.#waitingSinceMs !== null && this.#options.clock.monotonicMs() >= this.#waitingSinceMs + FIND_OTHERS_INTERVAL_MS) {
+    if (this.#waitingSinceMs !== null && this.#options.clock.monotonicMs() >= this.#waitingSinceMs + FIND_STOPPED_INTERVAL_MS) {
       this.#waitingSinceMs = null;
-      this.#others = await this.#findOthers(log);
+      this.#stopped = await this.#findStopped();
     }
     const notes = new Map(log.notes);
     // `latestMs` is taken before the request. A record that arrives meanwhile may be newer than one that a writer has got meanwhile.
@@ -191,13 +182,13 @@ export class SharedTime implements AsyncDisposable {
     for (const [running] of first) running.isAhead = ahead.has(running);
   }
 
-  /** The tasks that cannot run because an input topic was deleted. No task waits for them. */
-  get #stopped(): KnownTasks["stopped"] {
-    return this.#others?.stopped ?? new Set();
-  }
-
-  #findOthers(log: NoteLog): Promise<OtherProcesses> {
-    return findOtherProcesses({ ...this.#options, writers: this.#writers, log });
+  async #findStopped(): Promise<KnownTasks["stopped"]> {
+    const { ottla, layout, signal } = this.#options;
+    const existing = new Set(await ottla.admin().listTopics({ signal }));
+    const stopped = ownedTasks([], layout.inputs).filter(({ stage }) =>
+      this.#writers.topicsOf(stage).some((topic) => !existing.has(topic)),
+    );
+    return new Set(stopped.map((task) => this.#writers.nameOf(task)));
   }
 
   /** The current end offsets of the partitions that tasks have read completely, according to their notes. */
@@ -224,7 +215,7 @@ export class SharedTime implements AsyncDisposable {
     return new Map([...stable, ...written]);
   }
 
-  /** @returns an empty map if a topic was deleted. The next `findOtherProcesses` finds the tasks that the deletion has stopped */
+  /** @returns an empty map if a topic was deleted. The next `#findStopped` finds the tasks that the deletion has stopped */
   async #endOffsets(
     partitions: readonly TopicPartition[],
     isolation: "read_committed" | "read_uncommitted",

@@ -7,8 +7,6 @@ import { openDefaultState, stateRootCandidates } from "./default-state.ts";
 import { LevelState } from "./level-state.ts";
 
 const host = nodeHost();
-const part = { store: "counts", partition: 0 };
-const position = { changelog: "c", offset: 7, writtenMs: 1 };
 const open = () => openDefaultState({ host, program: "sales", newName: "new", onDamaged: () => {} });
 
 afterEach(() => vi.unstubAllEnvs());
@@ -46,19 +44,6 @@ test.each([
   const [name = ""] = await readdir(rig.temporary);
   expect((await stat(join(rig.temporary, name))).mode & 0o777).toBe(0o700);
   expect(await readdir(join(rig.temporary, name))).toEqual(["sales"]);
-});
-
-test("the state that an earlier version has left in the temporary directory is moved, unless another process uses it", async () => {
-  await using rig = await machine();
-  const former = join(rig.temporary, "ottla-streams", "sales");
-  await using used = await LevelState.open(host, former, "used");
-  {
-    await using state = await LevelState.open(host, former, "former");
-    await state.write([{ ...part, writes: [], position }]);
-  }
-  await using state = await open();
-  await using other = await open();
-  expect([state.name, other.name, other.positionOf(part), used.name]).toEqual(["new", "former", position, "used"]);
 });
 
 test("in a directory that the user supplies, only the program's own folder is restricted, also one that an earlier run has left open", async () => {

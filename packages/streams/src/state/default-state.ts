@@ -3,7 +3,7 @@ import path from "node:path";
 import type { Host } from "@ottla/host";
 import { LevelState } from "./level-state.ts";
 import { programDirectory } from "./program-directory.ts";
-import { makePrivateDirectory, openUnlessLocked } from "./state-directory.ts";
+import { makePrivateDirectory } from "./state-directory.ts";
 
 /** Name of the directory that holds the states of all programs of a user. */
 const NAME = "ottla-streams";
@@ -28,7 +28,6 @@ export async function openDefaultState({ host, program, newName, onDamaged }: De
     try {
       await makePrivateDirectory(host, root);
       const directory = programDirectory(root, program);
-      await moveLegacyStates(host, path.join(tmpdir(), NAME, program), directory).catch(() => {}); // a state that cannot be moved is restored from the cluster
       return await LevelState.open(host, directory, newName, onDamaged);
     } catch (error) {
       failure = error;
@@ -56,24 +55,5 @@ function homeOf(env: NodeJS.ProcessEnv): string {
     return env["SUDO_UID"] === undefined ? homedir() : userInfo().homedir;
   } catch {
     return ""; // in a container, the uid may have no passwd entry
-  }
-}
-
-/**
- * Moves state directories out of the temporary directory, where earlier versions kept them: it is shared by all users, and systems delete
- * old files there.
- */
-async function moveLegacyStates({ disk, stores }: DefaultStateOptions["host"], from: string, to: string): Promise<void> {
-  if ((await disk.exists(to)) || !(await disk.exists(from))) return;
-  // Throws for a directory of another user, who could keep it open and read what is written to it after the move.
-  await makePrivateDirectory({ disk }, from);
-  await disk.makeDirectory(to);
-  for (const name of await disk.list(from)) {
-    if (!/^\d+$/.test(name)) continue;
-    const former = path.join(from, name);
-    const store = await openUnlessLocked(stores, former).catch(() => null);
-    if (store === null) continue; // locked by another process, or owned by another user
-    await store.close();
-    await stores.rename(former, path.join(to, name)).catch(() => stores.remove(former)); // the rename fails across file systems; the state is then restored from the cluster
   }
 }

@@ -51,8 +51,6 @@ export class TaskTime {
   readonly #watermarks = new Map<string, number>();
   /** See {@link follow}. */
   #followedMs = 0;
-  /** Whether to advance without waiting for the writers of held topics. */
-  ignoresHeldTopics = false;
   /** How often the time of a step has advanced. */
   advanceCount = 0;
 
@@ -210,7 +208,7 @@ export class TaskTime {
   }
 
   #topicsLimitOf({ heldTopics }: TimedStep): number {
-    return this.ignoresHeldTopics ? Infinity : Math.min(...heldTopics.map((topic) => this.watermarkOf(topic)));
+    return Math.min(...heldTopics.map((topic) => this.watermarkOf(topic)));
   }
 
   /** @param newLimits limits of earlier steps that are not in force yet */

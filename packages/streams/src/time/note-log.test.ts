@@ -1,11 +1,9 @@
 import { setImmediate } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
-import { traitsOf } from "@ottla/client/internal";
 import { expect, test, vi } from "vitest";
 import { NoteLog } from "./note-log.ts";
 
-const layout = { traits: traitsOf("grpc") };
-const logOf = (ottla: Ottla) => new NoteLog({ ottla, id: "p", name: "one", layout, memberId: () => "", onProgress() {}, onFailed() {} });
+const logOf = (ottla: Ottla) => new NoteLog({ ottla, id: "p", onProgress() {}, onFailed() {} });
 
 test("watermarks and source times are both stored as `time`", () => {
   const sendAll = vi.fn<(topic: unknown, records: unknown) => Promise<void>>(() => Promise.resolve());

@@ -78,7 +78,7 @@ test("a task is not done while it has results of windows to emit that closed wit
   ).toBe(true);
 });
 
-test("a task with pending window results holds back stream time even at the end of its partition, unless it runs an earlier version", () => {
+test("a task with pending window results holds back stream time even at the end of its partition", () => {
   const perShop = orders.group().window(windows("on-close")).count({ name: "per-shop" });
   const holding = writersOf(stream(perShop).keyBy(String).group().window(windows("on-update")).count({ name: "total" }));
   const ends = { "orders-0": 4, "orders-1": 10 };
@@ -86,9 +86,6 @@ test("a task with pending window results holds back stream time even at the end 
   const current = known({ "orders/0": { ...quiet, source: sourceOf(quiet) }, "orders/1": { ...busy, source: sourceOf(busy) } }, ends);
   expect(timeLimitsOf(holding, current).topics.get(second)!).toEqual(until(2_000));
   expect(timeLimitsOf(holding, current).following.get(holding.writerOf(second)!)?.followedMs).toBe(90_000);
-  expect(
-    timeLimitsOf(holding, known({ "orders/0": quiet, "orders/1": { ...busy, source: sourceOf(busy) } }, ends)).topics.get(second)!,
-  ).toEqual(until(90_000));
 });
 
 /** The task of a stage that has read `records` of its only topic and worked on some of them. */

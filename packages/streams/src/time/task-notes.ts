@@ -22,9 +22,9 @@ export interface SourceProgress extends Progress {
 
 /** The progress of a task, which its process publishes so that other tasks know how far they may advance their stream time. */
 export interface TaskNote extends OutputProgress {
-  /** Missing if the task reads no external topics, and in the notes of earlier versions. */
+  /** Missing if the task reads no external topics. */
   readonly source?: SourceProgress;
-  /** The progress of each held topic that the task writes, if its stage has `outputsByTopic`. Earlier versions do not publish it. */
+  /** The progress of each held topic that the task writes, if its stage has `outputsByTopic`. */
   readonly topics?: Readonly<Record<string, OutputProgress>>;
 }
 

@@ -56,16 +56,14 @@ export function watermarkForReader({ isDone, watermarkMs }: TopicProgress, lates
  */
 function progressOfTopic(topic: string, writers: HeldTopicWriters, known: KnownTasks): TopicProgress {
   const stage = writers.writerOf(topic) as Stage;
-  const { outputsByTopic, sources } = stage.timing;
+  const { outputsByTopic } = stage.timing;
   const { outputTopics, outputHolders } = outputsByTopic.get(topic) ?? stage.timing;
   const upstream = outputTopics.map((input) => progressOfTopic(input, writers, known));
   const hasCaughtUp = (note: TaskNote): boolean =>
     upstream.length === 0 ||
     (upstream.every(({ isDone }) => isDone) && upstream.some(({ watermarkMs }) => note.watermarkMs >= watermarkMs));
-  // A task that can hold results is always waited for, and keeps up by following the others' time. That of an earlier version does not
-  // follow.
-  const isWaitedFor = (note: TaskNote): boolean => outputHolders.length > 0 && (sources.length === 0 || note.source !== undefined);
-  const isDone = (note: TaskNote): boolean => !isWaitedFor(note) && isAtEnd(note, known) && hasCaughtUp(note);
+  // A task that can hold results is always waited for, and keeps up by following the others' time.
+  const isDone = (note: TaskNote): boolean => outputHolders.length === 0 && isAtEnd(note, known) && hasCaughtUp(note);
   const notes = notesOf(stage, writers, known).map((note) =>
     outputsByTopic.has(topic) ? { ...note, ...(note?.topics?.[topic] ?? NOT_STARTED) } : (note ?? NOT_STARTED),
   );
