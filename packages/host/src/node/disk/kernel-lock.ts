@@ -12,10 +12,9 @@ const LOCKED_FILE = "LOCK";
  * Takes a kernel lock on a directory by opening an empty LevelDB store in it, because Node.js has no API for file locks. The kernel
  * releases the lock when the process ends, and the lock also works across containers. Do not call this again while this process holds the
  * lock: LevelDB would fail, and release the lock.
- * @param fileToKeep the name of a file in the directory that does not belong to LevelDB and must not be removed
  * @returns a function that releases the lock, or null if another process holds it
  */
-export async function takeKernelLock(directory: string, fileToKeep: string): Promise<(() => Promise<void>) | null> {
+export async function takeKernelLock(directory: string): Promise<(() => Promise<void>) | null> {
   const { Level } = await loadLevel();
   // The directory is created here, because LevelDB would report missing permissions as a missing directory.
   await fs.mkdir(directory).catch((error: unknown) => {
@@ -38,8 +37,7 @@ export async function takeKernelLock(directory: string, fileToKeep: string): Pro
       if (isLocked(error)) return null;
       if (isRetry) throw diskError("lock", directory, cause);
       // A power failure may leave a store that does not open. Its files can be removed, because it holds no data.
-      for (const name of await fs.readdir(directory))
-        if (name !== LOCKED_FILE && name !== fileToKeep) await fs.rm(path.join(directory, name), { force: true });
+      for (const name of await fs.readdir(directory)) if (name !== LOCKED_FILE) await fs.rm(path.join(directory, name), { force: true });
     }
   }
 }

@@ -2,7 +2,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import { mkdtemp, readdir, readFile, symlink, writeFile } from "node:fs/promises";
-import { createInterface } from "node:readline";
 import { expect, test, vi } from "vitest";
 import { diskContract } from "../../contract/disk-contract.ts";
 import { temporaryDirectory } from "../../contract/temporary-directory.ts";
@@ -73,15 +72,7 @@ test("an empty lock file, as a power failure leaves it, is taken over", async ()
   await (await disk.lock(directory)).release();
 });
 
-test("a takeover whose process died half-way is taken over as well", async () => {
-  const { disk, directory } = await open();
-  await writeFile(`${directory}/.lock`, "999999991 1 b");
-  await writeFile(`${directory}/.lock.after-999999991-1-b`, "999999992 1 b");
-  await (await disk.lock(directory)).release();
-  expect(await readdir(directory)).toEqual([".lock-kernel"]);
-});
-
-test("a process in another pid namespace keeps its lock until it ends", async () => {
+test("another process keeps its lock until it ends, and the error names it, also in another pid namespace", async () => {
   const { disk, directory } = await open();
   await (await disk.lock(directory)).release();
   const script = `new (require("level").Level)(process.argv[1]).open().then(() => console.log("locked")); process.stdin.resume()`;
@@ -89,6 +80,8 @@ test("a process in another pid namespace keeps its lock until it ends", async ()
   await once(other.stdout, "data");
   await writeFile(`${directory}/.lock`, "999999991 1 b");
   await expect(disk.lock(directory)).rejects.toThrow("process 999999991 of another container or pid namespace holds it");
+  await writeFile(`${directory}/.lock`, await lockOf(other.pid as number));
+  await expect(disk.lock(directory)).rejects.toThrow(`process ${other.pid} holds it`);
   other.kill("SIGKILL");
   await once(other, "exit");
   await (await disk.lock(directory)).release();
@@ -98,9 +91,8 @@ test("after a crash the lock is free, even if another live process got the same 
   const { disk, directory } = await open();
   const held = await disk.lock(directory);
   await held.release();
-  // These are the files that a crash leaves where there is no /proc: they hold only the pid.
+  // This is the file that a crash leaves where there is no /proc: it holds only the pid.
   await writeFile(`${directory}/.lock`, `${process.ppid}`);
-  await writeFile(`${directory}/.lock-kernel/holder`, `${process.ppid}`);
   await (await disk.lock(directory)).release();
 });
 
@@ -116,32 +108,6 @@ test("a process cannot lock a directory twice through a symbolic link", async ()
   await symlink(directory, `${directory}-too`);
   await using _ = { [Symbol.asyncDispose]: (await disk.lock(directory)).release };
   await expect(disk.lock(`${directory}-too`)).rejects.toThrow("this very process");
-});
-
-test("the error for a locked directory names the pid of the holder", async () => {
-  const { disk, directory } = await open();
-  await writeFile(`${directory}/.lock`, await lockOf(process.ppid));
-  await expect(disk.lock(directory)).rejects.toThrow(`process ${process.ppid} holds it`);
-});
-
-// Only /proc tells a zombie from a running process.
-test.runIf(process.platform === "linux")("the lock of a killed process is taken over while it is still a zombie", async () => {
-  const { disk, directory } = await open();
-  // The shell replaces itself with cat, which never reaps its child: the killed process remains a zombie.
-  const parent = spawn("sh", ["-c", "sleep 60 & echo $!; exec cat"]);
-  const output = createInterface({ input: parent.stdout })[Symbol.asyncIterator]();
-  const pid = Number((await output.next()).value);
-  try {
-    parent.stdin.write("cat is there\n");
-    await output.next();
-    await writeFile(`${directory}/.lock`, await lockOf(pid));
-    await expect(disk.lock(directory)).rejects.toThrow(`process ${pid} holds it`);
-    process.kill(pid, "SIGKILL");
-    await expect.poll(() => disk.lock(directory).then(() => "taken over", String)).toBe("taken over");
-    expect(process.kill(pid, 0)).toBe(true);
-  } finally {
-    parent.stdin.end();
-  }
 });
 
 async function lockOf(pid: number): Promise<string> {

@@ -1,14 +1,15 @@
 import fs from "node:fs/promises";
 import { hasCode } from "./errors.ts";
 
-/** Indexes into the result of {@link statOf}. */
-const STATE_INDEX = 0;
-const THREAD_COUNT_INDEX = 17;
+/** An index into the result of {@link statOf}. */
 const START_TIME_INDEX = 19;
 
 /** Describes a process by its pid, start time and boot id, which together are never reused. Where there is no /proc, by its pid alone. */
 export async function describeProcess(pid: number): Promise<string> {
-  return describe(pid, await statOf(pid));
+  const stat = await statOf(pid);
+  if (stat === null) return `${pid}`;
+  const boot = await readIfExists("/proc/sys/kernel/random/boot_id");
+  return `${pid} ${stat[START_TIME_INDEX]} ${boot?.trim()}`;
 }
 
 /** Whether the described process is running. A process in another pid namespace cannot be seen and counts as not running. */
@@ -22,22 +23,7 @@ export async function isRunning(description: string): Promise<boolean> {
   } catch (error) {
     if (!hasCode(error, "EPERM")) return false;
   }
-  const stat = await statOf(pid);
-  return !isZombie(stat) && (await describe(pid, stat)) === description;
-}
-
-/**
- * A zombie remains until its parent reaps it, which some parents never do. A zombie that still has a thread, such as one blocked on a hung
- * disk, may still write, so it counts as running.
- */
-function isZombie(stat: string[] | null): boolean {
-  return stat !== null && /^[ZX]$/.test(stat[STATE_INDEX] ?? "") && Number(stat[THREAD_COUNT_INDEX]) <= 1;
-}
-
-async function describe(pid: number, stat: string[] | null): Promise<string> {
-  if (stat === null) return `${pid}`;
-  const boot = await readIfExists("/proc/sys/kernel/random/boot_id");
-  return `${pid} ${stat[START_TIME_INDEX]} ${boot?.trim()}`;
+  return (await describeProcess(pid)) === description;
 }
 
 /**
