@@ -5,7 +5,7 @@ import { request } from "node:https";
 import { join } from "node:path";
 import tls from "node:tls";
 import { Ottla } from "@ottla/client";
-import { type Logger, silentLogger } from "@ottla/host";
+import { silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
 import { kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
@@ -171,42 +171,11 @@ test("probes need no certificate where ssl.client.auth demands one, and metrics 
 test.each([
   ["^(?!CN=admin).*$", "RULE:^CN=admin,.*$/nobody/"],
   ["^CN=(.*$", "missing closing )"],
-])("a new node does not start with the rule %s for principals, and says what to write", async (pattern, advice) => {
+])("a node does not start with the rule %s for principals, and says what to write", async (pattern, advice) => {
   await using files = await CertificateFiles.create();
   const rules = `RULE:${pattern}/$1/,DEFAULT`;
   await expect(start(files, { "listener.name.grpc.ssl.principal.mapping.rules": rules })).rejects.toMatchObject({
     name: "ConfigError",
     message: expect.stringContaining(advice),
   });
-});
-
-test("an existing node starts despite an unsupported principal mapping rule, and rejects the clients that reach that rule", async () => {
-  await using files = await CertificateFiles.create();
-  await (await start(files, {})).close();
-  const logged: string[] = [];
-  const logger: Logger = { ...silentLogger, error: (_, text) => void logged.push(text), warn: (_, text) => void logged.push(text) };
-  const config = await configOf(files, {
-    listeners: "SSL://127.0.0.1:0",
-    "http.security.protocol": "SSL",
-    "grpc.security.protocol": "SSL",
-    "ssl.client.auth": "requested",
-    "ssl.principal.mapping.rules": "RULE:^CN=alice$/alice/,RULE:^(?!CN=admin).*$/user/,DEFAULT",
-  });
-  await using node = await Node.start({ config, logger });
-  expect(logged).toEqual([expect.stringContaining("Clients are refused unless an earlier rule matches their certificate")]);
-  const ca = files.authority.cert;
-  const [alice, admin] = await Promise.all(["alice", "admin"].map((name) => files.authority.issue({ subject: `CN=${name}` })));
-  const [kafkaPort, httpPort] = [Number(node.kafkaBootstrap[0]?.split(":")[1]), node.httpAddress?.port ?? 0];
-  await using refused = new Ottla({ bootstrap: node.bootstrap, tls: { ca, ...admin } });
-  await expect(refused.connect()).rejects.toMatchObject({
-    error: "SASL_AUTHENTICATION_FAILED",
-    message: expect.stringContaining("refuses the certificate of this client"),
-  });
-  expect(await askKafka(kafkaPort, { ca, ...admin })).toBeNull();
-  expect(await statusOf("/metrics", httpPort, ca, `${admin?.cert}\n${admin?.key}`)).toBe(401);
-  await using served = new Ottla({ bootstrap: node.bootstrap, tls: { ca, ...alice } });
-  await served.connect();
-  expect(await askKafka(kafkaPort, { ca, ...alice })).toBe(42);
-  expect(await askKafka(kafkaPort, { ca })).toBe(42);
-  expect(logged.at(-1)).toContain("uses a lookahead or lookbehind, (?!");
 });

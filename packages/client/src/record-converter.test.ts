@@ -1,6 +1,7 @@
 import { nodeRuntime } from "@ottla/runtime";
 import { expect, test } from "vitest";
-import { type Codec, RecordConverter, string, topic } from "./index.ts";
+import { type Codec, string, topic } from "./index.ts";
+import { RecordConverter } from "./internal.ts";
 
 test("a timeout names the topic and the last error of its codec", async () => {
   const deadline = new AbortController();

@@ -1,9 +1,7 @@
 import { type ErrorDetails, errorName, type ErrorFields, ProtocolError } from "@ottla/protocol";
-import { detailsInReleasedMessage } from "./released-messages.ts";
 
 /** The `details` of the error in a response, as a property to spread; none if it has none. */
-export function detailsOf({ errorCode, errorMessage, errorDetails }: ErrorFields): { details?: ErrorDetails } {
-  const details = errorDetails ?? detailsInReleasedMessage(errorName(errorCode), errorMessage);
+export function detailsOf({ errorDetails: details }: ErrorFields): { details?: ErrorDetails } {
   return details === undefined ? {} : { details };
 }
 

@@ -9,8 +9,6 @@ export class MirrorError extends Error {
     | "CANNOT_CONNECT"
     /** The address for metrics cannot be used. */
     | "CANNOT_LISTEN"
-    /** The target's metadata.version is too old to support mirrors. */
-    | "TARGET_TOO_OLD"
     | "TOPIC_STOPPED"
     /** A failover would end the mirroring of a topic that is still being copied without a problem. */
     | "TOPIC_NOT_STOPPED"

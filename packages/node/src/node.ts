@@ -113,8 +113,7 @@ export class Node implements AsyncDisposable {
     try {
       if (options.host === undefined) await restrictDataDirectory(host.disk, directory.path, logger);
       await rejectOpenStart(host.disk, directory.path, loaded);
-      const isNewNode = directory.clusterId === null;
-      checkPrincipalRules(loaded, isNewNode, logger);
+      checkPrincipalRules(loaded);
       components = await NodeComponents.start({ host, loaded, logger, logLevel, fatal, directory, processId }, options.inspector ?? {});
     } catch (error) {
       await release();

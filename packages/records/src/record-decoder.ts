@@ -4,7 +4,7 @@ import { BoundedMap } from "@ottla/host";
 import { type DecodedPart, type DecodedRecord, type RecordPart, schemaIdHeaders, type SchemaLabel } from "./decoded-record.ts";
 import { compactJson, jsonString, jsonTypeOf } from "./json-parts.ts";
 
-type Schemas = typeof import("@ottla/schemas");
+type Schemas = typeof import("@ottla/schemas") & typeof import("@ottla/schemas/internal");
 
 /** What is known of an id besides its schema: where it is registered, or why the user may not read it. */
 type IdFacts = { readonly versions: readonly Required<Pick<SchemaLabel, "subject" | "version">>[] } | { readonly denial: string };
@@ -39,7 +39,8 @@ export class RecordDecoder {
     parts: readonly RecordPart[] = ["key", "value"],
     options: DecoderOptions = {},
   ): Promise<RecordDecoder> {
-    return new RecordDecoder(await import("@ottla/schemas"), registry, parts, options);
+    const schemas = { ...(await import("@ottla/schemas")), ...(await import("@ottla/schemas/internal")) };
+    return new RecordDecoder(schemas, registry, parts, options);
   }
 
   private constructor(

@@ -13,7 +13,7 @@ import { jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
 import { isJson } from "./json-syntax.ts";
 import { ambiguousNumberError } from "./number-columns.ts";
 
-type Schemas = typeof import("@ottla/schemas");
+type Schemas = typeof import("@ottla/schemas") & typeof import("@ottla/schemas/internal");
 type NumberOf = Parameters<ChosenEncoder["fromCells"]>[1];
 type HeaderPair = readonly [string, string | Uint8Array | null];
 
@@ -32,7 +32,8 @@ export class RecordEncoder {
   /** Loads the schema libraries, and the schemas that the user has named.
    * @throws UsageError for one that does not exist; SchemaRegistryError */
   static async open(registry: SchemaRegistry, topic: string, encoding: Encoding, signal: AbortSignal): Promise<RecordEncoder> {
-    const encoder = new RecordEncoder(await import("@ottla/schemas"), registry, topic, encoding, signal);
+    const schemas = { ...(await import("@ottla/schemas")), ...(await import("@ottla/schemas/internal")) };
+    const encoder = new RecordEncoder(schemas, registry, topic, encoding, signal);
     for (const part of ["key", "value"] as const)
       if (encoding[part].schema !== null) await encoder.#encoderFor(part, "text", encoding.idsInHeaders, "");
     return encoder;

@@ -25,37 +25,3 @@ export { avro, type AvroOptions } from "./codecs/avro.ts";
 export { protobuf, type ProtobufOptions } from "./codecs/protobuf.ts";
 export { protobufUnion, type ProtobufUnionValue } from "./codecs/protobuf-union.ts";
 export { jsonSchema, type JsonSchemaOptions, type StandardJsonSchemaOptions, toJsonSchema } from "./codecs/json-schema.ts";
-
-// Released before internal.ts existed. They keep working, and no others are added.
-export {
-  /** @deprecated Internal. */
-  type ChosenEncoder,
-  /** @deprecated Internal. */
-  type CompatibilityPolicy,
-  /** @deprecated Internal. */
-  type GeneratedTypes,
-  /** @deprecated Internal. */
-  generateTypes,
-  /** @deprecated Internal. */
-  httpTransport,
-  /** @deprecated Internal. */
-  type Incompatibility,
-  /** @deprecated Internal. */
-  inferAvroSchema,
-  /** @deprecated Internal. */
-  inferJsonSchema,
-  /** @deprecated Internal. */
-  isNotRegistered,
-  /** @deprecated Internal. */
-  type ParsedSchema,
-  /** @deprecated Internal. */
-  type ParseOptions,
-  /** @deprecated Internal. */
-  parseSchema,
-  /** @deprecated Internal. */
-  type SchemaField,
-  /** @deprecated Internal. */
-  schemaLimits,
-  /** @deprecated Internal. */
-  stripJsonComments,
-} from "./internal.ts";

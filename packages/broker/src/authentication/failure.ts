@@ -11,7 +11,6 @@ type FailureKind =
   | "name"
   | "password"
   | "principal"
-  | "rule"
   | "starting"
   | "token"
   | "token keys"

@@ -26,12 +26,6 @@ test.each([
   expect(principal(rules, subject)).toBe(expected);
 });
 
-test("an unsupported mapping rule rejects the clients that reach it, instead of falling through to the next rule", () => {
-  const rules = "RULE:^CN=alice,.*$/alice/,RULE:^(?!CN=admin).*$/user/,DEFAULT";
-  expect(principal(rules, "CN=alice,O=Example")).toBe("alice");
-  expect(() => principal(rules, "CN=admin,O=Example")).toThrow("match the names to exclude with an earlier rule");
-});
-
 test("a mapping rule whose pattern would backtrack catastrophically finishes on a long name", () => {
   expect(principal("RULE:^(a+)+$/$1/", `${"a".repeat(10_000)}b`)).toBeUndefined();
 });

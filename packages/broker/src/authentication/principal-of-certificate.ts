@@ -1,6 +1,6 @@
 import type { PeerCertificate } from "@ottla/host";
+import { assert } from "@ottla/protocol";
 import type { PrincipalRule } from "@ottla/settings";
-import { AuthenticationFailed } from "./failure.ts";
 import { compileRulePattern } from "./principal-patterns.ts";
 
 /** The names of a certificate's user, without `User:`. */
@@ -18,8 +18,6 @@ export interface CertificateUserNames {
  * matched with both forms, so that those written for Kafka work. If the forms result in different names, the client has both: quotas and
  * ACLs that were made for either still apply.
  * @returns null if no rule matches: the client is then refused
- * @throws AuthenticationFailed when matching reaches a rule with an invalid pattern. Later rules must not be tried, because one might give
- * the client rights that this rule would deny it
  */
 export function principalOfCertificate(
   rules: readonly PrincipalRule[],
@@ -38,11 +36,7 @@ export function principalOfCertificate(
 /** The user name that a rule derives from a subject; null if its pattern does not match. */
 function applyRule(rule: PrincipalRule, subject: string): string | null {
   const pattern = compileRulePattern(rule);
-  if ("problem" in pattern)
-    throw new AuthenticationFailed(
-      "rule", // the kind of failure, by which log lines are rate-limited
-      `no earlier rule matches its certificate ${JSON.stringify(subject)}, and in ssl.principal.mapping.rules the pattern ${rule.pattern} ${pattern.problem}`,
-    );
+  assert(!("problem" in pattern), "a node checks its rules when it starts");
   const match = pattern.matcher(subject);
   if (!match.matches()) return null;
   // In the replacement, $0 to $9 stand for groups of the match, and a backslash escapes the next character. A group that the pattern lacks

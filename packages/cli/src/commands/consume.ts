@@ -24,7 +24,6 @@ import {
   unescape,
 } from "@ottla/records";
 import type { TypeChoice } from "../records/binary-fields.ts";
-import { joinGroup } from "../records/group-member.ts";
 import { monitorBatches } from "../records/read-monitor.ts";
 import { RecordPrinter } from "../records/record-printer.ts";
 import { waitForTopics } from "../records/wait-for-topics.ts";
@@ -284,17 +283,11 @@ async function openConsumer(
   // With --partition or --from the user wants exactly those records, so the consumer does not join the group, which would choose its
   // partitions.
   if (group !== undefined && partitions.length === 0 && from === undefined) {
-    const consumer = await joinGroup(ottla, { ...options, group, topics, autoCommitIntervalMs: commitIntervalMs });
-    if (consumer !== null) {
-      if (to !== null && (await consumer.assignment()).length === 0)
-        terminal.error(
-          `The other members of group ${group} read all partitions; waiting until they are done, or release some partitions\n`,
-        );
-      return { consumer, isMember: true };
-    }
-    terminal.error(
-      "This cluster cannot assign partitions to group members yet: the command reads all partitions, even those that other members read. Once every node has this version, run ottla feature upgrade\n",
-    );
+    const consumer = ottla.consumer({ ...options, group, topics, autoCommitIntervalMs: commitIntervalMs });
+    const assigned = await consumer.assignment();
+    if (to !== null && assigned.length === 0)
+      terminal.error(`The other members of group ${group} read all partitions; waiting until they are done, or release some partitions\n`);
+    return { consumer, isMember: true };
   }
   const commits = group === undefined ? {} : { group, autoCommitIntervalMs: commitIntervalMs };
   // Assigning a topic by name makes --follow include partitions that are added later.

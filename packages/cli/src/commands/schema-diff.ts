@@ -45,7 +45,7 @@ async function diff(words: readonly string[], flags: SubjectFlags & FileFlags, c
   const given = words.slice(flags.subject === undefined ? 1 : 0);
   if (given.length > 2) throw new UsageError("--subject goes without a topic");
   const registry = await connect(flags, context);
-  const { parseSchema } = await import("@ottla/schemas");
+  const { parseSchema } = await import("@ottla/schemas/internal");
 
   const isVersion = (word: string): boolean => /^(\d+|latest)$/.test(word);
   const load = async (word: string): Promise<{ name: string; schema: ParsedSchema }> => {

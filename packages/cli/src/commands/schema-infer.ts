@@ -47,7 +47,7 @@ async function infer(topic: string, flags: InferFlags, context: CommandContext):
     throw new Error(`None of the ${formatCount(sample.length)} ${part}s read from "${topic}" is JSON${advice}`);
   }
 
-  const { inferAvroSchema, inferJsonSchema } = await import("@ottla/schemas");
+  const { inferAvroSchema, inferJsonSchema } = await import("@ottla/schemas/internal");
   const words = `${topic} ${flags.key ? "key" : ""}`.split(/[^A-Za-z\d]+/).map((word) => word.charAt(0).toUpperCase() + word.slice(1));
   const name = words.join("").replace(/^(?![A-Z])/, "Topic");
   const isAvro = flags.type === undefined ? flags.out?.endsWith(".avsc") : flags.type === "avro";

@@ -121,7 +121,7 @@ function checkCommand(context: CommandContext): Command {
       const isFirst = (await unlessMissing(registry.versions(subject, { signal }))) === null;
       if (isFirst) {
         // Registries differ in whether they look at a schema that has nothing to be compared with.
-        const { parseSchema } = await import("@ottla/schemas");
+        const { parseSchema } = await import("@ottla/schemas/internal");
         parseSchema(await registry.withReferences(schema, { signal }));
       }
       const { isCompatible, messages } = isFirst ? { isCompatible: true, messages: [] } : await registry.check(subject, schema, { signal });

@@ -72,11 +72,11 @@ test("for a transaction in doubt, the printed commands that read and resolve it 
 
 type Gaps = NonNullable<LogDirPartition["gaps"]>;
 
-/** One partition with a replica on each of the nodes 1, 2 and so on. Null stands for a node of an earlier release. */
-function viewOfReplicas(gapsOfNodes: readonly (Gaps | null)[], removing: number[] = []): View {
+/** One partition with a replica on each of the nodes 1, 2 and so on. */
+function viewOfReplicas(gapsOfNodes: readonly Gaps[], removing: number[] = []): View {
   const { topics, directories } = viewWith(1, {});
   const replicas = gapsOfNodes.map((_, at) => at + 1);
-  const { gaps: _gaps, ...log } = directories[0]!.partitions[0]!;
+  const log = directories[0]!.partitions[0]!;
   return {
     cluster: { nodes: [] },
     topics: [{ ...topics[0]!, partitions: [{ ...topics[0]!.partitions[0]!, replicas, inSyncReplicas: replicas, removing }] }],
@@ -84,7 +84,7 @@ function viewOfReplicas(gapsOfNodes: readonly (Gaps | null)[], removing: number[
       ...directories[0]!,
       nodeId: at + 1,
       directory: `/node${at + 1}/log`,
-      partitions: [gaps === null ? { ...log, damaged: [{ from: 5, until: 7 }] } : { ...log, gaps, damaged: gaps }],
+      partitions: [{ ...log, gaps, damaged: gaps }],
     })),
   };
 }
@@ -100,10 +100,6 @@ test("if two nodes each have one damaged file, the notice warns that the other n
 
 test("if one node has all damaged files, the notice names no other node", () => {
   expect(damageNotice(viewOfReplicas([[lost(1, "/node1/0.log")], [lost(1, "/node2/0.log")]]), [])).not.toContain("node 2");
-});
-
-test("for a node of an earlier release, ottla recover has no --log, which that release would reject", () => {
-  expect(damageNotice(viewOfReplicas([null, null]), [])).toContain("  ottla recover --data-dir /node1\n");
 });
 
 test("if a reassignment is about to delete the repaired replica, the notice says how to cancel it", () => {

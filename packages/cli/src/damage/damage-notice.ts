@@ -150,12 +150,6 @@ function recoverInstructions(nodeId: number, due: readonly Planned[], view: View
   return [
     `Stop ${nodeOnMachine(view, nodeId)}, and run this command there. It gives nothing up, and tells you how to continue:`,
     `  ${recoverCommand(nodeId, logsOfCommand(nodeId, due), view)}`,
-    ...(runsEarlierRelease(nodeId, view)
-      ? [
-          `Node ${nodeId} runs an earlier release. There, --accept-loss gives up the damaged offsets of all partitions that the command lists.`,
-          "That release also does not report which node has the damaged file. If you cannot restore a copy there, try the other replicas' nodes first.",
-        ]
-      : []),
   ];
 }
 
@@ -172,15 +166,7 @@ function recoverCommand(nodeId: number, partitions: readonly DamagedPartition[],
   assert(described !== undefined, `node ${nodeId} has described a log but no directory`);
   const dataDir = described.directory.replace(/[/\\]log$/, "");
   const logs = partitions.flatMap(({ topic, topicId, partition }) => ["--log", `${uuidFromText(topicId)}-${partition}=${topic}`]);
-  return ottlaCommand("recover", [], ["--data-dir", dataDir, ...(runsEarlierRelease(nodeId, view) ? [] : logs)]);
-}
-
-/**
- * Whether the node runs an earlier release of Ottla, whose `ottla recover` has no `--log` flag. We recognize such a release because its
- * description of the log directory has no `gaps` field for any partition.
- */
-function runsEarlierRelease(nodeId: number, { directories }: View): boolean {
-  return directories.some((each) => each.nodeId === nodeId && each.partitions.every(({ gaps }) => gaps === undefined));
+  return ottlaCommand("recover", [], ["--data-dir", dataDir, ...logs]);
 }
 
 function repairCommand({ topic, partition, replicas }: DamagedPartition, flags: readonly string[]): string {

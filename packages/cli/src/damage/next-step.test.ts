@@ -13,8 +13,6 @@ const justFound = logWith(gap("damaged", "0.log"));
 const lostWithFile = logWith(gap("lost", "0.log"));
 const lost = logWith(gap("lost"));
 const givenUp = logWith(gap("given-up", "0.log"));
-const olderIntact: Log = { damaged: [] };
-const olderDamaged: Log = { damaged: [{ from: 5, until: 10 }] };
 const inDoubt = [{ producerId: 7, firstOffset: 3, lastOffset: 4 }];
 const down = null;
 
@@ -48,11 +46,6 @@ test.each<[string, DamagedPartition, Step]>([
     { kind: "decide", nodeId: 2 },
   ],
   [
-    "brokers of an earlier release do not report damaged files: run ottla recover on the first replica's node",
-    partitionWith([olderDamaged, olderDamaged]),
-    { kind: "decide", nodeId: 1 },
-  ],
-  [
     "a follower is repaired: replace the damaged leader before the other damaged follower",
     partitionWith([lost, lost, intact]),
     { kind: "copy", sourceId: 3, nodeId: 1, withoutNode: [3, 2] },
@@ -75,11 +68,6 @@ test.each<[string, DamagedPartition, Step]>([
   [
     "the follower has a record that was given up on the leader: let the operator choose whether to replace the follower",
     partitionWith([logWith(gap("given-up", "0.log", 5, 11)), lost]),
-    { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1] },
-  ],
-  [
-    "a leader of an earlier release does not report given-up offsets: let the operator choose whether to replace the follower",
-    partitionWith([olderIntact, lost]),
     { kind: "repeat", sourceId: 1, nodeId: 2, withoutNode: [1] },
   ],
   ["damage and a transaction in doubt: the damage comes first", partitionWith([{ ...justFound, inDoubt }]), { kind: "decide", nodeId: 1 }],

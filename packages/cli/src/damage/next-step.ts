@@ -92,12 +92,8 @@ function bestPlaceToDecide(first: ReplicaLog, logs: readonly ReplicaLog[]): Repl
   return logs.reduce((best, log) => ((lacking(log) - lacking(best) || files(best) - files(log)) < 0 ? log : best), first);
 }
 
-/**
- * Whether every offset that `source` lacks is missing in `target` too, so that replacing `target` loses no record. Returns false if
- * `source` is on a broker of an earlier release, because such a broker does not report the offsets that the operator has given up.
- */
-function hasAllRecordsOf(source: ReplicaLog, target: ReplicaLog): boolean {
-  const targetGaps = target.gaps ?? target.damaged;
+/** Whether every offset that `source` lacks is missing in `target` too, so that replacing `target` loses no record. */
+function hasAllRecordsOf(source: ReplicaLog, { gaps: targetGaps = [] }: ReplicaLog): boolean {
   const isGapInTarget = ({ from, until }: { from: number; until: number }): boolean =>
     targetGaps.reduce((next, gap) => (gap.from <= next && next < gap.until ? gap.until : next), from) >= until;
   return source.gaps?.every(isGapInTarget) ?? false;

@@ -110,7 +110,7 @@ async function reportOf(
   const options = { signal, silenceMs: BROKER_SILENCE_MS };
   try {
     const listed = await describeSegments(ottla.context.cluster, topic, nodeId, options);
-    if (listed === null) return { unknown: `broker ${nodeId} runs an older version, or has too many segments to list them` };
+    if (listed === null) return { unknown: `broker ${nodeId} has too many segments to list them` };
     const { freeBytes, totalBytes, partitions } = listed;
     return {
       disk: {

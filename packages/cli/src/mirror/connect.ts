@@ -5,8 +5,6 @@ import { ProtocolError } from "@ottla/protocol";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterOptions, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 
-const METADATA_VERSION_WITH_MIRRORS = 14;
-
 export type SideName = "from" | "to";
 
 export interface RouteFlags extends Readonly<Partial<Record<SideName | `${SideName}Context`, string>>> {
@@ -78,16 +76,10 @@ export function withRoute<T>(flags: RouteFlags, context: CommandContext, work: (
   );
 }
 
-export async function requireMirrorTarget({ ottla, admin, limits, cluster }: Side): Promise<void> {
+export async function requireMirrorTarget({ ottla, cluster }: Side): Promise<void> {
   if (!cluster.isOttla)
     throw new UsageError(
       "The target is not an Ottla cluster: check the order of --from and --to. To copy to Kafka, use `ottla mirror back`",
     );
   await requireGrpc(ottla, "--to");
-  const level = (await admin.describeCluster(limits)).features.find(({ name }) => name === "metadata.version")?.level ?? 0;
-  if (level < METADATA_VERSION_WITH_MIRRORS)
-    throw new MirrorError(
-      "TARGET_TOO_OLD",
-      `The target has metadata.version ${level}, and mirrors need ${METADATA_VERSION_WITH_MIRRORS}: upgrade its nodes, and run \`ottla feature upgrade\``,
-    );
 }

@@ -241,7 +241,7 @@ export class Admin {
    * Returns the lag of up to 100 groups in the last hour, as brokers have sampled it (`group.lag.sample.interval.ms`). They keep it in
    * memory only. An unknown group has no points.
    * @param options `sinceMs` leaves out earlier points
-   * @throws ProtocolError UNSUPPORTED_VERSION from Kafka and from older brokers
+   * @throws ProtocolError UNSUPPORTED_VERSION from Kafka
    */
   async groupLagHistory(groups: string | readonly string[], options: CallOptions & { sinceMs?: number } = {}): Promise<LagHistory[]> {
     await requireExtensions(this.#cluster, "groupLagHistory", callLimits(options));
@@ -251,7 +251,7 @@ export class Admin {
   /**
    * Returns why the partitions of a group moved: who joined, left, timed out or was replaced, oldest first. The cluster keeps the latest
    * hundred events of each group, and with very many groups the latest ten.
-   * @throws ProtocolError GROUP_ID_NOT_FOUND; UNSUPPORTED_VERSION while the cluster is being upgraded
+   * @throws ProtocolError GROUP_ID_NOT_FOUND
    */
   async groupHistory(group: string, options: CallOptions = {}): Promise<GroupEvent[]> {
     return await groupHistory(this.#cluster, group, callLimits(options));
@@ -450,7 +450,7 @@ export class Admin {
   }
 
   /**
-   * Returns the counters of each live broker. One that cannot be reached, or runs an older Ottla, is left out. On Kafka this lists the
+   * Returns the counters of each live broker. One that cannot be reached is left out. On Kafka this lists the
    * offsets of every partition, and counts only records written.
    */
   async describeTraffic(options: CallOptions = {}): Promise<BrokerTraffic[]> {
@@ -458,7 +458,7 @@ export class Admin {
   }
 
   /** Returns the state of the continuous backup, as `ottla backup status` shows it.
-   * @throws ProtocolError UNSUPPORTED_VERSION on Kafka, and on nodes that are too old for backups */
+   * @throws ProtocolError UNSUPPORTED_VERSION on Kafka */
   async describeBackup(options: CallOptions = {}): Promise<BackupDescription> {
     return await describeBackup(this.#cluster, callLimits(options));
   }

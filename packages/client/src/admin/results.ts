@@ -1,5 +1,4 @@
 import { errorName, errors, ProtocolError, type ErrorFields } from "@ottla/protocol";
-import type { Cluster } from "../connection/cluster.ts";
 import { AdminError, type Failure } from "../errors.ts";
 import { detailsOf } from "../response-error.ts";
 
@@ -49,18 +48,4 @@ export function requireResponses<Q, A>(
 export function throwFailures(action: string, failures: readonly Failure[]): void {
   const [first, ...rest] = failures;
   if (first !== undefined) throw new AdminError(action, [first, ...rest]);
-}
-
-/**
- * Handles the error of a call that older gRPC brokers do not know and refuse as INVALID_REQUEST:
- * `.catch(olderBrokerCannot(cluster, "describe groups"))`.
- * @throws ProtocolError UNSUPPORTED_VERSION in that case, otherwise the error itself
- */
-export function olderBrokerCannot(cluster: Cluster, what: string): (error: unknown) => never {
-  return (error) => {
-    if (!(error instanceof ProtocolError) || error.error !== "INVALID_REQUEST" || cluster.traits.negotiatesVersions) throw error;
-    throw new ProtocolError("UNSUPPORTED_VERSION", `The broker runs an older version, which cannot ${what}; upgrade every node first`, {
-      cause: error,
-    });
-  };
 }

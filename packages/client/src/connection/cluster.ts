@@ -222,7 +222,7 @@ export class Cluster {
     return this.#options.security.identityLabel !== null;
   }
 
-  /** Whether the brokers are known to be Ottla's. Over Kafka's protocol, older ones do not tell. */
+  /** Whether the brokers are known to be Ottla's. */
   get isOttla(): boolean {
     return this.traits.isAlwaysOttla || this.kafka.featureLevel(kafka.OTTLA_FEATURE) > 0;
   }

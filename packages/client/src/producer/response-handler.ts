@@ -11,7 +11,7 @@ import type { SentBatch } from "./sender.ts";
 import type { ProducerSettings } from "./settings.ts";
 import { actionFor, isTooLarge, responseError } from "./produce-response.ts";
 
-/** A batch above this size is suspected of exceeding the broker's grpc.max.message.bytes, which an older broker does not report. */
+/** A batch above this size is suspected of exceeding a limit on gRPC messages that the client was not told, such as a proxy's. */
 const LARGE_BATCH_BYTES = 1024 * 1024;
 
 export interface ResponseHandlerOptions {

@@ -190,7 +190,13 @@ export class FakeBroker {
         };
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
-        return { ...answer, errorCode: error.code, errorMessage: error.message, leader: this.#cluster.hint(this.nodeId, partition) };
+        return {
+          ...answer,
+          errorCode: error.code,
+          errorMessage: error.message,
+          errorDetails: error.details,
+          leader: this.#cluster.hint(this.nodeId, partition),
+        };
       }
     });
   }

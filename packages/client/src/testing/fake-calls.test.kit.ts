@@ -150,6 +150,7 @@ function listOffset(
         "KAFKA_STORAGE_ERROR",
         `Cannot read offsets ${partition.damaged.from} to ${partition.damaged.until - 1}: 0.log is damaged`,
       ),
+      errorDetails: { damagedOffsets: { fromOffset: partition.damaged.from, untilOffset: partition.damaged.until } },
     };
   return {
     ...none,

@@ -133,7 +133,9 @@ export class FakePartition {
       throw new ProtocolError("OFFSET_OUT_OF_RANGE", `offset ${from} is not in ${this.startOffset} to ${this.endOffset}`);
     const { damaged } = this;
     if (damaged !== null && from >= damaged.from && from < damaged.until)
-      throw new ProtocolError("KAFKA_STORAGE_ERROR", `Cannot read offsets ${damaged.from} to ${damaged.until - 1}: 0.log is damaged`);
+      throw new ProtocolError("KAFKA_STORAGE_ERROR", `Cannot read offsets ${damaged.from} to ${damaged.until - 1}: 0.log is damaged`, {
+        details: { damagedOffsets: { fromOffset: damaged.from, untilOffset: damaged.until } },
+      });
     const parts: Uint8Array[] = [];
     let bytes = 0;
     for (const batch of this.batches) {

@@ -74,10 +74,7 @@ export class RequestStream<A extends { correlationId: number }> {
     return this.#pending.count;
   }
 
-  /**
-   * The broker's `grpc.max.message.bytes` when the stream was last opened; Infinity before that, and for an older broker that does not
-   * report it.
-   */
+  /** The broker's `grpc.max.message.bytes` when the stream was last opened; Infinity before that. */
   get maxRequestBytes(): number {
     return this.#maxRequestBytes;
   }

@@ -15,8 +15,6 @@ function columnOf(protocol: Protocol) {
     hasExtensions: grpcOnly,
     /** Otherwise the cluster may be any Kafka, and advice must not name Ottla's commands. */
     isAlwaysOttla: grpcOnly,
-    /** Without ApiVersions, an older broker responds to a call that it does not know with INVALID_REQUEST. */
-    negotiatesVersions: kafkaOnly,
     /** SASL has mechanisms and extensions. gRPC sends "user:password" or a token in a header. */
     usesSasl: kafkaOnly,
     /** For an address without one. */
@@ -110,8 +108,6 @@ function columnOf(protocol: Protocol) {
     namesDeniedTopics: grpcOnly,
     /** Since KIP-211, no commit to Kafka can exempt an empty group's offsets from `offsets.retention.minutes`. */
     canKeepOffsets: grpcOnly,
-    /** The versions of `@ottla/streams` that publish no watermarks spoke only gRPC. */
-    mayHaveStreamsWithoutWatermarks: grpcOnly,
   };
 }
 

@@ -1,5 +1,5 @@
 const ALL = "all:";
-/** The first part of an id, which identifies the topic. Nodes of earlier releases do not send it. */
+/** The first part of an id, which identifies the topic. */
 const TOPIC_PART = /^00:\d+,/;
 
 /**

@@ -48,8 +48,6 @@ const statuses: Partial<Record<ErrorName, number>> = {
   UNSUPPORTED_COMPRESSION_TYPE: 415,
   THROTTLING_QUOTA_EXCEEDED: 429,
   BROKER_NOT_AVAILABLE: 503,
-  // The partition's leader runs an earlier release that cannot serve the request. That is temporary during a rolling upgrade, hence 503.
-  UNSUPPORTED_ENDPOINT_TYPE: 503,
   REQUEST_TIMED_OUT: 504,
 };
 

@@ -14,7 +14,7 @@ export interface Cursor {
 }
 
 const RADIX = 36;
-/** Precedes the mark of the topic. Earlier releases take it for a partition that does not exist, and ignore it. */
+/** Precedes the mark of the topic. */
 const TOPIC_ENTRY = ".zzzzzz-";
 const BASE = /^(?:o([\da-z]{1,11})|t([\da-z]{1,11})-([\da-z]{1,6}))$/;
 /** How many partitions are left out before this one, if any, and its offset. */

@@ -3,10 +3,7 @@ import { UsageError } from "@ottla/records";
 
 /** With more partitions than this, event ids use the short form. */
 const MAX_PARTITIONS_IN_LONG_ID = 32;
-/**
- * Begins the part of an id that identifies the topic. Earlier releases read that part as an offset of partition 0, which the real offset
- * then replaces. So during an upgrade an EventSource can resume at any node.
- */
+/** Begins the part of an id that identifies the topic. */
 const TOPIC_TAG_NAME = "00";
 
 /** Where a stream of events begins. */

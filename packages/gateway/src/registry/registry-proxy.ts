@@ -13,7 +13,7 @@ export async function registryProxy(
   { isReadOnly }: { isReadOnly: boolean },
 ): Promise<Caller["registry"]> {
   if (options === null) return async () => failure(400, "There is no schema registry: start ottla console with --registry URL");
-  const transport = (await import("@ottla/schemas")).httpTransport(options);
+  const transport = (await import("@ottla/schemas/internal")).httpTransport(options);
   return async (wanted, path, body, signal) => {
     const method = METHODS.find((each) => each === wanted);
     if (method === undefined) return failure(405, `The schema registry accepts only ${METHODS.join(", ")}`);

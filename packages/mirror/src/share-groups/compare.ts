@@ -53,8 +53,6 @@ async function compare(route: Route, [{ group, members }, copy]: Listings, pairs
   const read = members === 0 ? readFinalProgress : readProgress;
   const inSource = await read(source, group, (each) => pairOf(each) !== undefined && each.startOffset >= 0);
   if (inSource.partitions.size === 0) return null;
-  if (!inTarget.supportsCopies)
-    return { state: "not copied", detail: `the target is too old to import the group's progress; upgrade the target, or ${BY_HAND}` };
   if (copy !== undefined && copy.type !== "share")
     throw new ProtocolError(
       "GROUP_ID_NOT_FOUND",

@@ -19,7 +19,7 @@ export interface Progress extends pb.TopicPartition, pb.StoredShareProgress {
 export interface GroupProgress {
   /** By `keyOf`. */
   readonly partitions: ReadonlyMap<string, Progress>;
-  /** Whether the cluster reports a group's full progress and can import it. Kafka and older releases of Ottla report only start offsets. */
+  /** Whether the cluster reports a group's full progress and can import it. Kafka reports only start offsets. */
   readonly supportsCopies: boolean;
 }
 

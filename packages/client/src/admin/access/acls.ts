@@ -12,9 +12,8 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { enumOption } from "../../options.ts";
 import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
-import { olderBrokerCannot, requireSuccess } from "../results.ts";
+import { requireSuccess } from "../results.ts";
 import type { AccessExplanation, AccessQuestion, Acl, AclDescription, AclFilter } from "./api.ts";
-import { callerInReleasedReason } from "../../released-messages.ts";
 
 const operationNumbers = { all: ALL_OPERATIONS, ...accessOperations };
 const operationNames = new Map(
@@ -24,7 +23,7 @@ const typeNames = new Map(Object.entries(resourceTypes).map(([name, number]): [n
 
 export async function describeAcls(cluster: Cluster, filter: AclFilter, limits: CallLimits): Promise<AclDescription> {
   const call = { case: "describeAcls", value: { filter: filterOf(filter) } } as const;
-  const { enabled, superUsers, acls } = await cluster.call("describeAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
+  const { enabled, superUsers, acls } = await cluster.call("describeAcls", call, limits);
   return { enabled, superUsers, acls: acls.map(fromWire) };
 }
 
@@ -34,7 +33,7 @@ export async function createAcls(cluster: Cluster, acls: readonly Acl[], force: 
   const remaining = countdown(cluster, limits);
   // With `withIneffective: false`, the cluster refuses rules that can never match, such as one with a host name instead of an IP address.
   const call = { case: "createAcls", value: { acls: acls.map(toWire), force, withIneffective: false } } as const;
-  const { outcomes } = await cluster.call("createAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
+  const { outcomes } = await cluster.call("createAcls", call, limits);
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the rule for ${principalAndResource(acls[at])}` }));
   requireSuccess("create", named, ({ item }) => item);
   await waitForAcl(cluster, acls.at(-1), true, remaining());
@@ -49,7 +48,7 @@ export async function deleteAcls(
 ): Promise<Required<Acl>[]> {
   const remaining = countdown(cluster, limits);
   const call = { case: "deleteAcls", value: { ...options, filters: filters.map(filterOf) } } as const;
-  const { results } = await cluster.call("deleteAcls", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
+  const { results } = await cluster.call("deleteAcls", call, limits);
   const named = results.map((result, at) => ({ ...result, item: `the rules for ${principalAndResource(filters[at])}` }));
   const deleted = requireSuccess("delete", named, ({ item }) => item).flatMap(({ acls }) => acls.map(fromWire));
   if (!options.validateOnly) await waitForAcl(cluster, deleted.at(-1), false, remaining());
@@ -71,14 +70,8 @@ export async function explainAccess(cluster: Cluster, question: AccessQuestion, 
   const operation = numberOf("operation", accessOperations, question.operation);
   const resourceType = numberOf("resourceType", resourceTypes, question.resourceType);
   const call = { case: "explainAccess", value: { principal, host, operation, resourceType, resource } } as const;
-  const {
-    allowed,
-    reason,
-    acl,
-    caller: reported,
-  } = await cluster.call("explainAccess", call, limits).catch(olderBrokerCannot(cluster, "store ACLs"));
-  const caller = principal === "" ? (reported ?? callerInReleasedReason(reason)) : undefined;
-  return { allowed, reason, acl: acl === undefined ? null : fromWire(acl), ...(caller === undefined ? {} : { caller }) };
+  const { allowed, reason, acl, caller } = await cluster.call("explainAccess", call, limits);
+  return { allowed, reason, acl: acl === undefined ? null : fromWire(acl), ...(principal === "" && caller !== undefined && { caller }) };
 }
 
 /** Returns the wire number of an operation or a resource type.

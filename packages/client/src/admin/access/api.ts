@@ -43,7 +43,7 @@ export interface AccessExplanation {
   readonly reason: string;
   /** The rule that decided, null when none did. */
   readonly acl: Required<Acl> | null;
-  /** The principal of this client, if the question has an empty one. Absent if the node is too old to answer such a question. */
+  /** The principal of this client, if the question has an empty one. */
   readonly caller?: string;
 }
 

@@ -1,4 +1,3 @@
-import { ProtocolError } from "@ottla/protocol";
 import type { Admin } from "../admin.ts";
 import type { AccessQuestion } from "./api.ts";
 
@@ -6,7 +5,7 @@ import type { AccessQuestion } from "./api.ts";
 type WantedResource = Pick<AccessQuestion, "resourceType" | "resource"> & Partial<Pick<AccessQuestion, "operation">>;
 
 interface MissingRight {
-  readonly principal: string | undefined;
+  readonly principal: string;
   /** A sentence that names the right and the command that grants it. */
   readonly reason: string;
 }
@@ -19,16 +18,14 @@ export async function missingRight(
   signal: AbortSignal | undefined,
 ): Promise<MissingRight | null> {
   try {
+    // The empty principal means "the calling user".
     const { allowed, reason, caller } = await admin.explainAccess(
       { principal: "", operation, ...what },
       signal === undefined ? {} : { signal },
     );
-    // The empty principal means "the calling user". Nodes of earlier versions do not know that, and name no caller.
     return allowed || caller === undefined ? null : { principal: caller, reason };
-  } catch (error) {
+  } catch {
     signal?.throwIfAborted();
-    // Earlier versions refuse this request if the user may not describe the cluster. Their message names the user and that right.
-    if (!(error instanceof ProtocolError) || error.error !== "CLUSTER_AUTHORIZATION_FAILED") return null;
-    return { principal: error.details?.missingPermission?.principal, reason: error.message };
+    return null; // Kafka has no such call
   }
 }

@@ -2,7 +2,7 @@ import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
-import { olderBrokerCannot, requireSuccess } from "../results.ts";
+import { requireSuccess } from "../results.ts";
 import type { Quota, QuotaChange, QuotaTarget } from "./api.ts";
 
 /** Kafka's entity types, each paired with its field in {@link QuotaTarget}. */
@@ -12,12 +12,9 @@ const types = [
   ["ip", "ip"],
 ] as const;
 
-/** @param callLimits the timeout and abort signal of the request
- * @throws ProtocolError UNSUPPORTED_VERSION from `olderBrokerCannot`, if the broker is too old to store quotas */
+/** @param callLimits the timeout and abort signal of the request */
 export async function listQuotas(cluster: Cluster, callLimits: CallLimits): Promise<Quota[]> {
-  const { quotas } = await cluster
-    .call("describeQuotas", { case: "describeQuotas", value: {} }, callLimits)
-    .catch(olderBrokerCannot(cluster, "store quotas"));
+  const { quotas } = await cluster.call("describeQuotas", { case: "describeQuotas", value: {} }, callLimits);
   return quotas.map(({ entity, values }) => ({
     ...targetOf(entity),
     limits: Object.fromEntries(values.map(({ key, value }) => [key, Number(value)])),
@@ -41,9 +38,7 @@ export async function alterQuotas(
     }),
     validateOnly,
   };
-  const { outcomes } = await cluster
-    .call("alterQuotas", { case: "alterQuotas", value }, callLimits)
-    .catch(olderBrokerCannot(cluster, "store quotas"));
+  const { outcomes } = await cluster.call("alterQuotas", { case: "alterQuotas", value }, callLimits);
   const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the quota of ${describe(value.changes[at]?.entity ?? [])}` }));
   // "change" is the verb of the error message.
   requireSuccess("change", named, ({ item }) => item);

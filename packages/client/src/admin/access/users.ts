@@ -2,7 +2,7 @@ import { credentialChanges, type pb, scramMechanisms } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
-import { olderBrokerCannot, requireSuccess, throwFailures } from "../results.ts";
+import { requireSuccess, throwFailures } from "../results.ts";
 import type { User, UserPassword } from "./api.ts";
 
 /** Lists all users with their SCRAM mechanisms. */
@@ -46,12 +46,9 @@ export async function deleteUsers(cluster: Cluster, names: readonly string[], li
   await alter(cluster, "delete", changes, limits);
 }
 
-/** Describes these users, or all users if the list is empty.
- * @throws ProtocolError UNSUPPORTED_VERSION if the broker is too old to store users (`olderBrokerCannot` makes that error) */
+/** Describes these users, or all users if the list is empty. */
 async function describe(cluster: Cluster, users: readonly string[], limits: CallLimits): Promise<pb.UserDescription[]> {
-  const answer = await cluster
-    .call("describeUsers", { case: "describeUsers", value: { users: [...users] } }, limits)
-    .catch(olderBrokerCannot(cluster, "store users"));
+  const answer = await cluster.call("describeUsers", { case: "describeUsers", value: { users: [...users] } }, limits);
   return answer.users;
 }
 
@@ -60,9 +57,7 @@ async function describe(cluster: Cluster, users: readonly string[], limits: Call
  * @throws AdminError naming each refused user once */
 async function alter(cluster: Cluster, action: string, changes: pb.CredentialChange[], limits: CallLimits): Promise<void> {
   const remaining = countdown(cluster, limits);
-  const { outcomes } = await cluster
-    .call("alterUsers", { case: "alterUsers", value: { changes } }, limits)
-    .catch(olderBrokerCannot(cluster, "store users"));
+  const { outcomes } = await cluster.call("alterUsers", { case: "alterUsers", value: { changes } }, limits);
   const byUser = new Map<string, pb.Outcome>();
   for (const [at, { user }] of changes.entries()) {
     const outcome = outcomes[at];

@@ -88,7 +88,7 @@ export interface LogDirPartition {
   readonly damaged: readonly { readonly from: number; readonly until: number }[];
   /**
    * The ranges of offsets that this replica cannot read, with details. It lists the ranges in `damaged`, and also the ranges whose loss an
-   * operator has accepted. Kafka and older brokers leave this field out.
+   * operator has accepted. Kafka leaves this field out.
    */
   readonly gaps?: readonly {
     readonly from: number;

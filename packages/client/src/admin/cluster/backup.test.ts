@@ -35,12 +35,3 @@ test("missing points and the missing subjects of a problem are null, but partiti
     ],
   });
 });
-
-test("a node that does not know the call is reported as too old", async () => {
-  await using cluster = await FakeCluster.start();
-  cluster.onCall = (name) => (name === "describeBackup" ? "INVALID_REQUEST" : undefined);
-  await expect(cluster.run(cluster.client().admin().describeBackup())).rejects.toMatchObject({
-    error: "UNSUPPORTED_VERSION",
-    message: expect.stringContaining("upgrade all nodes"),
-  });
-});

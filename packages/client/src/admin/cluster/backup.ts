@@ -1,4 +1,4 @@
-import { type pb, ProtocolError } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requireExtensions } from "../require-extensions.ts";
 import type { BackupDescription, BackupProblem } from "./api.ts";
@@ -8,15 +8,7 @@ const MIN_UPLOAD_MS = 30_000;
 
 export async function describeBackup(cluster: Cluster, limits: CallLimits): Promise<BackupDescription> {
   await requireExtensions(cluster, "describeBackup", limits);
-  try {
-    return toBackupDescription(await cluster.call("describeBackup", { case: "describeBackup", value: {} }, limits));
-  } catch (cause) {
-    // A broker of an older version responds to a call that it does not know with INVALID_REQUEST.
-    if (!(cause instanceof ProtocolError) || cause.error !== "INVALID_REQUEST") throw cause;
-    throw new ProtocolError("UNSUPPORTED_VERSION", "Cannot describe the backup: a node runs an Ottla without backups; upgrade all nodes", {
-      cause,
-    });
-  }
+  return toBackupDescription(await cluster.call("describeBackup", { case: "describeBackup", value: {} }, limits));
 }
 
 /** @param name that of the method of `Admin`
@@ -29,13 +21,7 @@ export async function alterBackup(
 ): Promise<BackupProblem[]> {
   await requireExtensions(cluster, name, limits);
   const value = { repair: false, takeOver: false, takeOverWithLoss: false, acceptLoss: undefined, ...action };
-  try {
-    return (await cluster.call("alterBackup", { case: "alterBackup", value }, limits)).givenUp.map(toProblem);
-  } catch (cause) {
-    if (!(cause instanceof ProtocolError) || cause.error !== "INVALID_REQUEST") throw cause;
-    const why = "a node runs an Ottla that cannot repair or take over a backup; upgrade all nodes";
-    throw new ProtocolError("UNSUPPORTED_VERSION", `Cannot alter the backup: ${why}`, { cause });
-  }
+  return (await cluster.call("alterBackup", { case: "alterBackup", value }, limits)).givenUp.map(toProblem);
 }
 
 function toBackupDescription({ isWorking, ...answer }: pb.DescribeBackupAnswer): BackupDescription {

@@ -12,7 +12,7 @@ interface BrokerSegments {
 /**
  * Lists the segment files of a topic on one broker, so that the command line can tell how much disk space a deletion frees. It works only
  * over Ottla's own protocol. This function is not a method of `Admin`, because the HTTP API exposes every method of `Admin`.
- * @returns null if the broker does not list the segments, because it runs an older version or the topic has too many segments there
+ * @returns null if the broker does not list the segments, because the topic has too many segments there
  */
 export function describeSegments(cluster: Cluster, topic: string, nodeId: number, limits: CallLimits): Promise<BrokerSegments | null> {
   return withTopics(cluster, "describe the segments of", [{ topic, partition: null }], limits, async (topics) => {

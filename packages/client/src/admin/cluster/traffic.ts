@@ -31,8 +31,7 @@ async function fromReachable(responses: readonly Promise<BrokerTraffic>[]): Prom
   const found = await Promise.all(
     responses.map((response) =>
       response.catch((error: unknown) => {
-        // A broker of an older version responds to a call that it does not know with INVALID_REQUEST.
-        if (error instanceof ProtocolError && (error.retriable || error.error === "INVALID_REQUEST")) return [];
+        if (error instanceof ProtocolError && error.retriable) return [];
         throw error;
       }),
     ),

@@ -1,11 +1,10 @@
-import { type ErrorFields, pb, ProtocolError } from "@ottla/protocol";
+import { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { countdown } from "../call-options.ts";
 import type { GroupConfigEntry } from "../groups/api.ts";
-import { olderBrokerCannot, requireSuccess } from "../results.ts";
+import { requireSuccess } from "../results.ts";
 import { toAlteration, toConfigEntry } from "./configs.ts";
 import { waitForConfigs } from "./propagation.ts";
-import { isReleasedRejectionOfGroupConfigs } from "../../released-messages.ts";
 
 const type = pb.ResourceType.RESOURCE_GROUP;
 const label = ({ name }: { readonly name: string }): string => `group "${name}"`;
@@ -13,7 +12,6 @@ const label = ({ name }: { readonly name: string }): string => `group "${name}"`
 export async function describeGroupConfigs(cluster: Cluster, group: string, limits: CallLimits): Promise<GroupConfigEntry[]> {
   const value = { resources: [{ type, name: group, keys: [] }] };
   const { resources } = await cluster.call("describeConfigs", { case: "describeConfigs", value }, limits);
-  requireGroupConfigSupport(cluster, resources);
   return requireSuccess("describe the settings of", resources, label).flatMap(({ configs }) =>
     configs.map((config): GroupConfigEntry => {
       const { source, ...entry } = toConfigEntry(config);
@@ -34,13 +32,6 @@ export async function alterGroupConfigs(
   const changes = Object.entries(set).map(toAlteration);
   const value = { resources: [{ type, name: group, replace: false, changes }], validateOnly };
   const { resources } = await cluster.call("alterConfigs", { case: "alterConfigs", value }, limits);
-  requireGroupConfigSupport(cluster, resources);
   requireSuccess("alter the settings of", resources, label);
   if (!validateOnly) await waitForConfigs(cluster, value.resources, remaining());
-}
-
-/** @throws ProtocolError UNSUPPORTED_VERSION if the broker is too old for group settings */
-function requireGroupConfigSupport(cluster: Cluster, resources: readonly ErrorFields[]): void {
-  const refusal = resources.find(isReleasedRejectionOfGroupConfigs);
-  if (refusal !== undefined) olderBrokerCannot(cluster, "store group settings")(new ProtocolError("INVALID_REQUEST", refusal.errorMessage));
 }

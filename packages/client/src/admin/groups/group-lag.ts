@@ -5,7 +5,7 @@ import type { TopicInfo } from "../../connection/topics.ts";
 import type { TopicPartition } from "../../records.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
-import type { GroupDescription, PartitionLag, PartitionOwner } from "./api.ts";
+import type { PartitionLag, PartitionOwner } from "./api.ts";
 import { findCaughtUp } from "./caught-up.ts";
 import { withMaxSilence } from "../call-options.ts";
 import { describeGroups } from "./groups.ts";
@@ -42,7 +42,7 @@ export async function computeGroupLag(
   limits: CallLimits,
 ): Promise<PartitionLag[]> {
   const positions = new Map<string, Position>();
-  const [described, committed] = await Promise.all([membersOf(cluster, groups, limits), committedOffsets(cluster, groups, limits)]);
+  const [described, committed] = await Promise.all([describeGroups(cluster, groups, limits), committedOffsets(cluster, groups, limits)]);
   for (const [group, offsets] of committed)
     for (const { topic, partition, offset } of offsets)
       positions.set(keyOf({ group, topic, partition }), { group, topic, partition, committed: offset < 0 ? null : offset, owner: null });
@@ -71,16 +71,6 @@ export async function computeGroupLag(
     );
     return withHints(await withLag(cluster, topics, sorted, { ages, ofWholeTopics }, limits), described, committed);
   });
-}
-
-/** Returns no groups if the broker is too old to describe them. The lag can be computed without the members. */
-async function membersOf(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<GroupDescription[]> {
-  try {
-    return await describeGroups(cluster, groups, limits);
-  } catch (error) {
-    if (error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION") return [];
-    throw error;
-  }
 }
 
 async function committedOffsets(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<Map<string, Committed[]>> {

@@ -65,10 +65,11 @@ test("when many groups are listed, a group with only aborted records left has no
   const groups = [0, 1, 2, 3, 3, 4, 6].map((offset, at) => ({ group: `g${at}`, offset }));
   for (const { group, offset } of groups) await cluster.run(admin.commitGroupOffsets(group, [{ topic: "t", partition: 0, offset }]));
   let requests = 0;
-  cluster.onCall = (name) => {
-    if (name === "listOffsets") requests++;
-    return name === "describeGroups" ? "INVALID_REQUEST" : undefined;
-  };
+  cluster.onCall = (name) => void (name === "listOffsets" && requests++);
+  cluster.onAdminCall = () => ({
+    case: "describeGroups",
+    value: { groups: groups.map(({ group }) => pb.GroupDescription.create({ group })) },
+  });
   for (const ages of [true, false]) {
     requests = 0;
     const rows = await cluster.run(
@@ -77,25 +78,24 @@ test("when many groups are listed, a group with only aborted records left has no
         { ages },
       ),
     );
-    expect(rows.map(({ lag }) => lag)).toEqual([6, 5, 4, 0, 0, 0, 0]);
+    expect(rows.filter(({ partition }) => partition === 0).map(({ lag }) => lag)).toEqual([6, 5, 4, 0, 0, 0, 0]);
   }
   // The start, the end, and each offset up to the one that has a record left.
   expect(requests).toBe(5);
 });
 
-test("lag is still reported for the other partitions if one has no leader and the broker runs an older version", async () => {
+test("lag is still reported for the other partitions if one has no leader", async () => {
   await using rig = await started();
   const { cluster, admin } = rig;
   const offsets = [0, 1].map((partition) => ({ topic: "t", partition, offset: 0 }));
   await cluster.run(admin.commitGroupOffsets("g", offsets));
   cluster.partition("t", 1).leader = -1;
-  cluster.onCall = (name) => (name === "describeGroups" || name === "groupHistory" ? "INVALID_REQUEST" : undefined);
   const rows = await cluster.run(admin.groupLag("g"));
-  expect(rows.map(({ partition, end, lag, owner }) => [partition, end, lag, owner])).toEqual([
-    [0, 3, 3, null],
-    [1, null, null, null],
+  expect(rows.map(({ partition, end, lag, owner }) => [partition, end, lag, owner?.clientId])).toEqual([
+    [0, 3, 3, "billing-1"],
+    [1, null, null, "billing-1"],
+    [2, 0, 0, undefined],
   ]);
-  await expect(cluster.run(admin.groupHistory("g"))).rejects.toThrow("The broker runs an older version, which cannot report the history");
 });
 
 test("groups are described in the terms of Kafka's tools, and the error for a missing group names it", async () => {

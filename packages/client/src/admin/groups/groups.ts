@@ -1,7 +1,7 @@
 import { pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicPartition } from "../../records.ts";
-import { olderBrokerCannot, requireSuccess, throwFailures } from "../results.ts";
+import { requireSuccess, throwFailures } from "../results.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { GroupDescription, GroupEvent, GroupListing, GroupState, GroupType } from "./api.ts";
 
@@ -39,13 +39,10 @@ export async function listGroups(cluster: Cluster, limits: CallLimits): Promise<
   }));
 }
 
-/** @throws AdminError GROUP_ID_NOT_FOUND; ProtocolError UNSUPPORTED_VERSION from an older broker */
+/** @throws AdminError GROUP_ID_NOT_FOUND */
 export async function describeGroups(cluster: Cluster, groups: readonly string[], limits: CallLimits): Promise<GroupDescription[]> {
   const wanted = [...new Set(groups)];
-  // `olderBrokerCannot` turns the refusal of a broker that does not know this call into UNSUPPORTED_VERSION.
-  const answer = await cluster
-    .call("describeGroups", { case: "describeGroups", value: { groups: wanted } }, limits)
-    .catch(olderBrokerCannot(cluster, "describe groups"));
+  const answer = await cluster.call("describeGroups", { case: "describeGroups", value: { groups: wanted } }, limits);
   const found = new Map(answer.groups.map((each) => [each.group, each]));
   throwFailures(
     "describe",
@@ -88,9 +85,7 @@ export async function describeGroups(cluster: Cluster, groups: readonly string[]
 }
 
 export async function groupHistory(cluster: Cluster, group: string, limits: CallLimits): Promise<GroupEvent[]> {
-  const { events } = await cluster
-    .call("groupHistory", { case: "groupHistory", value: { group } }, limits)
-    .catch(olderBrokerCannot(cluster, "report the history of a group"));
+  const { events } = await cluster.call("groupHistory", { case: "groupHistory", value: { group } }, limits);
   return events.map(({ kind, instanceId, ...event }) => ({ ...event, kind: kinds[kind] ?? "unknown", instanceId: instanceId ?? null }));
 }
 

@@ -1,7 +1,6 @@
 import { limits as protocolLimits } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { OptionError } from "../../errors.ts";
-import { olderBrokerCannot } from "../results.ts";
 import { withMaxSilence } from "../call-options.ts";
 import type { LagHistory } from "./api.ts";
 
@@ -25,11 +24,7 @@ export async function fetchLagHistory(
   const results = await Promise.allSettled(
     nodes
       .slice(0, protocolLimits.lagHistoryBrokers)
-      .map((node) =>
-        cluster
-          .call("groupLagHistory", { case: "groupLagHistory", value: call }, { ...limitsOfBroker, node, once: true })
-          .catch(olderBrokerCannot(cluster, "report the history of a group's lag")),
-      ),
+      .map((node) => cluster.call("groupLagHistory", { case: "groupLagHistory", value: call }, { ...limitsOfBroker, node, once: true })),
   );
   const answers = results.flatMap((result) => (result.status === "fulfilled" ? [result.value.groups] : []));
   if (answers.length === 0 && results[0]?.status === "rejected") throw results[0].reason;

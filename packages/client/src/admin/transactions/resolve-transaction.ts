@@ -2,7 +2,7 @@ import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requestFromLeaders } from "../../connection/leader-requests.ts";
 import { OptionError } from "../../errors.ts";
 import { requireExtensions } from "../require-extensions.ts";
-import { olderBrokerCannot, requireResponses } from "../results.ts";
+import { requireResponses } from "../results.ts";
 import { resolvedTopic, withTopics } from "../topics/resolve.ts";
 import type { TransactionResolution } from "./api.ts";
 
@@ -24,9 +24,7 @@ export async function resolveTransaction(cluster: Cluster, resolution: Transacti
       cluster,
       [{ topic, partition }],
       async (_, attemptLimits) => {
-        await cluster
-          .call("resolveTransaction", { case: "resolveTransaction", value }, attemptLimits)
-          .catch(olderBrokerCannot(cluster, "resolve transactions"));
+        await cluster.call("resolveTransaction", { case: "resolveTransaction", value }, attemptLimits);
         return [{ topicId: topic.idBytes, partition, errorCode: 0, errorMessage: "", leader: undefined }];
       },
       limits,

@@ -1,18 +1,14 @@
 import { type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { olderBrokerCannot, throwFailures } from "../results.ts";
+import { throwFailures } from "../results.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { TransactionDescription, TransactionListing, TransactionState } from "./api.ts";
 
 /** Indexed by the numbers of `pb.TransactionState`. */
 const states: readonly TransactionState[] = ["none", "ongoing", "committing", "aborting", "committed", "aborted"];
 
-const unfinished: ReadonlySet<TransactionState> = new Set<TransactionState>(["ongoing", "committing", "aborting"]);
-
 export async function listTransactions(cluster: Cluster, onlyUnfinished: boolean, limits: CallLimits): Promise<TransactionListing[]> {
-  const listed = (await describe(cluster, { transactionalIds: [], onlyUnfinished }, limits)).map(toListing);
-  // Older brokers ignore `onlyUnfinished`, so the list is filtered here too.
-  return onlyUnfinished ? listed.filter(({ state }) => unfinished.has(state)) : listed;
+  return (await describe(cluster, { transactionalIds: [], onlyUnfinished }, limits)).map(toListing);
 }
 
 /** @throws AdminError TRANSACTIONAL_ID_NOT_FOUND */
@@ -43,15 +39,11 @@ export async function describeTransactions(
 }
 
 export async function abortTransaction(cluster: Cluster, transactionalId: string, limits: CallLimits): Promise<void> {
-  await cluster
-    .call("abortTransaction", { case: "abortTransaction", value: { transactionalId } }, limits)
-    .catch(olderBrokerCannot(cluster, "abort transactions"));
+  await cluster.call("abortTransaction", { case: "abortTransaction", value: { transactionalId } }, limits);
 }
 
 async function describe(cluster: Cluster, value: pb.DescribeTransactionsCall, limits: CallLimits): Promise<pb.TransactionDescription[]> {
-  const answer = await cluster
-    .call("describeTransactions", { case: "describeTransactions", value }, limits)
-    .catch(olderBrokerCannot(cluster, "describe transactions"));
+  const answer = await cluster.call("describeTransactions", { case: "describeTransactions", value }, limits);
   return answer.transactions;
 }
 

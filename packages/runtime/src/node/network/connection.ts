@@ -157,7 +157,6 @@ export class Connection {
       keepalive: new Keepalive(connection, {
         // The last step of connecting was followed by the round trip in which the peer accepted the first session.
         guessedRoundTripMs: plainClock.monotonicMs() - this.#stepMs,
-        // An older broker sends none, but allowing for that would delay every failover in a rolling upgrade.
         expectsReceipts: () => true,
         onTimeout: () => socket?.destroy(),
       }),

@@ -27,7 +27,7 @@ const BULK_BYTES = 4096;
 export interface KeepaliveOptions {
   /** Used until the first ping is acknowledged. */
   readonly guessedRoundTripMs: number;
-  /** Whether a peer that receives our data is known to confirm it. Older versions of Ottla and other gRPC clients send no receipts. */
+  /** Whether a peer that receives our data is known to confirm it. Other gRPC clients send no receipts. */
   expectsReceipts(): boolean;
   /** Must destroy the connection. */
   onTimeout(): void;
