@@ -54,5 +54,3 @@ export const METADATA_VERSION_WITH_MIRRORS = 14;
 export const METADATA_VERSION_WITH_FENCED_NUMBERS = 15;
 /** From this level on a partition's record has the epoch of its last unclean election. */
 export const METADATA_VERSION_WITH_UNCLEAN_EPOCHS = 16;
-/** From this level on every controller keeps committed offsets beyond their retention time, so clients rarely renew them. */
-export const METADATA_VERSION_WITH_KEPT_OFFSETS = 17;

@@ -266,7 +266,7 @@ export class StandInController {
           },
         };
       case "fetchOffsets":
-        return { case: "fetchOffsets", value: { offsets: this.#committed(command.value), knowsRenewals: true, keepsOffsets: true } };
+        return { case: "fetchOffsets", value: { offsets: this.#committed(command.value) } };
       case "commitTopicOffsets":
         return { case: "commitTopicOffsets", value: { refused: [], lease: 0, isStale: false } };
       case "consumerHeartbeat": {

@@ -28,7 +28,7 @@ export class AssignedPartitions implements PartitionSource {
     this.#options = options;
     const { cluster, settings, signal } = options;
     this.partitions = new Partitions(options);
-    options.commits?.renewOffsetsOf(() => this.partitions.all, signal);
+    options.commits?.watch(() => this.partitions.all, signal);
     this.#topics = new AssignedTopics(cluster, settings.assignments);
     this.#missing = new MissingTopics(cluster.host.clock, cluster.logger);
     signal.addEventListener("abort", () => this.#topics.unwatch(), { once: true });
@@ -64,7 +64,7 @@ export class AssignedPartitions implements PartitionSource {
     // A consumer that only asks for its lag or its offsets does not get here, and so does not write to the group.
     if (this.hasStarted && !this.#hasBegunReading && !closing.aborted) {
       this.#hasBegunReading = true;
-      this.#options.commits?.renewal.onReadingBegun();
+      this.#options.commits?.renewal.onReadingBegun({ mayOverlap: !settings.autoCommit });
     }
     return await this.partitions.next(signal);
   }

@@ -1,4 +1,4 @@
-import { deadline, messageOf } from "@ottla/runtime";
+import { deadline, messageOf, type Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import type { Commits } from "./commits.ts";
 import type { PartitionSource } from "./partition-source.ts";
@@ -10,6 +10,7 @@ export class AutoCommit {
   readonly #cluster: Cluster;
   readonly #commits: Commits;
   readonly #source: PartitionSource;
+  #timer: Timer | null = null;
   #lastCommitFailed = false;
 
   constructor(cluster: Cluster, commits: Commits, source: PartitionSource) {
@@ -20,21 +21,27 @@ export class AutoCommit {
 
   /** Commits the processed records every `intervalMs` until {@link stop}. */
   start(intervalMs: number, onCommitted: () => void): void {
-    this.#commits.startTimer(intervalMs, async () => {
-      try {
-        await this.#commits.commitProcessed(this.#source.partitions.all);
-        onCommitted();
-      } catch (error) {
-        this.#cluster.logger.warn(
-          { group: this.#commits.group, error: messageOf(error) },
-          "cannot commit offsets; records since the last commit will be delivered again after a restart",
-        );
-      }
+    const timer = this.#cluster.host.clock.after(intervalMs, () => {
+      void this.#commitPeriodically(onCommitted).then(() => this.#timer === timer && this.start(intervalMs, onCommitted));
     });
+    this.#timer = timer;
   }
 
   stop(): void {
-    this.#commits.stopTimer();
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  async #commitPeriodically(onCommitted: () => void): Promise<void> {
+    try {
+      await this.#commits.commitProcessed(this.#source.partitions.all);
+      onCommitted();
+    } catch (error) {
+      this.#cluster.logger.warn(
+        { group: this.#commits.group, error: messageOf(error) },
+        "cannot commit offsets; records since the last commit will be delivered again after a restart",
+      );
+    }
   }
 
   /** The commit of a consumer that has finished reading. After a failure the periodic commits try again, and log their errors.

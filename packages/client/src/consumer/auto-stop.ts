@@ -1,6 +1,7 @@
 import type { CallbackScope } from "../callback-scope.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { AutoCommit } from "./auto-commit.ts";
+import { hasUncommitted } from "./offsets.ts";
 import type { Reader } from "./reader.ts";
 import type { RestartableSource } from "./restartable-source.ts";
 import type { ConsumerSettings } from "./settings.ts";
@@ -88,8 +89,7 @@ export class AutoStop {
     // A group member stays until every delivered record is committed, or the next owner of its partitions would process those records
     // again. A consumer with `assign` and without `autoCommit` need not wait, because it can still commit after it has stopped.
     const waitsForCommit = autoCommit !== null || source.group !== null;
-    if (waitsForCommit && source.partitions.all.some(({ lastDelivered, committed }) => lastDelivered >= Math.max(0, committed)))
-      return null;
+    if (waitsForCommit && source.partitions.all.some(({ offsets }) => hasUncommitted(offsets))) return null;
     autoCommit?.stop();
     return source.stop().then(() => {
       if (source.stopped !== null && !isClosed()) onStopped();

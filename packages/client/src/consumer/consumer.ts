@@ -274,7 +274,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
   /** Makes the cluster keep the offsets that are committed from now on until the group is deleted, even if it has no members for long.
    * @internal */
   keepOffsets(): void {
-    this.#requireCommits("keep committed offsets").retentionMs = CENTURY_MS;
+    this.#requireCommits("keep committed offsets").requests.retentionMs = CENTURY_MS;
   }
 
   /** Whether the partition waits only for records that are on their way, as they may be for minutes on a slow link.
@@ -366,7 +366,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     this.#source.partitions.droppedRecords.onCommit();
     for (const each of offsetsToStore) this.#warnOfSkippedRecords(each);
     // Set before the commit is sent, so that an automatic commit that begins meanwhile does not overwrite it with an older offset.
-    for (const { partition, offset } of offsetsToStore) partition.processed = Math.max(partition.processed, offset);
+    for (const { partition, offset } of offsetsToStore) partition.onProcessed(offset);
     await commits.commitOffsets(offsetsToStore);
   }
 
@@ -381,18 +381,18 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** Commits as {@link commit} does, with a transaction.
    * @internal
-   * @returns a function to call once the transaction is committed; null if there is nothing to commit */
-  async commitWithin(transaction: ProducerTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null> {
+   * @returns whether there was anything to commit */
+  async commitWithin(transaction: ProducerTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<boolean> {
     const commits = this.#requireCommits("commit in a transaction");
     if (this.#settings.autoCommit)
       throw new OptionError(
         "autoCommit",
         "Cannot commit offsets in a transaction: the automatic commits of this consumer could overwrite them; create it with autoCommit: false",
       );
-    commits.onUsedWith(transaction.producer);
+    commits.renewal.useProducer(transaction.producer, { mayOutlast: true });
     // With `assign`, an application passes no offsets just to name its producer before it reads. That call must not start the consumer,
     // which would fail if a topic does not exist yet, or if the transaction of a fenced process still has pending offsets.
-    if (offsets?.length === 0 && this.#groupPartitions === null) return null;
+    if (offsets?.length === 0 && this.#groupPartitions === null) return false;
     if (offsets === undefined && this.#reader.isConcurrent)
       this.#cluster.warnOnce(
         { group: this.#settings.group },
@@ -408,13 +408,13 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     // A program that chooses its offsets and listens to rebalances keeps track of moved partitions itself.
     const named = this.#settings.membership?.callbacks.onRevoked ? [] : offsetsToStore.map(({ partition }) => partition);
     this.#source.partitions.droppedRecords.check(transaction, offsets === undefined ? undefined : named);
-    if (offsetsToStore.length === 0) return null;
+    if (offsetsToStore.length === 0) return false;
     using _ = this.#source.stopped === null ? null : await this.#watchTopicsIfStopped();
-    const onCommitted = await commits.storeInTransaction(transaction, offsetsToStore);
-    return () => {
-      onCommitted();
-      void this.#autoStop.stopIfFinished();
-    };
+    await commits.storeInTransaction(transaction, offsetsToStore);
+    transaction.endListeners.push((outcome) => {
+      if (outcome === "committed") void this.#autoStop.stopIfFinished();
+    });
+    return true;
   }
 
   async #offsetsToStore(offsets: readonly TopicPartitionOffset[] | undefined): Promise<OffsetToStore[]> {
@@ -439,8 +439,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     const offsetOf = (partition: Partition): number => {
       if (this.#groupPartitions?.isBusyBesideOnRevoked(partition) !== true) return this.#reader.offsetToCommit(partition);
       // The reader may commit its record in a transaction, which an older offset must not undo.
-      const { processed, committed, inTransaction } = partition;
-      return processed <= committed || processed < (inTransaction?.offset ?? -1) ? -1 : processed;
+      const { processed, committed, transaction } = partition.offsets;
+      return processed <= committed.offset || processed < (transaction?.offset ?? -1) ? -1 : processed;
     };
     return chosen ?? partitions.all.map((partition) => ({ partition, offset: offsetOf(partition) })).filter(({ offset }) => offset >= 0);
   }

@@ -88,7 +88,7 @@ export class DeliveryTracker {
     if (last === undefined || fromIndex + count === cursor.index) return;
     this.#budget.left += cursor.index - fromIndex - count;
     cursor.index = fromIndex + count;
-    cursor.partition.position = last.offset + 1;
+    cursor.partition.apply({ kind: "redeliver", offset: last.offset + 1 });
     this.#unfinished = { cursor, fromIndex, fromOffset, nextOffset: last.offset + 1 };
   }
 
@@ -104,9 +104,7 @@ export class DeliveryTracker {
       this.#budget.left += cursor.index - index;
       cursor.index = index;
     }
-    // Advance the processed offset, but never move it back. It is ahead already if the reader committed records explicitly, then failed,
-    // and is now getting them again.
-    if (cursor.generation === partition.generation) partition.processed = Math.max(partition.processed, nextOffset);
+    if (cursor.generation === partition.generation) partition.onProcessed(nextOffset);
     this.#unfinished = null;
     this.#stopProcessing();
     if (redeliverFrom === null) return this.#endTurnIfDue();
@@ -132,7 +130,7 @@ export class DeliveryTracker {
     if (cursor.generation === cursor.partition.generation) {
       this.#budget.left += cursor.index - fromIndex;
       cursor.index = fromIndex;
-      cursor.partition.position = fromOffset;
+      cursor.partition.apply({ kind: "failed", offset: fromOffset });
     }
     this.#stopProcessing();
   }
@@ -256,8 +254,7 @@ export class DeliveryTracker {
     this.#processing = partition;
     partition.processing.began();
     cursor.index = index;
-    partition.position = nextOffset;
-    partition.lastDelivered = last?.offset ?? partition.lastDelivered;
+    partition.onDelivered(last?.offset ?? -1, nextOffset);
   }
 
   #stopProcessing(): void {

@@ -3,15 +3,14 @@ import { describe, expect, test, vi } from "vitest";
 import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { transactionClock } from "../producer/transactions/transaction-clock.ts";
 import { DroppedRecords } from "./dropped-records.ts";
+import { NO_OFFSETS } from "./offsets.ts";
 import type { Partition } from "./partition.ts";
 
 /** A partition whose first record has just been processed. */
 const read = (label: string) =>
   ({
     label,
-    lastDelivered: 0,
-    committed: -1,
-    inTransaction: null,
+    offsets: { ...NO_OFFSETS, lastDelivered: 0 },
     processing: { isActive: false },
     lastFinishedAt: transactionClock.now,
   }) as Partition;

@@ -2,6 +2,7 @@ import type { Logger } from "@ottla/runtime";
 import { GroupError } from "../errors.ts";
 import type { OffsetTransaction } from "../producer/transactions/coordinator.ts";
 import { transactionClock } from "../producer/transactions/transaction-clock.ts";
+import { hasUncommitted } from "./offsets.ts";
 import type { Partition } from "./partition.ts";
 
 /** Beyond this many, the drops of earlier rebalances are merged into one, because a consumer without transactions never checks them. */
@@ -58,11 +59,11 @@ export class DroppedRecords {
   }
 
   add(removed: readonly Partition[]): void {
-    const dropped = removed.filter(hasUncommitted);
+    const dropped = removed.filter(({ offsets }) => hasUncommitted(offsets));
     if (dropped.length === 0) return;
     this.#areRecent = true;
     if (this.#drops.size > MAX_EARLIER_DROPS) {
-      for (const drop of this.#drops.values()) if (hasUncommitted(drop.partition)) this.#merged = merge(this.#merged ?? drop, drop);
+      for (const drop of this.#drops.values()) if (hasUncommitted(drop.partition.offsets)) this.#merged = merge(this.#merged ?? drop, drop);
       this.#drops.clear();
     }
     for (const partition of dropped)
@@ -72,7 +73,7 @@ export class DroppedRecords {
   /** Called for a commit without a transaction. It does not throw, because programs commit in `finally`. */
   onCommit(): void {
     if (!this.#isClosed) return;
-    const lost = [...this.#drops.values()].filter(({ partition, isFinal }) => isFinal && hasUncommitted(partition));
+    const lost = [...this.#drops.values()].filter(({ partition, isFinal }) => isFinal && hasUncommitted(partition.offsets));
     if (lost.length > 0)
       this.#logger.error(
         { group: this.#group, partitions: lost.map(({ partition }) => partition.label) },
@@ -91,9 +92,9 @@ export class DroppedRecords {
     if (named?.length === 0) return;
     const all = named?.flatMap(({ label }) => this.#drops.get(label) ?? []) ?? [...this.#drops.values()];
     // The next owner waits for the outcome of a transaction that has the offset already.
-    const isCovered = ({ inTransaction, lastDelivered }: Partition): boolean =>
-      inTransaction?.beganAt === transaction.beganAt && inTransaction.offset > lastDelivered;
-    const drops = all.filter(({ partition }) => hasUncommitted(partition) && !isCovered(partition));
+    const isCovered = ({ offsets }: Partition): boolean =>
+      offsets.transaction?.beganAt === transaction.beganAt && offsets.transaction.offset > offsets.lastDelivered;
+    const drops = all.filter(({ partition }) => hasUncommitted(partition.offsets) && !isCovered(partition));
     if (this.#merged !== null) drops.push(this.#merged);
     const unreported = drops.filter(({ isReported }) => !isReported);
     for (const drop of unreported) drop.isReported = true;
@@ -123,10 +124,6 @@ function merge(one: Drop, other: Drop): Drop {
     isFinal: one.isFinal || other.isFinal,
     isReported: one.isReported && other.isReported,
   };
-}
-
-function hasUncommitted({ lastDelivered, committed }: Partition): boolean {
-  return lastDelivered >= Math.max(0, committed);
 }
 
 function droppedError(group: string, { partition: { label }, isFinal }: Drop): GroupError {

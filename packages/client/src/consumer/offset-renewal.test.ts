@@ -83,6 +83,7 @@ test.each([
 test.each(["silent", "GROUP_AUTHORIZATION_FAILED"] as const)("a job whose renewal fails (%s) commits, and logs nothing", async (fault) => {
   await using cluster = await FakeCluster.start();
   await cluster.run((await startConsumer(cluster)).close());
+  await cluster.clock.advance(2 * MINUTE_MS);
   const faults = [fault];
   cluster.onCall = (name) => (name === "commitOffsets" ? faults.pop() : undefined);
   const logged: string[] = [];
@@ -92,23 +93,27 @@ test.each(["silent", "GROUP_AUTHORIZATION_FAILED"] as const)("a job whose renewa
   expect({ stored: stored(cluster), logged }).toEqual({ stored: [{ offset: 5, isFresh: true }], logged: [] });
 });
 
-test.each(["runs on", "closes"])("a commit that a late renewal has undone is repeated if the consumer %s", async (next) => {
+test("a commit waits for the renewal in flight, so the renewal cannot overwrite it", async () => {
   await using cluster = await FakeCluster.start();
   const consumer = await startConsumer(cluster);
-  const renewed = [...(cluster.groups.get("g") ?? [])];
-  let isDelayed = false;
-  cluster.onCall = (name) => {
-    if (name !== "commitOffsets" || isDelayed) return undefined;
-    isDelayed = true;
-    return "silent";
-  };
-  await cluster.clock.runUntil(() => isDelayed);
-  await cluster.run(consumer.commit([{ ...partition, offset: 5, metadata: "mine" }]));
-  // The renewal arrives now.
-  cluster.groups.set("g", renewed);
-  if (next === "closes") await cluster.run(consumer.close());
-  else await cluster.clock.advance(MINUTE_MS / 2);
+  let commitCount = 0;
+  cluster.onCall = (name) => (name === "commitOffsets" && ++commitCount === 1 ? "silent" : undefined);
+  await cluster.clock.runUntil(() => commitCount === 1);
+  const committed = consumer.commit([{ ...partition, offset: 5, metadata: "mine" }]);
+  await cluster.clock.advance(100);
+  expect(commitCount).toBe(1);
+  await cluster.run(committed);
+  await cluster.clock.advance(2 * MINUTE_MS);
   expect(cluster.groups.get("g")).toMatchObject([{ offset: 5, metadata: "mine" }]);
+});
+
+test("a consumer that may commit in transactions sends no plain renewal at its start, when the previous process may still commit", async () => {
+  await using cluster = await FakeCluster.start();
+  await cluster.run((await startConsumer(cluster)).close());
+  await cluster.clock.advance(2 * MINUTE_MS);
+  await read(cluster, cluster.client().consumer({ assign: ["t"], group: "g", autoCommit: false }), 1);
+  await cluster.clock.advance(5_000);
+  expect(stored(cluster)).toEqual([{ offset: 3, isFresh: false }]);
 });
 
 test("a consumer renews through the producer of its transactions, and without it once that producer is closed", async () => {
@@ -140,7 +145,7 @@ test.each(["left open", "closed"])("a consumer stops renewing when its producer 
   expect(stored(cluster)).toEqual([{ offset: 5, isFresh: false }]);
 });
 
-test("on an older node, runExactlyOnce renews only in transactions, and no longer when it has ended", async () => {
+test("runExactlyOnce renews only in transactions, and no longer when it has ended", async () => {
   await using cluster = await FakeCluster.start();
   await cluster.run((await startConsumer(cluster)).close());
   const consumer = cluster.client().consumer({ assign: ["t"], group: "g" });
@@ -175,27 +180,24 @@ test("a renewal that gets no response from the group's coordinator does not make
 });
 
 test.each([
-  { commits: "nothing", offsets: [], isFresh: false },
-  { commits: "its position", offsets: undefined, isFresh: true },
-])(
-  "on an older node, a job that reads inside one transaction and commits $commits logs a warning only if its offset was not renewed",
-  async ({ offsets, isFresh }) => {
-    await using cluster = await FakeCluster.start();
-    const earlier = await startConsumer(cluster);
-    await cluster.run(earlier.commit().then(() => earlier.close()));
-    await cluster.clock.advance(2 * MINUTE_MS);
-    const logged: string[] = [];
-    const log = (_: object, text: string): void => void logged.push(text);
-    const client = cluster.client({ logger: { ...silentLogger, warn: log, error: log } });
-    const job = client.consumer({ assign: ["t"], group: "g", autoCommit: false, until: "end" });
-    const producer = client.producer({ transactionalId: "nightly" });
-    await cluster.run(producer.transaction((tx) => tx.commitOffsets(job, [])));
-    const running = producer.transaction((tx) => job.run({ eachRecord() {} }).then(() => tx.commitOffsets(job, offsets)));
-    await cluster.run(running.then(() => client.close()));
-    expect(stored(cluster)).toEqual([{ offset: 5, isFresh }]);
-    expect(logged).toEqual(isFresh ? [] : [expect.stringContaining("were not renewed")]);
-  },
-);
+  { commits: "nothing", offsets: [] },
+  { commits: "its position", offsets: undefined },
+])("a job that reads inside one transaction and commits $commits renews its offset in that transaction", async ({ offsets }) => {
+  await using cluster = await FakeCluster.start();
+  const earlier = await startConsumer(cluster);
+  await cluster.run(earlier.commit().then(() => earlier.close()));
+  await cluster.clock.advance(2 * MINUTE_MS);
+  const logged: string[] = [];
+  const log = (_: object, text: string): void => void logged.push(text);
+  const client = cluster.client({ logger: { ...silentLogger, warn: log, error: log } });
+  const job = client.consumer({ assign: ["t"], group: "g", autoCommit: false, until: "end" });
+  const producer = client.producer({ transactionalId: "nightly" });
+  await cluster.run(producer.transaction((tx) => tx.commitOffsets(job, [])));
+  const running = producer.transaction((tx) => job.run({ eachRecord() {} }).then(() => tx.commitOffsets(job, offsets)));
+  await cluster.run(running.then(() => client.close()));
+  expect(stored(cluster)).toEqual([{ offset: 5, isFresh: true }]);
+  expect(logged).toEqual([]);
+});
 
 test("a renewal that still waits for the producer when its consumer is closed is never sent, so it cannot undo a reset", async () => {
   await using cluster = await FakeCluster.start();

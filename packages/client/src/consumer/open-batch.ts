@@ -1,11 +1,12 @@
 import { OptionError } from "../errors.ts";
+import type { OffsetEvent } from "./offsets.ts";
 
 /** What an open batch needs of its partition. */
 interface Progress {
   readonly label: string;
   readonly generation: number;
-  position: number;
-  processed: number;
+  readonly processed: number;
+  apply(event: OffsetEvent): unknown;
 }
 
 interface Delivered {
@@ -66,8 +67,7 @@ export class OpenBatch {
     const from = Math.min(offset, this.#redeliverFrom ?? offset);
     this.#redeliverFrom = from;
     this.#lastRedelivered = from;
-    partition.position = from;
-    partition.processed = Math.min(partition.processed, from);
+    partition.apply({ kind: "redeliver", offset: from });
     return true;
   }
 

@@ -7,6 +7,7 @@ import type { Topic } from "../topic/topic.ts";
 import type { CodecWait } from "./codec-wait.ts";
 import { FetchState } from "./fetch-state.ts";
 import type { LogIdentity } from "./log-identity.ts";
+import { advance, NO_OFFSETS, type OffsetEvent, type Offsets, step } from "./offsets.ts";
 import { OpenBatch } from "./open-batch.ts";
 import { ProcessingState } from "./processing-state.ts";
 import { ReadEpochs } from "./read-epochs.ts";
@@ -37,9 +38,8 @@ export interface Cursor {
 }
 
 /**
- * A consumer's state of one assigned partition. It has three offsets: `fetchOffset` (next to fetch) >= `position` (next to deliver) >=
- * `processed` (next to commit). `processed` exceeds `position` only after a {@link rewind}. "The reader" is the application's loop or `run`
- * callback.
+ * A consumer's state of one assigned partition: what it has fetched, and its {@link Offsets}. `fetchOffset` is never below `position`. "The
+ * reader" is the application's loop or `run` callback.
  */
 export class Partition {
   readonly topic: TopicInfo;
@@ -57,11 +57,6 @@ export class Partition {
    * only the leader can tell. So one fetch is sent anyway, and its response clears this flag.
    */
   startsBeyondEnd = false;
-  /**
-   * Set while an open transaction has a pending offset commit for this partition (KIP-447): the monotonic time at which this consumer
-   * learned of it. The start offset is unknown until the transaction ends.
-   */
-  unstableSinceMs: number | null = null;
   /** Incremented by each seek, and when the partition is removed. Work that began under an older generation is discarded. */
   generation = 0;
   paused = false;
@@ -104,24 +99,18 @@ export class Partition {
   isInterrupted = false;
   /** The records between `undelivered` and `batches`. */
   codecWait: CodecWait | null = null;
-  /** The offset of the last record that the reader got; -1 if none since the last seek. */
-  lastDelivered = -1;
   /** The time of `transactionClock` when the reader last finished a record. */
   lastFinishedAt = 0;
-  /** The offset that was last added to a transaction, and that transaction's `beganAt`; null if none since the last seek. */
-  inTransaction: { readonly offset: number; readonly beganAt: number } | null = null;
-  #position = -1;
-  #processed = -1;
-  #committed = { offset: -1, leaderEpoch: -1 };
+  #offsets = NO_OFFSETS;
+  /**
+   * The highest offsets of the events "delivered" and "processed" that are not applied yet; -1 for none. These come for each record, and
+   * are saved up until another event or a look at {@link offsets}, so that a record costs no allocation.
+   */
+  readonly #unapplied = { lastOffset: -1, delivered: -1, processed: -1 };
   /** The leader epoch in which a broker last accepted `fetchOffset`; -1 if none has since the last seek. */
   acceptedInEpoch = -1;
   /** The leader epochs of the fetched records, kept from `processed` on. */
   readonly #epochs = new ReadEpochs();
-  /**
-   * The last range of fetched offsets without a record for the reader: it holds transaction markers, and records that were aborted or
-   * compacted away.
-   */
-  #gap = { from: -1, until: -1 };
   readonly #revoked = new AbortController();
 
   constructor(topic: TopicInfo, partition: number, codecs: Topic<unknown, unknown> | null) {
@@ -131,33 +120,48 @@ export class Partition {
     this.label = `${topic.name}-${partition}`;
   }
 
-  /** The next offset to deliver. */
+  get offsets(): Offsets {
+    const unapplied = this.#unapplied;
+    const { lastOffset, delivered, processed } = unapplied;
+    if (delivered >= 0) this.#offsets = step(this.#offsets, { kind: "delivered", lastOffset, nextOffset: delivered }).offsets;
+    if (processed >= 0) this.#offsets = step(this.#offsets, { kind: "processed", nextOffset: processed }).offsets;
+    unapplied.lastOffset = -1;
+    unapplied.delivered = -1;
+    unapplied.processed = -1;
+    return this.#offsets;
+  }
+
+  /** @returns the offset that the caller must now commit, if any */
+  apply(event: OffsetEvent): number | undefined {
+    const { offsets, send } = step(this.offsets, event);
+    this.#offsets = offsets;
+    return send;
+  }
+
+  /** The event "delivered". */
+  onDelivered(lastOffset: number, nextOffset: number): void {
+    const unapplied = this.#unapplied;
+    unapplied.lastOffset = Math.max(unapplied.lastOffset, lastOffset);
+    unapplied.delivered = Math.max(unapplied.delivered, nextOffset);
+  }
+
+  /** The event "processed". */
+  onProcessed(nextOffset: number): void {
+    this.#unapplied.processed = Math.max(this.#unapplied.processed, nextOffset);
+  }
+
+  /** `offsets.position`, without an allocation. */
   get position(): number {
-    return this.#position;
+    return advance(this.#offsets.position, this.#unapplied.delivered, this.#offsets.gap);
   }
 
-  set position(offset: number) {
-    this.#position = this.#afterGap(offset);
-  }
-
-  /** The offset after the last processed record, which automatic commits use. */
+  /** `offsets.processed`, without an allocation. */
   get processed(): number {
-    return this.#processed;
+    return advance(this.#offsets.processed, this.#unapplied.processed, this.#offsets.gap);
   }
 
-  set processed(offset: number) {
-    this.#processed = this.#afterGap(offset);
-  }
-
-  /** The committed offset of the group, as this consumer last read or committed it. */
   get committed(): number {
-    return this.#committed.offset;
-  }
-
-  /** Called when the group has committed an offset.
-   * @param leaderEpoch the epoch of the record before it, -1 if unknown */
-  noteCommitted(offset: number, leaderEpoch: number): void {
-    this.#committed = { offset, leaderEpoch };
+    return this.#offsets.committed.offset;
   }
 
   /** The leader epoch of the record before an offset, if this consumer knows it; else -1. */
@@ -185,25 +189,20 @@ export class Partition {
     this.fetchOffset = until;
   }
 
-  /**
-   * Skips the offsets from `fetchOffset` to `until`, which contain no record to deliver. If the reader has processed all earlier records,
-   * `processed` moves to `until`: otherwise the lag of a partition that ends with a transaction would never be 0.
-   */
+  /** Skips the offsets from `fetchOffset` to `until`, which contain no record to deliver. */
   skipGap(until: number, leaderEpoch: number): void {
-    if (until === this.fetchOffset) return;
-    // If the previous gap ends where this one begins, the two are merged.
-    this.#gap = { from: this.#gap.until === this.fetchOffset ? this.#gap.from : this.fetchOffset, until };
+    const from = this.fetchOffset;
+    if (until === from) return;
     this.advanceFetchOffset(until, leaderEpoch);
-    // Not a no-op: the setters move an offset that lies in the gap to the end of the gap.
-    this.position = this.#position;
-    this.processed = this.#processed;
+    this.apply({ kind: "gap", from, until });
   }
 
   /**
    * The high watermark, or the start of the gap if the log ends with one. That is the offset after the last record that the reader can get.
    */
   get recordsEndOffset(): number {
-    return this.#gap.until === this.highWatermark ? this.#gap.from : this.highWatermark;
+    const { gap } = this.#offsets;
+    return gap.until === this.highWatermark ? gap.from : this.highWatermark;
   }
 
   /** Whether nothing of the partition may be fetched or delivered at present. */
@@ -246,30 +245,33 @@ export class Partition {
   /** Continues at `offset` and discards everything that was fetched.
    * @returns how many bytes that freed in the buffer */
   seek(offset: number): number {
-    // The epoch of the record before `offset` is known only at the committed offset, with which the group has stored it.
-    this.#epochs.reset(offset, offset === this.committed ? this.#committed.leaderEpoch : -1);
-    return this.truncate(offset);
+    this.#resetEpochs(offset);
+    return this.#continueAt({ kind: "seek", offset });
   }
 
   /** Like {@link seek}, but keeps the epochs of the records before `offset`, so that the next fetch checks those too. */
   truncate(offset: number): number {
-    const freed = this.clearPosition();
-    this.hasFetchOffset = true;
-    this.fetchOffset = offset;
-    this.#epochs.truncate(offset);
-    this.position = offset;
-    this.processed = offset;
-    this.lastDelivered = -1;
-    this.inTransaction = null;
-    return freed;
+    return this.#continueAt({ kind: "seek", offset });
   }
 
-  /** Delivers the records from `offset` on again. Unlike a seek, this never lowers `processed`, so the committed offset does not go back.
-   * @returns how many bytes that freed in the buffer */
+  /** Like {@link seek}, for records that the reader has not finished. */
   rewind(offset: number): number {
-    const { processed } = this;
-    const freed = this.seek(offset);
-    this.processed = Math.max(processed, offset);
+    this.#resetEpochs(offset);
+    return this.#continueAt({ kind: "rewind", offset });
+  }
+
+  /** The epoch of the record before `offset` is known only at the committed offset, with which the group has stored it. */
+  #resetEpochs(offset: number): void {
+    const { committed } = this.#offsets;
+    this.#epochs.reset(offset, offset === committed.offset ? committed.leaderEpoch : -1);
+  }
+
+  #continueAt(event: Extract<OffsetEvent, { kind: "seek" | "rewind" }>): number {
+    const freed = this.clearPosition();
+    this.hasFetchOffset = true;
+    this.fetchOffset = event.offset;
+    this.#epochs.truncate(event.offset);
+    this.apply(event);
     return freed;
   }
 
@@ -296,7 +298,7 @@ export class Partition {
     this.generation++;
     this.logIdentity = null;
     this.acceptedInEpoch = -1;
-    this.#gap = { from: -1, until: -1 };
+    this.apply({ kind: "discarded" });
     this.fetchState.drop();
     this.fetchState.retryAtMs = Number.NEGATIVE_INFINITY;
     this.hasFetchOffset = false;
@@ -325,7 +327,7 @@ export class Partition {
     this.startsBeyondEnd = false;
     if (offset > this.fetchOffset) this.acceptedInEpoch = -1;
     this.advanceFetchOffset(offset, -1);
-    if (this.isDrained) this.skipTo(offset);
+    if (this.isDrained) this.apply({ kind: "skipped", offset });
     return 0;
   }
 
@@ -336,16 +338,5 @@ export class Partition {
   forgetEpochs(): void {
     this.#epochs.reset(this.fetchOffset, -1);
     this.acceptedInEpoch = -1;
-  }
-
-  /** Moves the position over offsets without records. `processed` moves along if the reader has processed everything that was delivered. */
-  skipTo(offset: number): void {
-    if (this.processed === this.position) this.processed = offset;
-    this.position = offset;
-  }
-
-  #afterGap(offset: number): number {
-    const { from, until } = this.#gap;
-    return offset >= from && offset < until ? until : offset;
   }
 }

@@ -157,7 +157,7 @@ export class ReadyPartitions {
       // A seek or the partition's removal increments its `generation`.
       if (cursor.generation !== partition.generation) return "obsolete";
       if (cursor.records.length > 0) return partition.boundCodecs === null || this.decodesLazily ? cursor : this.#decodable(cursor, 0);
-      partition.skipTo(cursor.nextOffset);
+      partition.apply({ kind: "skipped", offset: cursor.nextOffset });
       return "obsolete";
     } finally {
       this.add(partition);

@@ -125,7 +125,7 @@ function causeOf(partition: Partition, isReaderBusy: boolean): Cause | null {
     return { cause: "processing", reason: `the record at offset ${processed} is still being processed or retried` };
   if (partition.paused || partition.isFilling || partition.failure !== null || (partition.finished && !partition.heldBack)) return null;
   if (partition.ready || partition.heldBack) return partition.suspended ? null : TURN;
-  if (partition.unstableSinceMs !== null)
+  if (partition.offsets.unstableSinceMs !== null)
     return { cause: "transaction", reason: "an open transaction has yet to commit the offset at which it starts" };
   if (partition.suspended) return { cause: "rebalance", reason: "a rebalance has not ended; onAssigned or onRevoked may still be running" };
   if (!partition.hasFetchOffset) return { cause: "fetch", reason: "no broker has said at which offset it starts" };

@@ -106,13 +106,18 @@ export interface ProducerOptions {
 /** The part of a transactional producer that a consumer needs to renew its offsets in transactions.
  * @internal */
 export interface TransactionRunner {
-  /** When the producer's first transaction began and fenced earlier producers, on the logical `transactionClock`; null before that. */
-  readonly firstBeganAt: number | null;
+  /** The transaction whose callback is running. */
+  readonly open: OffsetTarget | null;
   readonly isClosed: boolean;
   /** Whether the producer has learned that another instance with its transactional id has fenced it. */
   readonly isFenced: boolean;
   /** Like `Producer.transaction`. */
-  run(callback: (transaction: Transaction) => Promise<void>): Promise<void>;
+  run(callback: (transaction: OffsetTarget) => Promise<void>, signal: AbortSignal): Promise<void>;
+}
+
+/** @internal */
+export interface OffsetTarget {
+  commitOffsets(source: Pick<OffsetSource, "commitWithin">): Promise<void>;
 }
 
 /** An open transaction, with the producer that runs it.
@@ -125,8 +130,8 @@ export interface ProducerTransaction extends OffsetTransaction {
 export interface OffsetSource {
   commit(offsets?: readonly TopicPartitionOffset[]): Promise<void>;
   /** @internal
-   * @returns a function to call once the transaction is committed; null if there is nothing to commit */
-  commitWithin(transaction: ProducerTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<(() => void) | null>;
+   * @returns whether there was anything to commit */
+  commitWithin(transaction: ProducerTransaction, offsets?: readonly TopicPartitionOffset[]): Promise<boolean>;
 }
 
 /**

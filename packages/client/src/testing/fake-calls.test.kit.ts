@@ -192,8 +192,6 @@ function fetchOffsets(cluster: FakeState, { group, partitions }: pb.FetchOffsets
       ? partitions
       : stored.flatMap(({ topic, partition }) => ({ topicId: idOf.get(topic) ?? new Uint8Array(16), partition }));
   return {
-    knowsRenewals: false,
-    keepsOffsets: false,
     offsets: requested.map(({ topicId, partition }) => {
       const found = stored.find((each) => each.topic === uuidFromBytes(topicId) && each.partition === partition);
       return {

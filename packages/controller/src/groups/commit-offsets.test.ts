@@ -277,22 +277,3 @@ test("when offsets are committed in lists, the answer names the refused ones, an
   ]);
   expect(fetch(decisions, "g")).toEqual([[0, 5, "here"]]);
 });
-
-test("a renewal restarts the retention time of the stored offset, and neither moves nor creates one", () => {
-  const decisions = cluster();
-  const topicId = decisions.topicId("t");
-  const renew = (partition: number, offset: number): void => {
-    const offsets = [{ topicId, partition, offset, leaderEpoch: 3, metadata: "" }];
-    const value = { member: undefined, transaction: undefined, retentionMs: 0, group: "g", offsets, renewal: {} };
-    decisions.command(1, { case: "commitOffsets", value });
-  };
-  commit(decisions, "g", 0, 5, { metadata: "kept" });
-  const committedMs = decisions.nowMs;
-  decisions.nowMs += 50_000;
-  renew(0, 4);
-  renew(1, 5);
-  expect(groups(decisions)).toEqual([["g", 1, committedMs]]);
-  renew(0, 5);
-  expect(groups(decisions)).toEqual([["g", 1, committedMs + 50_000]]);
-  expect(fetch(decisions, "g")).toEqual([[0, 5, "kept"]]);
-});

@@ -1,19 +1,16 @@
-import { METADATA_VERSION_WITH_CONSUMER_GROUPS, METADATA_VERSION_WITH_MIRRORS, type Topic } from "@ottla/metadata";
+import type { Topic } from "@ottla/metadata";
 import {
   DATABASE_MARK,
   databaseOffsetsAdvice,
-  kafka,
   NO_OFFSET,
   ONLY_FOR,
   pb,
   ProtocolError,
   streamRewindAdvice,
   streamStateOf,
-  type Uuid,
   uuidFromBytes,
 } from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
-import { metadataVersionOf, requireMetadataVersion } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findTopicById, requirePartition } from "../topics/find-topic.ts";
@@ -24,17 +21,14 @@ import { checkGroupId } from "./group-id.ts";
 import { makeRoomForConsumerGroup } from "./limits.ts";
 import { ensureGroupExists, writeOffsets } from "./write-offsets.ts";
 import { findMember, rebalanceInProgress, throwIfShareGroup } from "./members.ts";
-import { asCopied, isCopied } from "./copied-offsets.ts";
+import { asCopied } from "./copied-offsets.ts";
 
 /**
  * Commits a group's offsets, directly or as part of a transaction. Each offset is accepted or refused on its own: `outcomeOf` turns a
  * ProtocolError into that offset's error code. The offsets are written to the pending entry.
  */
 export function commitOffsets(context: Context, call: pb.CommitOffsetsCall): pb.CommitOffsetsAnswer {
-  // A renewal may come in the name of a made-up member, so that older nodes reject it instead of committing its offsets. Here it counts as
-  // the request of a non-member.
-  const hasDummyMember = call.renewal !== undefined && context.member?.memberId === kafka.RENEWAL_MEMBER_ID;
-  const commit = new Commit(hasDummyMember ? { ...context, member: undefined } : context, call, call.offsets.length);
+  const commit = new Commit(context, call, call.offsets.length);
   const offsets = call.offsets.map((offset) => {
     const { topicId, partition } = offset;
     return { topicId, partition, ...outcomeOf(() => commit.add(offset)) };
@@ -63,13 +57,12 @@ export function commitTopicOffsets(context: Context, call: pb.CommitTopicOffsets
   return { refused, lease, isStale };
 }
 
-type Call = Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "transaction" | "copy" | "renewal">;
+type Call = Pick<pb.CommitOffsetsCall, "group" | "retentionMs" | "transaction" | "copy">;
 
 /** Validates and collects the offsets of one commit request, then writes them together. */
 class Commit {
   readonly #context: Context;
   readonly #call: Call;
-  readonly #retentionMs: number;
   readonly #accepted: pb.OffsetRecord[] = [];
   /** Whether this commit could exceed offsets.max.count. New offsets are counted only in that case. */
   readonly #mayExceedLimit: boolean;
@@ -81,21 +74,17 @@ class Commit {
   /** @throws ProtocolError when the whole commit is refused */
   constructor(context: Context, call: Call, count: number) {
     const { entry, config, allowEmptyGroup, member } = context;
-    const { group, transaction: producer, retentionMs } = call;
+    const { group, transaction: producer } = call;
     checkGroupId(group, allowEmptyGroup);
-    if (call.copy) requireMetadataVersion(entry.state, METADATA_VERSION_WITH_MIRRORS, "Offsets can be copied");
     throwIfShareGroup(entry.state, group);
-    // A renewal creates no group. Neither does a member's commit: it is rejected below if its group is unknown.
-    if (!member && !call.renewal) makeRoomForConsumerGroup(context, group, "POLICY_VIOLATION");
+    // A member's commit creates no group: it is rejected below if its group is unknown.
+    if (!member) makeRoomForConsumerGroup(context, group, "POLICY_VIOLATION");
     // A transactional commit adds the group to the producer's transaction.
     if (producer) joinTransaction(context, { producer, partitions: [], group, onlyCheck: false, expectedNumber: 0 });
-    // Older clients name no member in a transactional commit, so such a commit is not checked.
+    // As in Kafka, a transactional commit that names no member is not checked.
     if (!producer || member) requireMayCommit(context, group, producer !== undefined);
     this.#context = context;
     this.#call = call;
-    // Below the metadata.version METADATA_VERSION_WITH_CONSUMER_GROUPS, an offset cannot have a retention time of its own. With 0,
-    // offsets.retention.minutes applies.
-    this.#retentionMs = metadataVersionOf(entry.state) < METADATA_VERSION_WITH_CONSUMER_GROUPS ? 0 : retentionMs;
     this.#mayExceedLimit = entry.state.offsets.count + count > config.offsetsMaxCount;
   }
 
@@ -105,7 +94,6 @@ class Commit {
     const { group } = this.#call;
     requirePartition(this.#topicOf(topicId), partition);
     checkEpoch(this.#context, group, { topicId, partition });
-    if (this.#call.renewal) return this.#renew(uuidFromBytes(topicId), partition, offset);
     if (metadata === "" && leaderEpoch < 0 && !this.#context.member) this.#checkReset(topicId, partition, offset);
     // Our consumers commit ONLY_FOR in place of empty metadata, so it must pass even if offset.metadata.max.bytes is 0.
     const bytes = metadata === "" || metadata === ONLY_FOR ? 0 : Buffer.byteLength(metadata);
@@ -118,9 +106,8 @@ class Commit {
     // NO_OFFSET removes the committed offset of the partition, so it cannot exceed offsets.max.count.
     if (this.#mayExceedLimit && offset !== NO_OFFSET) this.#countIfNew(topicId, partition);
     const { decidedAtMs: commitTimeMs } = entry;
-    const retentionMs = this.#retentionMs;
+    const { retentionMs, copy } = this.#call;
     const record = { group, topicId, partition, offset, leaderEpoch, metadata, commitTimeMs, retentionMs };
-    const { copy } = this.#call;
     this.#accepted.push(copy === undefined ? record : asCopied(entry.state, record, copy));
   }
 
@@ -138,18 +125,6 @@ class Commit {
       // commit.
       else dropOlderPendingOffsets(entry, offset, entry.index);
     }
-  }
-
-  /**
-   * Restarts the retention time of a stored offset, unless the offset has changed, a transaction has a pending offset for the partition, or
-   * a mirror has copied the offset.
-   */
-  #renew(topicId: Uuid, partition: number, offset: number): void {
-    const { state, decidedAtMs } = this.#context.entry;
-    const { group } = this.#call;
-    const stored = state.offsets.get(group, topicId, partition);
-    const isPending = [...state.pendingOffsets.ofPartition(group, topicId, partition)].length > 0;
-    if (stored?.offset === offset && !isPending && !isCopied(stored)) this.#accepted.push({ ...stored, commitTimeMs: decidedAtMs });
   }
 
   /**

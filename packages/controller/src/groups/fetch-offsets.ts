@@ -1,6 +1,4 @@
-import { METADATA_VERSION_WITH_KEPT_OFFSETS } from "@ottla/metadata";
 import { pb, ProtocolError, readsWholeTopics, uuidFromBytes } from "@ottla/protocol";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { Context } from "../commands/context.ts";
 import type { Group } from "../state/groups.ts";
 import { checkGroupId } from "./group-id.ts";
@@ -38,18 +36,14 @@ export function fetchOffsets(context: Context, call: pb.FetchOffsetsCall): pb.Fe
       copied: isCopied(record),
     };
   };
-  const answer = (found: pb.FetchedOffset[]): pb.FetchOffsetsAnswer => ({
-    offsets: found,
-    knowsRenewals: true,
-    keepsOffsets: metadataVersionOf(entry.state) >= METADATA_VERSION_WITH_KEPT_OFFSETS,
-  });
-  if (call.partitions.length === 0 && !call.forLag) return answer(Array.from(offsets.ofGroup(call.group) ?? [], fetched));
-  return answer(
-    (call.partitions.length === 0 ? partitionsOfLag(context, call.group) : call.partitions).map(({ topicId, partition }) => {
+  if (call.partitions.length === 0 && !call.forLag) return { offsets: Array.from(offsets.ofGroup(call.group) ?? [], fetched) };
+  const partitions = call.partitions.length === 0 ? partitionsOfLag(context, call.group) : call.partitions;
+  return {
+    offsets: partitions.map(({ topicId, partition }) => {
       const found = offsets.get(call.group, uuidFromBytes(topicId), partition);
       return found ? fetched(found) : noOffset(topicId, partition, isPending(topicId, partition));
     }),
-  );
+  };
 }
 
 /** The partitions that count toward a group's lag. They include some without a commit, and leave out topics that it no longer reads. */

@@ -1,4 +1,4 @@
-import { NO_OFFSET, uuidFromBytes } from "@ottla/protocol";
+import { NO_OFFSET, pb, uuidFromBytes } from "@ottla/protocol";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Decisions } from "../commands/decisions.test.kit.ts";
@@ -12,24 +12,28 @@ const places = fc.record({
 const commits = fc.array(fc.tuple(places, fc.constantFrom("", "text", "x".repeat(2000), null)), { minLength: 1, maxLength: 6 });
 
 test(
-  "each group has the offsets that it committed last, whether they were committed together or one by one, before or after an upgrade",
+  "each group has the offsets that it committed last, whether they are stored in blocks, or one by one as in old data",
   { tags: "slow" },
   async () => {
     const step = fc.oneof(
       { weight: 5, arbitrary: commits.map((offsets) => ({ kind: "commit" as const, offsets })) },
       { weight: 1, arbitrary: places.map((place) => ({ kind: "delete" as const, ...place })) },
-      { weight: 1, arbitrary: fc.constant({ kind: "upgrade" as const }) },
+      { weight: 2, arbitrary: places.map((place) => ({ kind: "old" as const, ...place })) },
     );
     await fc.assert(
       fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
-        const decisions = new Decisions({}, 4);
+        const decisions = new Decisions();
         decisions.broker(1, 1);
         for (const name of ["t", "u"]) decisions.create({ name, partitions: 130 });
         const expected = new Map<string, string>();
         let offset = 0;
         for (const each of steps) {
-          if (each.kind === "upgrade")
-            decisions.command(1, { case: "updateFeatures", value: { name: "metadata.version", level: 5, validateOnly: false } });
+          if (each.kind === "old" && !expected.has(`${each.group} ${each.topic} ${each.partition}`)) {
+            const { group, topic, partition } = each;
+            const value = pb.OffsetRecord.create({ group, topicId: decisions.topicId(topic), partition, offset: ++offset });
+            decisions.entry((entry) => entry.write({ case: "offset", value }));
+            expected.set(`${group} ${topic} ${partition}`, `${offset} `);
+          }
           if (each.kind === "delete") {
             const { group, topic, partition } = each;
             const partitions = [{ topicId: decisions.topicId(topic), partition }];

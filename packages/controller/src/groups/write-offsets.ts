@@ -1,6 +1,4 @@
-import { METADATA_VERSION_WITH_GROUPS, METADATA_VERSION_WITH_MANY_GROUPS } from "@ottla/metadata";
 import { NO_OFFSET, pb, uuidFromBytes } from "@ottla/protocol";
-import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { appendOffset, blockOf, emptyBlock } from "../state/offset-blocks.ts";
 
@@ -13,13 +11,6 @@ const LONG_METADATA = 1024;
  * committed offset.
  */
 export function writeOffsets(entry: PendingEntry, offsets: readonly pb.OffsetRecord[]): void {
-  // The LEVEL_OF constants are values of metadata.version. Below this one there are no blocks: each offset has a record of its own.
-  if (metadataVersionOf(entry.state) < METADATA_VERSION_WITH_MANY_GROUPS) {
-    for (const value of offsets)
-      if (value.offset === NO_OFFSET) removeOwnRecord(entry, value);
-      else entry.write({ case: "offset", value });
-    return;
-  }
   for (const blockOffsets of byBlock(offsets)) {
     // `block` collects only the changes: offsets to set, and in `removed` the partitions to take out of the stored block.
     const block = emptyBlock(blockOffsets[0] as pb.OffsetRecord);
@@ -51,7 +42,7 @@ function hasOffset({ state }: PendingEntry, { group, topicId, partition }: Group
  */
 export function ensureGroupExists(entry: PendingEntry, group: string): void {
   const { groups, offsets } = entry.state;
-  if (groups.get(group) || offsets.ofGroup(group) || metadataVersionOf(entry.state) < METADATA_VERSION_WITH_GROUPS) return;
+  if (groups.get(group) || offsets.ofGroup(group)) return;
   const record = {
     group,
     generation: 0,

@@ -94,7 +94,9 @@ export class Assigned {
 }
 
 export function setResolved(owned: Owned, nextOffset: number): void {
-  owned.state.processed = nextOffset;
+  const { state } = owned;
+  if (nextOffset > Math.max(state.processed, 0)) state.onProcessed(nextOffset);
+  else state.apply({ kind: "resolved", offset: nextOffset });
   owned.hasMoved = true;
   owned.isOverridden = false;
 }

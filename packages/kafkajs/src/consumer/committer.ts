@@ -93,7 +93,7 @@ export class Committer {
   onCommittedInTransaction(label: string, offset: number): void {
     const owned = this.#options.assigned.all.find(({ state }) => state.label === label);
     if (owned === undefined) return;
-    owned.state.noteCommitted(offset, -1);
+    owned.state.apply({ kind: "commitAnswered", committed: { offset, leaderEpoch: -1 } });
     owned.isOverridden = true;
   }
 

@@ -145,7 +145,7 @@ export class Delivery {
     const { processed, position } = state;
     const next = Math.max(processed, this.#range.first);
     if (processed < this.#before.processed || processed > position) void this.#context.assigned.moveTo(this.#owned, processed);
-    else if (processed > this.#range.last) state.processed = position;
+    else if (processed > this.#range.last) state.onProcessed(position);
     // A failed callback may have changed the bytes, and one that has resolved nothing may wait for a larger batch.
     else if (how === "threw" || next === this.#range.first) this.#context.assigned.fetchAgain(this.#owned, next);
     else state.openBatch.redeliver(next);

@@ -101,9 +101,11 @@ export class TransactionHandle {
         offsets.map(async (each) => ({ ...each, partition: await topics.unreadPartition(each.topic, each.partition) })),
       );
       await new Commits(cluster, group).storeInTransaction(transaction, toStore);
-      return () => {
+      transaction.endListeners.push((outcome) => {
+        if (outcome !== "committed") return;
         for (const member of members()) for (const { partition, offset } of toStore) member.onCommitted(partition.label, offset);
-      };
+      });
+      return true;
     };
     await target.commitOffsets({ commitWithin }).catch((error: unknown) => Promise.reject(this.#session.translate(error)));
   }

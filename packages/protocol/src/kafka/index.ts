@@ -18,7 +18,7 @@ export { ProducerIdAliases } from "./producer-id-aliases.ts";
 export type { KafkaAclCreation, KafkaAclFilter } from "./messages/acls.ts";
 export type { AlterConfigsRequest, AlterConfigsResponse } from "./messages/alter-configs.ts";
 export type { AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse } from "./messages/alter-partition-reassignments.ts";
-export { type ApiVersionsRequest, type ApiVersionsResponse, OTTLA_FEATURE, OTTLA_LEVEL_WITH_RENEWALS } from "./messages/api-versions.ts";
+export { type ApiVersionsRequest, type ApiVersionsResponse, OTTLA_FEATURE } from "./messages/api-versions.ts";
 export type { ConsumerGroupHeartbeatRequest } from "./messages/consumer-group-heartbeat.ts";
 export type { CreatePartitionsRequest, CreatePartitionsResponse } from "./messages/create-partitions.ts";
 export type { CreateTopicsRequest, CreateTopicsResponse } from "./messages/create-topics.ts";
@@ -40,7 +40,7 @@ export type { ListGroupsRequest, ListGroupsResponse } from "./messages/list-grou
 export type { ListOffsetsRequest, ListOffsetsResponse } from "./messages/list-offsets.ts";
 export type { ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse } from "./messages/list-partition-reassignments.ts";
 export type { MetadataRequest, MetadataResponse } from "./messages/metadata.ts";
-export { type OffsetCommitRequest, type OffsetCommitResponse, RENEWAL_MEMBER_ID } from "./messages/offset-commit.ts";
+export { type OffsetCommitRequest, type OffsetCommitResponse } from "./messages/offset-commit.ts";
 export type { OffsetDeleteRequest, OffsetDeleteResponse } from "./messages/offset-delete.ts";
 export type { OffsetFetchRequest, OffsetFetchResponse } from "./messages/offset-fetch.ts";
 export type { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from "./messages/offset-for-leader-epoch.ts";

@@ -1,4 +1,4 @@
-import { METADATA_VERSION_WITH_MANY_GROUPS, requiredRights } from "@ottla/metadata";
+import { requiredRights } from "@ottla/metadata";
 import { type ErrorName, type pb, ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
 import {
   runForAuthorized,
@@ -70,8 +70,8 @@ async function relayCommit(
   offsets: readonly pb.OffsetCommit[],
 ): Promise<pb.OffsetOutcome[]> {
   const { group, retentionMs, transaction, member, lease } = call;
-  // Below this metadata.version a controller may not know the command that groups the offsets by topic. It also has no `copy` or `renewal`.
-  if (components.image.metadataVersion < METADATA_VERSION_WITH_MANY_GROUPS || call.copy !== undefined || call.renewal !== undefined)
+  // The command that groups the offsets by topic has no `copy`.
+  if (call.copy !== undefined)
     return (await relay(components, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
   const send = (id: number | undefined): Promise<pb.CommitTopicOffsetsReply> =>
     relay(components, context, "commitTopicOffsets", { group, retentionMs, transaction, topics: byTopic(offsets), lease: id }, { member });

@@ -96,7 +96,7 @@ export class GroupEndDetector {
     for (const [partition, offset] of committedOffsets) if (offset >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
     // The committed offset may never reach the end offset: a partition may be empty, or end with aborted records and transaction markers.
     // So look up the first readable record from the committed offset on. The partition is done if there is none (-1), or none before the
-    // end offset. `timestamp` is only for brokers of older versions, which ignore `atOffset` and answer with the start of the partition.
+    // end offset.
     const requests = [...pendingEnds.keys()].map((partition) => ({
       partition,
       timestamp: EARLIEST_TIMESTAMP,

@@ -102,8 +102,8 @@ export class GroupPartitions implements PartitionSource {
       ...(options.settings.untilEnd ? [] : [new MissingTopicsWatch(cluster, group, signal)]),
       new NoPartitionsWatch(cluster, group, () => partitions.all.length === 0, signal),
     ];
-    commits.committer = this.#member;
-    commits.renewOffsetsOf(() => partitions.all, signal);
+    commits.requests.commitAs(this.#member);
+    commits.watch(() => partitions.all, signal);
     const stopListening = cluster.metadata.onChange(() => this.partitions.leadersMayHaveMoved());
     signal.addEventListener("abort", stopListening, { once: true });
   }
@@ -291,7 +291,7 @@ export class GroupPartitions implements PartitionSource {
       this.#warnOfIgnoredOptions();
       if (hasClassicGroups && (this.#needsClassic || (await chooseGroupProtocol(cluster, group, limits)) === "classic")) {
         this.#member = new ClassicMember(this.#memberOptions, offeredAssignors(group));
-        commits.committer = this.#member;
+        commits.requests.commitAs(this.#member);
       }
     } catch (error) {
       throw error instanceof ProtocolError && !signal.aborted ? refusalError(group, error) : error;

@@ -43,23 +43,18 @@ describe("the members of a group", () => {
     expect(other.events).toEqual(["+ t-2"]);
   });
 
-  test("of a stream application ask for the tasks assignor, and fall back to range if the cluster lacks it", async () => {
+  test("of a stream application ask for the tasks assignor", async () => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");
     await fill(cluster, "t", ["value"]);
     const asked: string[] = [];
-    for (const isOld of [false, true]) {
-      cluster.membership.onHeartbeat = ({ subscription }) => {
-        if (subscription !== undefined) asked.push(subscription.assignor);
-        return isOld && subscription?.assignor === "tasks" ? "UNSUPPORTED_ASSIGNOR" : undefined;
-      };
-      const tasks = () => ({ stages: [{ topics: ["t"], prepared: [] }], keepsCopies: false });
-      const streamMember = { tasks, classicAssignor: rangeAssignor, idSuffix: () => "" };
-      const consumer = cluster.client().consumer({ group: isOld ? "old" : "new", topics: ["t"], assignor: "range", streamMember });
-      expect(await read(cluster, consumer, 1)).toEqual(["value"]);
-      await cluster.run(consumer.close());
-    }
-    expect(asked).toEqual(["tasks", "tasks", "range"]);
+    cluster.membership.onHeartbeat = ({ subscription }) => void (subscription !== undefined && asked.push(subscription.assignor));
+    const tasks = () => ({ stages: [{ topics: ["t"], prepared: [] }], keepsCopies: false });
+    const streamMember = { tasks, classicAssignor: rangeAssignor, idSuffix: () => "" };
+    const consumer = cluster.client().consumer({ group: "g", topics: ["t"], assignor: "range", streamMember });
+    expect(await read(cluster, consumer, 1)).toEqual(["value"]);
+    await cluster.run(consumer.close());
+    expect(asked).toEqual(["tasks"]);
   });
 
   test("get all records of a new group, also those that were written before it", async () => {
@@ -516,10 +511,6 @@ describe("a member of a group", () => {
   test.each([
     ["UNSUPPORTED_VERSION", 'Cannot join group "g": as scripted'],
     ["GROUP_MAX_SIZE_REACHED", 'Cannot join group "g": as scripted'],
-    [
-      "INVALID_REQUEST",
-      'Cannot join group "g": as scripted; if the brokers run an older version, upgrade them, then run ottla feature upgrade',
-    ],
   ] as const)("whose join is rejected with %s fails with the reason, and can join later", async (error, message) => {
     await using cluster = await FakeCluster.start();
     cluster.addTopic("t");

@@ -197,7 +197,7 @@ export class Handover {
     await commits.refreshCommitted(added, { signal });
     for (const [one, partition] of found) one.partition = partition;
     partitions.add(added);
-    commits.renewal.onReadingBegun();
+    commits.renewal.onReadingBegun({ mayOverlap: false });
     // Finds the partitions whose records are all new to the group, such as those that were added to a topic after the consumer joined.
     const findNew = (some: readonly Partition[]) => this.#topics.findNewPartitions(some, this.#options.settings.isolation, signal);
     const starting = startPartitions({ ...this.#options, signal, findNewPartitions: findNew }, added);
@@ -269,7 +269,7 @@ export class Handover {
   }
 
   #forget(held: readonly HeldPartition[]): void {
-    this.#options.commits.onReleased(partitionsOf(held));
+    for (const partition of partitionsOf(held)) partition.apply({ kind: "released" });
     this.#held.remove(held);
     this.#topics.unwatchAllExcept(new Set(this.#held.all.map(({ id }) => id)));
   }

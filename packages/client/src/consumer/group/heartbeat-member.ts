@@ -3,7 +3,7 @@ import { ProtocolError, uuidFromBytes, uuidToText, type ErrorName, type pb } fro
 import { untilSilentFor } from "../../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../../transport/pending-requests.ts";
 import type { Traits } from "../../transport/traits.ts";
-import type { Committer } from "../commits.ts";
+import type { Committer } from "../offset-requests.ts";
 import { clusterMayMatchMore } from "../topic-pattern.ts";
 import { Confirmation } from "./confirmation.ts";
 import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
@@ -177,8 +177,6 @@ export class HeartbeatMember implements Member {
           this.waitedForOthersMs = clock.monotonicMs();
           if (startedMs - refusedSinceMs >= INSTANCE_WAIT_MS) return this.#giveUp(error);
           await this.#pause(INSTANCE_RETRY_MS, signal);
-        } else if (error instanceof ProtocolError && error.error === "UNSUPPORTED_ASSIGNOR" && this.#requests.usesTaskAssignor) {
-          this.#requests.disableTaskAssignor();
         } else if (error instanceof ProtocolError && error.error === "INVALID_REGULAR_EXPRESSION" && this.#requests.sendsPattern) {
           await abortable(this.#matchTopics(signal), signal).catch(() => {});
         } else if (error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED") {
@@ -266,10 +264,7 @@ export class HeartbeatMember implements Member {
 
   #hintFor(error: ErrorName | null): string {
     // Kafka's response if it cannot convert a classic group.
-    if (this.#traits.hasClassicGroups)
-      return error === "GROUP_ID_NOT_FOUND" ? ' To join a classic group, use groupProtocol: "classic"' : "";
-    // The request is valid: only a broker of an older version, which does not know this call, refuses it as invalid.
-    return error === "INVALID_REQUEST" ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";
+    return this.#traits.hasClassicGroups && error === "GROUP_ID_NOT_FOUND" ? ' To join a classic group, use groupProtocol: "classic"' : "";
   }
 
   #logInstanceInUse(): void {

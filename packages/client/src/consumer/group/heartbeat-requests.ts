@@ -26,8 +26,6 @@ export class HeartbeatRequests {
   #tasksChanged = false;
   #matched: readonly string[] | null = null;
   #matchedChanged = false;
-  /** Whether the cluster runs a version without the assignor "tasks". */
-  #isTaskAssignorUnsupported = false;
   /** Whether joining may replace a former process with the same instance id, even if the session of that process has not expired. */
   takesOver = false;
   /** The transactional id with which this process writes. When the process dies, the cluster aborts its open transaction. */
@@ -72,16 +70,6 @@ export class HeartbeatRequests {
     return this.#heldChanged || this.#tasksChanged || this.#matchedChanged;
   }
 
-  /** Whether heartbeats name the assignor "tasks", which older clusters do not know. */
-  get usesTaskAssignor(): boolean {
-    return this.#settings.stream !== null && !this.#isTaskAssignorUnsupported;
-  }
-
-  /** Called when the cluster does not know the assignor "tasks": heartbeats name the configured assignor from now on. */
-  disableTaskAssignor(): void {
-    this.#isTaskAssignorUnsupported = true;
-  }
-
   /** Called when the membership has ended. */
   clearHeld(): void {
     this.#held = [];
@@ -93,7 +81,7 @@ export class HeartbeatRequests {
    * @param waitMs how long the broker may wait for a new assignment before it answers */
   next(memberId: string, memberEpoch: number, waitMs: number, isFull: boolean): HeartbeatRequest {
     const { names, pattern, rebalanceTimeoutMs, stream } = this.#settings;
-    const assignor = this.usesTaskAssignor ? "tasks" : serverAssignor(this.#settings);
+    const assignor = stream === null ? serverAssignor(this.#settings) : "tasks";
     const held = { topics: memberEpoch === JOIN_EPOCH ? [] : union(this.#held, this.#acknowledged) };
     const subscription = { topics: [...(this.#matched ?? names)], pattern: this.sendsPattern ? pattern : "", assignor };
     const fields =

@@ -29,7 +29,7 @@ export async function startPartitions(options: StartOptions, assigned: readonly 
   const sets = new Map<number | Partition, Partition[]>();
   for (const partition of assigned) {
     const leader = cluster.metadata.partition(partition.topic.id, partition.partition)?.leader ?? -1;
-    const key = partition.unstableSinceMs === null ? leader : partition;
+    const key = partition.offsets.unstableSinceMs === null ? leader : partition;
     sets.set(key, [...(sets.get(key) ?? []), partition]);
   }
   await Promise.all([...sets.values()].map((partitions) => startWithRetries(options, partitions)));
@@ -66,7 +66,7 @@ async function startOnce(
   isUnmoved: (partition: Partition) => boolean,
 ): Promise<void> {
   const { cluster, settings, signal, commits, partitions } = options;
-  const unstable = pending.filter(({ unstableSinceMs }) => unstableSinceMs !== null);
+  const unstable = pending.filter(({ offsets }) => offsets.unstableSinceMs !== null);
   if (unstable.length > 0) {
     await commits?.refreshCommitted(unstable, { signal });
     commits?.requireStable(unstable); // Throws if a transaction is still open.

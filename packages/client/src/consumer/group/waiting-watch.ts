@@ -32,7 +32,7 @@ export class NoPartitionsWatch {
   start(): void {
     this.stop();
     this.#running = new AbortController();
-    // The watch fails if the user may not describe the group, or the broker runs an older version. Then nothing is logged.
+    // The watch fails if the user may not describe the group. Then nothing is logged.
     void this.#watch(this.#running.signal).catch(() => {});
   }
 

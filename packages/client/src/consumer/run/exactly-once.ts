@@ -119,13 +119,8 @@ export class ExactlyOnceRun {
       // After a seek, or once the group has given the partition to another consumer, the batch is obsolete: ignore the error and do not
       // retry.
       if (partition.generation !== generation) return;
-      if (error instanceof TransactionError && error.outcome === "unknown") {
-        // The transaction may have been committed after all. An automatic commit of `processed`, which is still before this batch, would
-        // then move the group's offset back. Prevent that commit by marking `processed` as committed already (-1: the leader epoch is
-        // unknown).
-        partition.noteCommitted(partition.processed, -1);
+      if (error instanceof TransactionError && error.outcome === "unknown")
         await this.#retryUntilDone(() => this.#resumeAtCommitted(partition, generation));
-      }
       await this.#backOffOrThrow(error);
     }
   }
@@ -155,7 +150,7 @@ export class ExactlyOnceRun {
     await tx.commitOffsets({
       commitWithin: (transaction) => {
         if (partition.generation === generation)
-          return commits.storeInTransaction(transaction, [{ partition, offset: partition.position }]);
+          return commits.storeInTransaction(transaction, [{ partition, offset: partition.position }]).then(() => true);
         const why = `Cannot commit ${partition.label}: the consumer does not read it any more, or a seek has moved it to another offset`;
         throw new ConsumeError("UNKNOWN_MEMBER_ID", partition.topic.name, partition.partition, why);
       },

@@ -189,8 +189,7 @@ export class ParallelRun {
     this.#running++;
     this.#busy++;
     partition.processing.began();
-    partition.lastDelivered = Math.max(partition.lastDelivered, (task.records.at(-1) ?? task.records[0]).offset);
-    partition.position = Math.max(partition.position, nextOffset);
+    partition.onDelivered((task.records.at(-1) ?? task.records[0]).offset, nextOffset);
     this.#noteOvertaken(partition);
     try {
       if (await this.#options.process(task, this.#ending.signal, this.#pause)) this.#finished(task);
@@ -253,7 +252,7 @@ export class ParallelRun {
       return void this.#forget(partition, unfinished);
     }
     for (let first = unfinished.first; first?.done; first = unfinished.first) {
-      partition.processed = Math.max(partition.processed, first.nextOffset);
+      partition.onProcessed(first.nextOffset);
       unfinished.shift();
     }
     if (unfinished.length === 0) this.#unfinished.delete(partition);

@@ -82,5 +82,5 @@ function laneOfKey({ label }: Partition, { key, offset }: RawRecord): string {
 export function openBatchOf({ partition, generation, records, nextOffset }: Task): void {
   const lastOffset = (records.at(-1) ?? records[0]).offset;
   partition.openBatch.begin({ generation, firstOffset: records[0].offset, lastOffset });
-  if (generation === partition.generation) partition.position = Math.max(partition.position, nextOffset);
+  if (generation === partition.generation) partition.onDelivered(lastOffset, nextOffset);
 }

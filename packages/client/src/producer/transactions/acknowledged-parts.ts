@@ -125,8 +125,6 @@ export class AcknowledgedParts implements RestoreCheck {
     );
     for (const [{ topic, partition, batch }, found] of await this.#list(batches, LATEST_TIMESTAMP, limits)) {
       if (found.offset === batch.offset && found.timestamp === batch.timestamp) continue;
-      // An older broker ignores `atOffset`, and responds with the end of the log.
-      if (found.offset > batch.offset && found.timestamp === -1) continue;
       // The oldest records of a topic may be deleted during a transaction.
       for (const [place, start] of await this.#list([{ topic, partition }], EARLIEST_TIMESTAMP, limits))
         if (start.offset <= batch.offset) return recordAt(place, batch);

@@ -26,16 +26,22 @@ export interface StoredOffsets {
   storeAgain(transaction: OffsetTransaction): Promise<void>;
 }
 
+export type TransactionOutcome = "committed" | "aborted" | "unknown";
+
 /** An open transaction, as a consumer that commits offsets in it sees it. */
 export interface OffsetTransaction {
   /** The time of `transactionClock` when it began. */
   readonly beganAt: number;
   /** The same for its first send; null before that. */
   firstSentAt: number | null;
+  /** The same for when the producer last took its transactional id. Until then, another process could commit with that id. */
+  readonly fencedOthersAt: number;
   /** Whether the transactional id has expired since the producer's last commit. */
   readonly followsExpiry: boolean;
   /** The offsets to check after the commit. */
   readonly stored: Set<StoredOffsets>;
+  /** Called in this order when the transaction has ended, before the producer's next one begins. */
+  readonly endListeners: ((outcome: TransactionOutcome) => void)[];
   /** @param cluster the consumer's, which knows the topics of the offsets */
   commitOffsets(cluster: Cluster, offsets: OffsetsToCommit, limits: OffsetCommitLimits): Promise<pb.CommitOffsetsAnswer>;
 }

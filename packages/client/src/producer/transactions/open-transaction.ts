@@ -28,7 +28,6 @@ export interface OpenTransactionOptions {
 export class OpenTransaction implements Transaction {
   readonly #options: OpenTransactionOptions;
   readonly #offsetCommits: Promise<void>[] = [];
-  readonly #afterCommit: (() => void)[] = [];
   /** Whether the callback has returned. Later operations are refused. */
   #isComplete = false;
   /** How many operations may have reached the cluster. */
@@ -75,10 +74,8 @@ export class OpenTransaction implements Transaction {
   commitOffsets(consumer: Pick<OffsetSource, "commitWithin">, offsets?: readonly TopicPartitionOffset[]): Promise<void> {
     const committed = this.#runOperation("commit offsets", async () => {
       this.#operations++;
-      const afterCommit = await consumer.commitWithin(this.#options.offsets, offsets);
-      // null means that there were no offsets to commit, so nothing was sent to the cluster.
-      if (afterCommit === null) this.#operations--;
-      else this.#afterCommit.push(afterCommit);
+      const hasSent = await consumer.commitWithin(this.#options.offsets, offsets);
+      if (!hasSent) this.#operations--;
     });
     this.#offsetCommits.push(committed);
     return committed;
@@ -98,11 +95,6 @@ export class OpenTransaction implements Transaction {
     if (this.failure !== null) return;
     this.failure = { error };
     this.#options.recordSender.discard(error);
-  }
-
-  /** Called after the commit: notifies the consumers whose offsets were part of the transaction. */
-  onCommitted(): void {
-    for (const run of this.#afterCommit) run();
   }
 
   #countSend(): void {

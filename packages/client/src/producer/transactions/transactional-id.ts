@@ -36,6 +36,7 @@ export class TransactionalId {
   /** The error that showed that the transactional id has expired. It is cleared when this producer registers the id again. */
   #expiry: ProtocolError | null = null;
   #hasExpiredSinceCommit = false;
+  #fencedOthersAt = 0;
   /** Those of the current transaction; null if they cannot be checked. */
   #parts: AcknowledgedParts | null = null;
   /** The error that every later transaction gets, once another instance has fenced this producer. */
@@ -66,7 +67,9 @@ export class TransactionalId {
       beganAt: ++transactionClock.now,
       firstSentAt: null,
       followsExpiry: this.#hasExpiredSinceCommit,
+      fencedOthersAt: this.#fencedOthersAt,
       stored: new Set(),
+      endListeners: [],
       commitOffsets: async (cluster, offsets, limits) => {
         const onRetry = (error: ProtocolError): void => {
           this.onRetry(error);
@@ -304,6 +307,7 @@ export class TransactionalId {
   }
 
   #setIdentity({ producerId, producerEpoch }: Identity): void {
+    if (this.#identity?.producerId !== producerId) this.#fencedOthersAt = ++transactionClock.now;
     if (this.#identity?.producerId !== producerId || this.#identity.epoch !== producerEpoch)
       this.#identity = { producerId, epoch: producerEpoch, isTransactional: true };
     this.#unconfirmedEnd = "nothing";

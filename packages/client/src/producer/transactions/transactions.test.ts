@@ -204,15 +204,3 @@ test("a signal aborts the transaction; closing the producer waits for it", async
   expect(await next).toBe("ClosedError: Cannot begin a transaction: this producer is closed");
   expect(await readAll(cluster)).toEqual(["last"]);
 });
-
-test("if the brokers are too old for transactions, the error names their version as the reason", async () => {
-  await using cluster = await FakeCluster.start();
-  cluster.transactions.init = () => ({ producerId: 1, producerEpoch: 0, transactional: false });
-  const error = await failure(
-    cluster,
-    transactional(cluster).transaction(() => {}),
-  );
-  expect(error.message).toBe(
-    'Cannot begin a transaction of "payments": the brokers run a version without transactions; upgrade them, then run ottla feature upgrade',
-  );
-});

@@ -2,16 +2,19 @@ import { abortable, deadline, messageOf, onAbort, type Timer, withLastError } fr
 import { ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../../callback-scope.ts";
 import type { Cluster } from "../../connection/cluster.ts";
-import { ClosedError } from "../../errors.ts";
-import type { Transaction, TransactionRunner } from "../api.ts";
+import { ClosedError, TransactionError } from "../../errors.ts";
+import type { ProducerTransaction, TransactionRunner } from "../api.ts";
 import type { ProducerId } from "../partition-queue.ts";
 import { isFencing } from "../produce-response.ts";
 import { confirmOffsets } from "./confirm-offsets.ts";
+import type { TransactionOutcome } from "./coordinator.ts";
 import { OpenTransaction, type RecordSender } from "./open-transaction.ts";
 import { IDLE_MS, type TransactionalId } from "./transactional-id.ts";
 
 /** The most transactions that may wait for their turn. */
 const MAX_WAITING = 10_000;
+
+type Callback<T> = (transaction: OpenTransaction) => T | Promise<T>;
 
 export interface TransactionsOptions {
   readonly cluster: Cluster;
@@ -26,7 +29,6 @@ export interface TransactionsOptions {
 
 /** Runs the transactions of a producer, one after the other. */
 export class Transactions implements TransactionRunner {
-  firstBeganAt: number | null = null;
   readonly #options: TransactionsOptions;
   /** Settles when all transactions that were requested so far have ended. */
   #last: Promise<unknown> = Promise.resolve();
@@ -47,6 +49,10 @@ export class Transactions implements TransactionRunner {
     return this.#open !== null;
   }
 
+  get open(): OpenTransaction | null {
+    return this.#open;
+  }
+
   get isClosed(): boolean {
     return this.#closing.signal.aborted || this.#options.cluster.closing.aborted;
   }
@@ -60,7 +66,7 @@ export class Transactions implements TransactionRunner {
    * callback throws.
    * @throws the error of the callback, or of a send in it; TransactionError; the reason of the signal
    */
-  async run<T>(callback: (transaction: Transaction) => T | Promise<T>, signal?: AbortSignal): Promise<T> {
+  async run<T>(callback: Callback<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
     const before = this.#last;
     let end = (): void => {};
@@ -71,7 +77,7 @@ export class Transactions implements TransactionRunner {
       await this.#waitForTurn(before, signal);
       await this.#options.id.begin(signal);
       if (this.#keepAlive === null) this.#scheduleKeepAlive();
-      return await this.#runAndCommit(callback, signal);
+      return await this.#runAndNotify(callback, signal);
     } finally {
       end();
     }
@@ -131,12 +137,23 @@ export class Transactions implements TransactionRunner {
     if (this.isClosed) throw new ClosedError("begin a transaction", "this producer");
   }
 
-  async #runAndCommit<T>(callback: (transaction: Transaction) => T | Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  async #runAndNotify<T>(callback: Callback<T>, signal: AbortSignal | undefined): Promise<T> {
+    const offsets = { ...this.#options.id.offsetTransaction, producer: this };
+    let outcome: TransactionOutcome = "committed";
+    try {
+      return await this.#runAndCommit(callback, offsets, signal);
+    } catch (error) {
+      outcome = error instanceof TransactionError ? error.outcome : "aborted";
+      throw error;
+    } finally {
+      for (const listener of offsets.endListeners) listener(outcome);
+    }
+  }
+
+  async #runAndCommit<T>(callback: Callback<T>, offsets: ProducerTransaction, signal: AbortSignal | undefined): Promise<T> {
     const { callbacks, id, recordSender } = this.#options;
     if (this.#lastIdentity !== id.identity) recordSender.resetSequences();
     this.#lastIdentity = id.identity;
-    const offsets = { ...id.offsetTransaction, producer: this };
-    this.firstBeganAt ??= offsets.beganAt;
     const transaction = new OpenTransaction({ offsets, recordSender });
     this.#open = transaction;
     const stopListening = signal === undefined ? null : onAbort(signal, () => transaction.fail(signal.reason));
@@ -161,8 +178,6 @@ export class Transactions implements TransactionRunner {
     if (transaction.isUsed) await id.commit();
     else id.onUnused();
     for (const stored of offsets.stored) if (id.mayLoseOffsets(stored.group)) await confirmOffsets(stored, this.#options);
-    // Notifies the consumers whose offsets were part of the transaction.
-    transaction.onCommitted();
     return result;
   }
 }

@@ -696,5 +696,5 @@ test("committed offsets are given to members of the present epoch, and to tools 
     "STALE_MEMBER_EPOCH",
     "UNKNOWN_MEMBER_ID",
   ]);
-  expect(rig.ask("fetchOffsets", { group: "g", partitions: [] })).toEqual({ offsets: [], knowsRenewals: true, keepsOffsets: true });
+  expect(rig.ask("fetchOffsets", { group: "g", partitions: [] })).toEqual({ offsets: [] });
 });

@@ -237,7 +237,7 @@ export interface ProduceRequest {
   acks: number;
   timeoutMs: number;
   partitions: ProducePartition[];
-  /** The id of a transactional producer, otherwise empty. The partitions become part of its transaction, which begins if there is none. Since metadata.version 4. */
+  /** The id of a transactional producer, otherwise empty. The partitions become part of its transaction, which begins if there is none. */
   transactionalId: string;
 }
 export const ProduceRequest: MessageType<ProduceRequest> = messageType<ProduceRequest>({
@@ -412,7 +412,7 @@ export const ProducedPartition: MessageType<ProducedPartition> = messageType<Pro
   },
 });
 
-/** What an error message says, for programs. Most errors have no details, and nodes of earlier releases send none. */
+/** What an error message says, for programs. Most errors have no details. */
 export interface ErrorDetails {
   /** With the errors that end in AUTHORIZATION_FAILED. */
   missingPermission?: MissingPermission | undefined;
@@ -607,8 +607,7 @@ export interface FetchRequest {
   /** 0 read uncommitted, 1 read committed. */
   isolation: number;
   partitions: FetchPartition[];
-  /** Where the client is, as in broker.rack: an answer may name a replica there to read from instead, which answers the same request. Empty: leaders answer.
-   * Brokers of older versions do not know the field, and only leaders answer. */
+  /** Where the client is, as in broker.rack: an answer may name a replica there to read from instead, which answers the same request. Empty: leaders answer. */
   rack: string;
 }
 export const FetchRequest: MessageType<FetchRequest> = messageType<FetchRequest>({
@@ -1795,7 +1794,7 @@ export interface TopicMetadata {
   errorCode: number;
   errorMessage: string;
   partitions: PartitionMetadata[];
-  /** The largest record batch that the topic takes, in bytes. Absent from older brokers. */
+  /** The largest record batch that the topic takes, in bytes. */
   maxMessageBytes: number | undefined;
   /** Whether each record needs a key, because cleanup.policy has compact. */
   compacted: boolean;
@@ -2726,7 +2725,7 @@ export interface ListOffsetsPartition {
   timestamp: number;
   leaderEpoch: number;
   /** Instead of `timestamp`: asks for the first record at or after this offset, to learn its time. With isolation 1, aborted records are skipped, but not those of
-   * open transactions. Older brokers ignore this field. Send -1 as `timestamp`, so that they answer without a time. */
+   * open transactions. */
   atOffset: number | undefined;
 }
 export const ListOffsetsPartition: MessageType<ListOffsetsPartition> = messageType<ListOffsetsPartition>({
@@ -2979,8 +2978,7 @@ export const DeletedRecords: MessageType<DeletedRecords> = messageType<DeletedRe
 });
 
 export interface InitProducerIdCall {
-  /** Empty for a producer without transactions. Otherwise earlier producers with this id are fenced, and their open transaction is aborted. Since
-   * metadata.version 4. */
+  /** Empty for a producer without transactions. Otherwise earlier producers with this id are fenced, and their open transaction is aborted. */
   transactionalId: string;
   /** A transaction that lasts longer is aborted. */
   transactionTimeoutMs: number;
@@ -3395,19 +3393,15 @@ export interface CommitOffsetsCall {
   offsets: OffsetCommit[];
   /** The member that commits; absent if it is no member. While a group has members, only they may commit. */
   member: GroupMember | undefined;
-  /** The least time that the offsets are kept, instead of offsets.retention.minutes; 0: that setting applies. Since metadata.version 3. */
+  /** The least time that the offsets are kept, instead of offsets.retention.minutes; 0: that setting applies. */
   retentionMs: number;
-  /** The offsets count once this producer's transaction is committed. Since metadata.version 4. */
+  /** The offsets count once this producer's transaction is committed. */
   transaction: TransactionalProducer | undefined;
-  /** A mirror copies the offsets from another cluster. Since metadata.version 14. */
+  /** A mirror copies the offsets from another cluster. */
   copy?: OffsetCopy | undefined;
-  /** Only restarts the retention time of offsets that the group has stored. Older nodes ignore this field, and commit the offsets. To make
-   * them reject the call instead, set `member` to the id "ottla.renewal" with generation 0. Nodes that report FetchOffsetsAnswer.knows_renewals
-   * treat that as the call of a non-member. */
-  renewal?: OffsetRenewal | undefined;
 }
 export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<CommitOffsetsCall>({
-  empty: () => ({ group: "", offsets: [], member: undefined, retentionMs: 0, transaction: undefined, copy: undefined, renewal: undefined }),
+  empty: () => ({ group: "", offsets: [], member: undefined, retentionMs: 0, transaction: undefined, copy: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CommitOffsetsCall");
@@ -3430,16 +3424,12 @@ export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<Com
         case 50:
           m.copy = r.message(OffsetCopy, "CommitOffsetsCall.copy");
           break;
-        case 58:
-          m.renewal = r.message(OffsetRenewal, "CommitOffsetsCall.renewal");
-          break;
         default:
           r.skip(tag, "CommitOffsetsCall");
       }
     }
   },
   write: (w, m) => {
-    if (m.renewal !== undefined) w.message(m.renewal, OffsetRenewal, "CommitOffsetsCall.renewal").tag(58);
     if (m.copy !== undefined) w.message(m.copy, OffsetCopy, "CommitOffsetsCall.copy").tag(50);
     if (m.transaction !== undefined) w.message(m.transaction, TransactionalProducer, "CommitOffsetsCall.transaction").tag(42);
     if (m.retentionMs !== 0) w.uint64(m.retentionMs, "CommitOffsetsCall.retentionMs").tag(32);
@@ -3447,19 +3437,6 @@ export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<Com
     w.messages(m.offsets, OffsetCommit, 18, "CommitOffsetsCall.offsets");
     if (m.group !== "") w.string(m.group).tag(10);
   },
-});
-
-/** An offset that differs from the stored one, was copied, or has a pending offset in a transaction is ignored without an error. */
-export type OffsetRenewal = Record<never, never>;
-export const OffsetRenewal: MessageType<OffsetRenewal> = messageType<OffsetRenewal>({
-  empty: () => ({}),
-  read: (r) => {
-    while (r.more()) {
-      const tag = r.tag("OffsetRenewal");
-      r.skip(tag, "OffsetRenewal");
-    }
-  },
-  write: () => {},
 });
 
 /** A copied offset does not expire. It gets NON_EMPTY_GROUP if the group has committed one itself, or another mirror has copied a newer one. */
@@ -3632,7 +3609,7 @@ export interface FetchOffsetsCall {
   group: string;
   /** Empty: all that the group has committed. */
   partitions: TopicPartition[];
-  /** Only with empty `partitions`. Earlier nodes ignore this field. */
+  /** Only with empty `partitions`. */
   forLag?: PartitionsOfLag | undefined;
 }
 export const FetchOffsetsCall: MessageType<FetchOffsetsCall> = messageType<FetchOffsetsCall>({
@@ -3705,14 +3682,9 @@ export const TopicPartition: MessageType<TopicPartition> = messageType<TopicPart
 
 export interface FetchOffsetsAnswer {
   offsets: FetchedOffset[];
-  /** True if the broker and the controller that have handled this call support CommitOffsetsCall.renewal with the member "ottla.renewal". If it is
-   * false, assume that they apply a renewal like any commit. */
-  knowsRenewals: boolean;
-  /** True if every controller keeps offsets beyond offsets.retention.minutes, so that a rare renewal is enough. Since metadata.version 17. */
-  keepsOffsets: boolean;
 }
 export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<FetchOffsetsAnswer>({
-  empty: () => ({ offsets: [], knowsRenewals: false, keepsOffsets: false }),
+  empty: () => ({ offsets: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("FetchOffsetsAnswer");
@@ -3720,20 +3692,12 @@ export const FetchOffsetsAnswer: MessageType<FetchOffsetsAnswer> = messageType<F
         case 10:
           r.push(m.offsets, r.message(FetchedOffset, "FetchOffsetsAnswer.offsets"), "FetchOffsetsAnswer.offsets");
           break;
-        case 16:
-          m.knowsRenewals = r.bool("FetchOffsetsAnswer.knowsRenewals");
-          break;
-        case 24:
-          m.keepsOffsets = r.bool("FetchOffsetsAnswer.keepsOffsets");
-          break;
         default:
           r.skip(tag, "FetchOffsetsAnswer");
       }
     }
   },
   write: (w, m) => {
-    if (m.keepsOffsets) w.bool(m.keepsOffsets).tag(24);
-    if (m.knowsRenewals) w.bool(m.knowsRenewals).tag(16);
     w.messages(m.offsets, FetchedOffset, 10, "FetchOffsetsAnswer.offsets");
   },
 });
@@ -3872,7 +3836,7 @@ export interface ListedGroup {
   members: number;
   /** Such as "consumer"; empty for a group that never had members. */
   protocolType: string;
-  /** When the last member left a consumer group. Absent for other groups, and from earlier nodes. */
+  /** When the last member left a consumer group. Absent for other groups. */
   emptySinceMs: number | undefined;
   /** True if the group has had no member and no commit for offsets.retention.minutes. It is removed when the cluster needs the room. */
   unused: boolean;
@@ -3934,13 +3898,12 @@ export const GroupType = {
   CLASSIC: 0,
   /** The controllers share out the partitions. */
   CONSUMER: 1,
-  /** Each record goes to one of the members, whichever partition it is in. Since metadata.version 8. */
+  /** Each record goes to one of the members, whichever partition it is in. */
   SHARE: 2,
 } as const;
 
 export type GroupState = number;
 export const GroupState = {
-  /** From older controllers, which do not tell the state. */
   UNKNOWN_STATE: 0,
   EMPTY_GROUP: 1,
   PREPARING_REBALANCE: 2,
@@ -4550,7 +4513,7 @@ export interface ConsumerHeartbeatCall {
   disconnectTimeoutMs: number;
   /** The transactional id with which this member writes; may be empty. If its partitions go to others in this way, its open transaction is aborted. */
   transactionalId: string;
-  /** Absent: as before. Left out below metadata.version 6. */
+  /** Absent: as before. */
   tasks: Tasks | undefined;
 }
 export const ConsumerHeartbeatCall: MessageType<ConsumerHeartbeatCall> = messageType<ConsumerHeartbeatCall>({
@@ -4636,7 +4599,7 @@ export interface Subscription {
   topics: string[];
   /** A regular expression in RE2's syntax; topics that match it count too. */
   pattern: string;
-  /** "uniform", "range", "tasks" (since metadata.version 6), or empty for the cluster's choice. */
+  /** "uniform", "range", "tasks", or empty for the cluster's choice. */
   assignor: string;
 }
 export const Subscription: MessageType<Subscription> = messageType<Subscription>({
@@ -5048,11 +5011,11 @@ export interface DescribeLogDirsAnswer {
   partitions: LogDirPartition[];
   /** When the broker's TLS certificate expires; of several, the first to expire. Absent without certificates. */
   certificateEndsMs: number | undefined;
-  /** The limits of this node that are used to 80 % or more. Empty from older brokers. */
+  /** The limits of this node that are used to 80 % or more. */
   nearLimits: NearLimit[];
-  /** Present only if the call has `with_segments`. Absent from older brokers, and if the partitions have more than 100,000 segments. */
+  /** Present only if the call has `with_segments`. Absent if the partitions have more than 100,000 segments. */
   segments?: SegmentListing | undefined;
-  /** As of the last retention check of the partitions that this broker leads; at most 100. Empty from older brokers. */
+  /** As of the last retention check of the partitions that this broker leads; at most 100. */
   shareGroupHolds: ShareGroupHold[];
 }
 export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = messageType<DescribeLogDirsAnswer>({
@@ -5296,7 +5259,7 @@ export interface LogDirPartition {
   hindered: string;
   /** Empty unless this replica leads. */
   inDoubt: InDoubtTransaction[];
-  /** The ranges of `damaged` and those that were given up, with details. Absent from older brokers. */
+  /** The ranges of `damaged` and those that were given up, with details. */
   gaps?: LogGaps | undefined;
 }
 export const LogDirPartition: MessageType<LogDirPartition> = messageType<LogDirPartition>({
@@ -6342,9 +6305,9 @@ export interface DescribeQuorumAnswer {
   commitIndex: number;
   firstIndex: number;
   members: QuorumMember[];
-  /** The members that lack entries which were committed more than 5 s ago. Empty from older controllers. */
+  /** The members that lack entries which were committed more than 5 s ago. */
   laggingIds: number[];
-  /** The limits of the cluster that are used to 80 % or more. Empty from older controllers. */
+  /** The limits of the cluster that are used to 80 % or more. */
   nearLimits: NearLimit[];
 }
 export const DescribeQuorumAnswer: MessageType<DescribeQuorumAnswer> = messageType<DescribeQuorumAnswer>({
@@ -7017,7 +6980,7 @@ export const DescribeUsersAnswer: MessageType<DescribeUsersAnswer> = messageType
 export interface UserDescription {
   name: string;
   credentials: UserCredential[];
-  /** Changes each time that the password is set, and tells nothing about the password. Empty from an older broker. */
+  /** Changes each time that the password is set, and tells nothing about the password. */
   passwordId: string;
 }
 export const UserDescription: MessageType<UserDescription> = messageType<UserDescription>({
@@ -7382,7 +7345,7 @@ export interface ShareFetchCall {
   /** Identifies this fetch among those of its member; 0 for none. */
   fetchId: number;
   /** At most 16 earlier fetches whose response the member has not received. The records that they have locked are released, without
-   * counting that delivery. Older brokers ignore this. */
+   * counting that delivery. */
   lostFetchIds: number[];
 }
 export const ShareFetchCall: MessageType<ShareFetchCall> = messageType<ShareFetchCall>({
@@ -7444,7 +7407,7 @@ export interface ShareFetchAnswer {
   partitions: SharedPartition[];
   /** How long the records are locked. */
   lockMs: number;
-  /** How often a record is given out at most: the limit of the call, or else that of the group. Older brokers always apply the group's. */
+  /** How often a record is given out at most: the limit of the call, or else that of the group. */
   deliveryLimit: number;
 }
 export const ShareFetchAnswer: MessageType<ShareFetchAnswer> = messageType<ShareFetchAnswer>({
@@ -7483,9 +7446,9 @@ export interface SharedPartition {
   /** Whole record batches. The member has only those of their records that `taken` names. */
   records: Uint8Array;
   taken: TakenRecords[];
-  /** The epoch of the leader that has locked the records. Absent from older brokers, whose locks cannot be reclaimed. */
+  /** The epoch of the leader that has locked the records. */
   leaderEpoch: number | undefined;
-  /** Identifies the locks that this response has taken, see ShareOutcome.lock_id. Never 0. Absent from older brokers. */
+  /** Identifies the locks that this response has taken, see ShareOutcome.lock_id. Never 0. */
   lockId: number | undefined;
 }
 export const SharedPartition: MessageType<SharedPartition> = messageType<SharedPartition>({
@@ -7589,7 +7552,7 @@ export interface ShareAcknowledgeCall {
   /** The member keeps everything that it has of this broker for another lock. Sent in its place while its program is busy. */
   keepsAll: boolean;
   /** The member's program is blocked. Its waiting fetches return, and all records that it holds at this broker, except those in `started`, are released
-   * without counting the delivery. Older brokers ignore this. */
+   * without counting the delivery. */
   releasesUnstarted: boolean;
   started: StartedRecord[];
 }
@@ -7718,7 +7681,7 @@ export interface ShareOutcome {
   /** Inclusive. */
   lastOffset: number;
   kind: ShareOutcome_Kind;
-  /** With RELEASE: the pause before it is given out again. From metadata.version 9 on it outlasts restarts and changes of the leader. */
+  /** With RELEASE: the pause before it is given out again. It outlasts restarts and changes of the leader. */
   pauseMs: number;
   /** With RELEASE: the delivery does not count, because the member has not begun with the record. */
   untouched: boolean;
@@ -7844,7 +7807,7 @@ export const SharePartitionOutcome: MessageType<SharePartitionOutcome> = message
 });
 
 /** Moves a member's locks to the new leader of their partitions. A new leader delivers no record from before its election until every member has sent this,
- * or a timeout of 15 to 30 seconds has passed. Older brokers reject the call with INVALID_REQUEST. */
+ * or a timeout of 15 to 30 seconds has passed. */
 export interface ShareReclaimCall {
   group: string;
   memberId: string;
@@ -8326,7 +8289,7 @@ export const ShareActivity: MessageType<ShareActivity> = messageType<ShareActivi
 export interface AlterShareOffsetsCall {
   group: string;
   partitions: NewShareOffset[];
-  /** Their outcomes follow those of `partitions`. An older node ignores them, and gives no outcomes. */
+  /** Their outcomes follow those of `partitions`. */
   copies: ShareProgressCopy[];
 }
 export const AlterShareOffsetsCall: MessageType<AlterShareOffsetsCall> = messageType<AlterShareOffsetsCall>({
@@ -8457,7 +8420,7 @@ export const AlterShareOffsetsAnswer: MessageType<AlterShareOffsetsAnswer> = mes
   },
 });
 
-/** Appends batches to partitions of mirror topics, at the offsets that they have. It goes to their leader. Since metadata.version 14. */
+/** Appends batches to partitions of mirror topics, at the offsets that they have. It goes to their leader. */
 export interface ImportBatchesCall {
   partitions: ImportPartition[];
 }

@@ -29,5 +29,3 @@ export type ApiVersionsResponse = Input<typeof response>;
 
 /** The finalized feature by which Ottla's client recognizes Ottla's brokers. */
 export const OTTLA_FEATURE = "ottla.version";
-/** From this level of that feature on, a broker accepts `RENEWAL_MEMBER_ID` with a generation. */
-export const OTTLA_LEVEL_WITH_RENEWALS = 2;

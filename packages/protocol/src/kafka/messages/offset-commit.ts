@@ -39,9 +39,3 @@ const response = struct({
 export const offsetCommit = defineApi({ key: 8, name: "OffsetCommit", versions: [0, 10], flexibleFrom: 8, request, response });
 export type OffsetCommitRequest = Infer<typeof request>;
 export type OffsetCommitResponse = Input<typeof response>;
-
-/**
- * With this member id, Ottla's client asks Ottla's brokers only to restart the retention time of the stored offsets (see `OffsetRenewal` in
- * client.proto). Without a generation, older brokers ignore the member id and commit the offsets. With one, they reject the unknown member.
- */
-export const RENEWAL_MEMBER_ID = "ottla.renewal";

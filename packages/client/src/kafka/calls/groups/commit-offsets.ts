@@ -22,17 +22,16 @@ const requestErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
 /** Commits outside a transaction. Kafka has no retention time for single offsets. */
 export async function commitOffsets(
   attempt: KafkaAttempt,
-  { group, member, offsets, renewal }: pb.CommitOffsetsCall,
+  { group, member, offsets }: pb.CommitOffsetsCall,
 ): Promise<pb.CommitOffsetsAnswer> {
   const { topics, unknown } = byTopic(attempt.cluster.topicIds, offsets);
   const outcomes = unknown.map(({ topicId, partition }) => pb.OffsetOutcome.create({ topicId, partition, ...UNKNOWN_TOPIC }));
   if (topics.size === 0) return { offsets: outcomes };
   const all = [...topics.values()];
-  const isOttla = attempt.cluster.featureLevel(kafka.OTTLA_FEATURE) > 0;
   const request = {
     groupId: group,
     generationIdOrMemberEpoch: member?.generation ?? -1,
-    memberId: member?.memberId ?? (renewal !== undefined && isOttla ? kafka.RENEWAL_MEMBER_ID : ""),
+    memberId: member?.memberId ?? "",
     groupInstanceId: member?.instanceId ?? null,
     topics: all.map(({ name, id, partitions }) => ({
       name,

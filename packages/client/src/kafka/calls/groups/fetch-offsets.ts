@@ -44,12 +44,7 @@ export async function fetchOffsets(attempt: KafkaAttempt, { group, partitions }:
     const id = topics.get(name)?.id ?? topicIds.byName(name)?.id;
     return id === undefined ? [] : { ...offset, topicId: uuidToBytes(id) };
   });
-  return {
-    offsets: [...offsets, ...unknown.map(({ topicId, partition }) => ({ topicId, partition, ...NO_OFFSET }))],
-    knowsRenewals: attempt.cluster.featureLevel(kafka.OTTLA_FEATURE) >= kafka.OTTLA_LEVEL_WITH_RENEWALS,
-    // Kafka's protocol does not tell an offset's age, so a consumer renews its offsets as often as on Kafka.
-    keepsOffsets: false,
-  };
+  return { offsets: [...offsets, ...unknown.map(({ topicId, partition }) => ({ topicId, partition, ...NO_OFFSET }))] };
 }
 
 async function request(attempt: KafkaAttempt, groupId: string, topics: Wanted, requireStable: boolean): Promise<NamedOffset[]> {

@@ -1,4 +1,4 @@
-import { ProtocolError, type pb } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../../connection/cluster.ts";
 import type { Coordinator, CoordinatorOptions, Identity, OffsetsToCommit } from "../coordinator.ts";
 
@@ -25,12 +25,7 @@ export class OttlaCoordinator implements Coordinator {
   async initialize(limits: CallLimits): Promise<Identity> {
     const { cluster, transactionalId, transactionTimeoutMs } = this.#options;
     const call = { case: "initProducerId" as const, value: { transactionalId, transactionTimeoutMs } };
-    const answer = await cluster.call("initProducerId", call, { ...limits, ...ATTEMPT_LIMITS });
-    if (answer.transactional) return answer;
-    throw new ProtocolError(
-      "UNSUPPORTED_VERSION",
-      "the brokers run a version without transactions; upgrade them, then run ottla feature upgrade",
-    );
+    return await cluster.call("initProducerId", call, { ...limits, ...ATTEMPT_LIMITS });
   }
 
   mayLoseOffsets(): boolean {

@@ -22,7 +22,7 @@ export function supportedVersions(broker: KafkaComponents, version: number, requ
   const { apis, components, metrics } = broker;
   const error = checkDestination(components, request);
   if (error !== "NONE") return { errorCode: countErrorAndGetCode(metrics, kafka.apis.apiVersions.name, version, error), apiKeys: [] };
-  const ottlaFeature = { name: kafka.OTTLA_FEATURE, level: kafka.OTTLA_LEVEL_WITH_RENEWALS };
+  const ottlaFeature = { name: kafka.OTTLA_FEATURE, level: 1 };
   // Only Ottla's client gets that feature. Other clients would just show it to their users.
   const finalized = request.clientSoftwareName === "ottla" ? [...KAFKA_FEATURES, ottlaFeature] : KAFKA_FEATURES;
   return {

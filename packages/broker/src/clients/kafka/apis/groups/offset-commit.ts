@@ -43,7 +43,6 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Offse
     transaction: undefined,
     // A consumer that assigns its partitions itself is not a member and has no generation, although newer clients still send a member id.
     member: generationId < 0 ? undefined : memberOf({ memberId, groupInstanceId, generationId }),
-    renewal: memberId === kafka.RENEWAL_MEMBER_ID ? {} : undefined,
     // The client sends -1 to ask for the cluster's retention time. The controllers expect 0 for that.
     retentionMs: Math.max(0, body.retentionTimeMs),
   });
@@ -56,7 +55,7 @@ type TopicToCommit = Pick<kafka.OffsetCommitRequest["topics"][number], "name" | 
 };
 
 /** The group, member and transaction for which offsets are committed, and the API whose error codes the response needs. */
-interface Commit extends Pick<CommitOffsetsRequest, "group" | "retentionMs" | "member" | "transaction" | "lease" | "renewal"> {
+interface Commit extends Pick<CommitOffsetsRequest, "group" | "retentionMs" | "member" | "transaction" | "lease"> {
   readonly api: OffsetApi;
   readonly version: number;
   /** Called before each command is sent to the controllers; rejects if nothing may be committed. */
