@@ -22,10 +22,10 @@ export {
 } from "./admin/groups/sent-back-originals.ts";
 export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
-export { openTransactionNotice, waitForStableEnds } from "./consumer/stable-ends.ts";
-export { withoutOnlyForMark } from "./consumer/only-for-mark.ts";
-export type { UnreadBatch } from "./consumer/unread-batch.ts";
-export { UnreadRecord } from "./consumer/unread-record.ts";
+export { openTransactionNotice, waitForStableEnds } from "./consumer/partitions/stable-ends.ts";
+export { withoutOnlyForMark } from "./consumer/offsets/only-for-mark.ts";
+export type { UnreadBatch } from "./consumer/decode/unread-batch.ts";
+export { UnreadRecord } from "./consumer/decode/unread-record.ts";
 export { isSameTopicId } from "./kafka/topic-ids.ts";
 export { rejectUnknownOptions } from "./options.ts";
 export { requireSameVersion } from "./same-version.ts";
@@ -43,10 +43,10 @@ export { type Traits, traitsOf } from "./transport/traits.ts";
 // For @ottla/kafkajs.
 export type { Cluster } from "./connection/cluster.ts";
 export type { TopicInfo } from "./connection/topics.ts";
-export { Commits, type OffsetToStore } from "./consumer/commits.ts";
+export { Commits, type OffsetToStore } from "./consumer/offsets/commits.ts";
 export type { RawAssignor } from "./consumer/group/classic/assignor.ts";
 export type { DropInMember, StreamMember } from "./consumer/group/seams.ts";
-export { Partition } from "./consumer/partition.ts";
+export { Partition } from "./consumer/partitions/partition.ts";
 export type { EndedRequest } from "./kafka/request-observer.ts";
 
 // For @ottla/mirror.
@@ -60,9 +60,9 @@ export { AbortedRecords } from "./transport/aborted-records.ts";
 export { ensureTopic } from "./admin/topics/ensure-topic.ts";
 export type { ClientContext } from "./client-context.ts";
 export type { ConsumerParts } from "./consumer/database.ts";
-export { DeliveryTracker } from "./consumer/delivery-tracker.ts";
+export { DeliveryTracker } from "./consumer/deliver/delivery-tracker.ts";
 export { type Candidate, standForElection } from "./consumer/election.ts";
-export type { RawRecord } from "./consumer/partition.ts";
+export type { RawRecord } from "./consumer/partitions/partition.ts";
 export { deadLetterHeaders } from "./consumer/run/dead-letters.ts";
 export { backoffAfter, type RetrySettings, retrySettings } from "./consumer/run/retry.ts";
 export { isUnrecoverable } from "./errors.ts";

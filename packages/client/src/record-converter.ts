@@ -1,6 +1,6 @@
 import { messageOf, type Runtime, silentLogger } from "@ottla/runtime";
-import { decodeRecord, stepsBeforeDecoding } from "./consumer/decode.ts";
-import type { RawRecord } from "./consumer/partition.ts";
+import { decodeRecord, stepsBeforeDecoding } from "./consumer/decode/decode.ts";
+import type { RawRecord } from "./consumer/partitions/partition.ts";
 import type { OutgoingRecord } from "./producer/api.ts";
 import { completeRecord, copyOfRecord, serializeRecord } from "./producer/outgoing.ts";
 import type { ReceivedRecord } from "./records.ts";

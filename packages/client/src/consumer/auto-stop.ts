@@ -1,8 +1,8 @@
 import type { CallbackScope } from "../callback-scope.ts";
 import type { Cluster } from "../connection/cluster.ts";
-import type { AutoCommit } from "./auto-commit.ts";
-import { hasUncommitted } from "./offsets.ts";
-import type { Reader } from "./reader.ts";
+import type { AutoCommit } from "./offsets/auto-commit.ts";
+import { hasUncommitted } from "./offsets/offsets.ts";
+import type { Reader } from "./deliver/reader.ts";
 import type { RestartableSource } from "./restartable-source.ts";
 import type { ConsumerSettings } from "./settings.ts";
 

@@ -2,9 +2,9 @@
 import type { ClientContext } from "../client-context.ts";
 import type { ConsumerBatch } from "../records.ts";
 import type { BatchOptions, RetryOptions } from "./api.ts";
-import type { Commits } from "./commits.ts";
-import type { RecordBudget } from "./delivery-tracker.ts";
-import type { PartitionSource } from "./partition-source.ts";
+import type { Commits } from "./offsets/commits.ts";
+import type { RecordBudget } from "./deliver/delivery-tracker.ts";
+import type { PartitionSource } from "./partitions/partition-source.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
 /** A `Database` of `@ottla/sql`. */

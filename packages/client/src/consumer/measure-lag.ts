@@ -2,8 +2,8 @@ import { abortable, createChildSignal, deadline } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import type { PartitionValue } from "../telemetry/partition-gauge.ts";
 import { LATEST_TIMESTAMP } from "../transport/timestamps.ts";
-import { offsetsAt } from "./locate.ts";
-import type { Partition } from "./partition.ts";
+import { offsetsAt } from "./partitions/locate.ts";
+import type { Partition } from "./partitions/partition.ts";
 
 /** The export of all the application's metrics waits for the lag, so a broker that is down must not hold it up for long. */
 const MEASURE_TIMEOUT_MS = 2_000;

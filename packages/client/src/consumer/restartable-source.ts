@@ -1,11 +1,11 @@
 import { assert } from "@ottla/protocol";
 import { forwardAbort } from "@ottla/runtime";
 import type { TopicPartition } from "../records.ts";
-import type { AssignedPartitions } from "./assigned-partitions.ts";
+import type { AssignedPartitions } from "./assign/assigned-partitions.ts";
 import { GroupPartitions } from "./group/group-partitions.ts";
-import type { Cursor, Partition } from "./partition.ts";
-import type { PartitionSource } from "./partition-source.ts";
-import type { Partitions } from "./partitions.ts";
+import type { Cursor, Partition } from "./partitions/partition.ts";
+import type { PartitionSource } from "./partitions/partition-source.ts";
+import type { Partitions } from "./partitions/partitions.ts";
 
 type Source = AssignedPartitions | GroupPartitions;
 

@@ -4,7 +4,7 @@ import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } fr
 import type { TopicPartition } from "../records.ts";
 import { checkedName, type Topic } from "../topic/topic.ts";
 import type { Assignable, OnDecodeError, SeekTarget } from "./api.ts";
-import { onDecodeErrorSetting } from "./bad-records.ts";
+import { onDecodeErrorSetting } from "./deliver/bad-records.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
 import { groupSettings, type GroupSettings } from "./group/settings.ts";
 

@@ -2,8 +2,8 @@ import type { Timer } from "@ottla/runtime";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicPartition } from "../records.ts";
 import type { ConsumerStall } from "./api.ts";
-import type { Partition } from "./partition.ts";
-import type { PartitionSource } from "./partition-source.ts";
+import type { Partition } from "./partitions/partition.ts";
+import type { PartitionSource } from "./partitions/partition-source.ts";
 import type { ConsumerSettings } from "./settings.ts";
 
 const STALLED_AFTER_MS = 30_000;

@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/runtime";
 import { defaultDeadLetterTopic, ottlaCommand, ProtocolError, shellQuote } from "@ottla/protocol";
 import type { ClientContext } from "../client-context.ts";
-import type { RawRecord } from "../consumer/partition.ts";
+import type { RawRecord } from "../consumer/partitions/partition.ts";
 import { DeadLetterWriter } from "../consumer/run/dead-letters.ts";
 
 /** Writes the dead jobs of a worker to a dead-letter topic. */

@@ -1,5 +1,5 @@
 import type { ProtocolError, Uuid } from "@ottla/protocol";
-import type { RawRecord } from "../consumer/partition.ts";
+import type { RawRecord } from "../consumer/partitions/partition.ts";
 import { NOT_STARTED, type Startable } from "./started-records.ts";
 
 /** A partition, with both the id and the name of its topic. */

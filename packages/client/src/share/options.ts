@@ -1,6 +1,6 @@
 import { defaultDeadLetterTopic } from "@ottla/protocol";
 import type { OnDecodeError, RetryOptions } from "../consumer/api.ts";
-import { onDecodeErrorSetting } from "../consumer/bad-records.ts";
+import { onDecodeErrorSetting } from "../consumer/deliver/bad-records.ts";
 import { type RetrySettings, retrySettings, timeoutSetting } from "../consumer/run/retry.ts";
 import { OptionError } from "../errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";

@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/runtime";
 import { batches, openBatch, pb, ProtocolError, provesCorruption, view } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { bufferView, headerBuffers, DeliveredRecord } from "../consumer/record.ts";
+import { bufferView, headerBuffers, DeliveredRecord } from "../consumer/decode/record.ts";
 import type { ReceivedRecord } from "../records.ts";
 import { type HeldRecordId, HeldRecord } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";

@@ -1,7 +1,7 @@
 import { onAbort } from "@ottla/runtime";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
-import type { RawRecord } from "../consumer/partition.ts";
+import type { RawRecord } from "../consumer/partitions/partition.ts";
 import { ClosedError, OptionError } from "../errors.ts";
 import type { Topic } from "../topic/topic.ts";
 import { type ShareConsumerOptions, type ShareRunOptions, shareSettings, type ShareSettings, shareRunSettings } from "./options.ts";

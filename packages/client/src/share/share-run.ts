@@ -3,7 +3,7 @@ import { pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
-import type { RawRecord } from "../consumer/partition.ts";
+import type { RawRecord } from "../consumer/partitions/partition.ts";
 import { MissingTopicsWatch } from "../consumer/group/missing-watch.ts";
 import { ShareFetcher } from "./fetching.ts";
 import type { HeldRecord } from "./held-record.ts";

@@ -9,7 +9,7 @@ import {
   streamStateOf,
   withStreamState,
 } from "@ottla/protocol";
-import { hasOnlyForMark } from "../../consumer/only-for-mark.ts";
+import { hasOnlyForMark } from "../../consumer/offsets/only-for-mark.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../../records.ts";
 import type { GroupOffset } from "./api.ts";
 

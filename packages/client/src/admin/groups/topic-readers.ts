@@ -1,7 +1,7 @@
 import { ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { hasOnlyForMark } from "../../consumer/only-for-mark.ts";
+import { hasOnlyForMark } from "../../consumer/offsets/only-for-mark.ts";
 import { describeCluster } from "../cluster/cluster.ts";
 import { topicNames } from "../topics/resolve.ts";
 import type { GroupListing } from "./api.ts";

@@ -4,7 +4,7 @@ import { abortable, deadline, messageOf } from "@ottla/runtime";
 import type { CallbackScope } from "../../callback-scope.ts";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { Consumer } from "../consumer.ts";
-import type { Partition } from "../partition.ts";
+import type { Partition } from "../partitions/partition.ts";
 import type { GroupSettings } from "./settings.ts";
 
 /** Calls `onAssigned`, `onRevoked` and `onLost` of a consumer, one at a time. */

@@ -3,8 +3,8 @@ import { uuidFromBytes, type pb, ProtocolError, uuidToText, type Uuid } from "@o
 import { type CallLimits, type Cluster, untilSilentFor } from "../../connection/cluster.ts";
 import type { Isolation } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
-import { offsetsAt } from "../locate.ts";
-import type { Partition } from "../partition.ts";
+import { offsetsAt } from "../partitions/locate.ts";
+import type { Partition } from "../partitions/partition.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const RETRY = { firstMs: 50, maxMs: 1_000 };

@@ -3,8 +3,8 @@ import { ProtocolError, uuidFromBytes, uuidToText, type ErrorName, type pb } fro
 import { untilSilentFor } from "../../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../../transport/pending-requests.ts";
 import type { Traits } from "../../transport/traits.ts";
-import type { Committer } from "../offset-requests.ts";
-import { clusterMayMatchMore } from "../topic-pattern.ts";
+import type { Committer } from "../offsets/offset-requests.ts";
+import { clusterMayMatchMore } from "./topic-pattern.ts";
 import { Confirmation } from "./confirmation.ts";
 import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
 import { watchMatchedTopics } from "./matched-topics.ts";

@@ -1,5 +1,5 @@
 import { uuidFromBytes, type pb, type Uuid } from "@ottla/protocol";
-import type { Partition } from "../partition.ts";
+import type { Partition } from "../partitions/partition.ts";
 
 /** A partition that the group has assigned to this consumer. */
 export interface HeldPartition {

@@ -1,7 +1,7 @@
 import type { pb, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { GroupError } from "../../errors.ts";
-import type { Committer } from "../offset-requests.ts";
+import type { Committer } from "../offsets/offset-requests.ts";
 import type { GroupSettings } from "./settings.ts";
 
 export interface MemberOptions {

@@ -1,8 +1,8 @@
 import { delay, onAbort } from "@ottla/runtime";
 import { errorName } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
-import { logMissing, MISSING_TOPIC_LOG_INTERVAL_MS } from "../missing-topics.ts";
-import { matchesTopic } from "../topic-pattern.ts";
+import { logMissing, MISSING_TOPIC_LOG_INTERVAL_MS } from "../assign/missing-topics.ts";
+import { matchesTopic } from "./topic-pattern.ts";
 import type { GroupSettings } from "./settings.ts";
 
 /** The group and what it subscribes to: topic `names`, or a regular `expression`. */

@@ -3,10 +3,10 @@ import { ProtocolError } from "@ottla/protocol";
 import { ConsumeError } from "../../errors.ts";
 import { LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import type { SeekTarget } from "../api.ts";
-import { type AssignmentOptions, isUnstableOffsetError } from "../assignment.ts";
-import { offsetsAt } from "../locate.ts";
-import type { Partition } from "../partition.ts";
-import type { Partitions } from "../partitions.ts";
+import { type AssignmentOptions, isUnstableOffsetError } from "../assign/assignment.ts";
+import { offsetsAt } from "../partitions/locate.ts";
+import type { Partition } from "../partitions/partition.ts";
+import type { Partitions } from "../partitions/partitions.ts";
 import { offsetResetOf } from "../settings.ts";
 
 const RETRY_MS = 500;

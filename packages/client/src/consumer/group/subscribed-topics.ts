@@ -1,6 +1,6 @@
 import { errorName, errors, ProtocolError, uuidFromBytes, type Uuid } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
-import { matchesTopic } from "../topic-pattern.ts";
+import { matchesTopic } from "./topic-pattern.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const MIN_POLL_MS = 5_000;

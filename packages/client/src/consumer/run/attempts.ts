@@ -3,7 +3,7 @@ import type { ClientContext } from "../../client-context.ts";
 import { isUnrecoverable, RecordDecodeError } from "../../errors.ts";
 import { transactionClock } from "../../producer/transactions/transaction-clock.ts";
 import type { Delivered } from "../../telemetry/telemetry.ts";
-import type { BadRecords } from "../bad-records.ts";
+import type { BadRecords } from "../deliver/bad-records.ts";
 import type { CallingTask } from "./calling-task.ts";
 import type { DeadLetterWriter } from "./dead-letters.ts";
 import type { Pause } from "./parallel-run.ts";

@@ -3,7 +3,7 @@ import { DELIVER_AT, limits, patternSkipsTopic, ProtocolError } from "@ottla/pro
 import type { ClientContext } from "../../client-context.ts";
 import { ConsumeError, OptionError } from "../../errors.ts";
 import { Producer } from "../../producer/producer.ts";
-import type { RawRecord } from "../partition.ts";
+import type { RawRecord } from "../partitions/partition.ts";
 
 const MAX_ERROR_LENGTH = 1_000;
 

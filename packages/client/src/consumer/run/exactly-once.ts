@@ -6,10 +6,10 @@ import type { Transaction } from "../../producer/api.ts";
 import { Producer } from "../../producer/producer.ts";
 import { OpenTransaction } from "../../producer/transactions/open-transaction.ts";
 import type { ConsumerBatch } from "../../records.ts";
-import type { Commits } from "../commits.ts";
-import type { DeliveryTracker } from "../delivery-tracker.ts";
-import type { Partition } from "../partition.ts";
-import type { PartitionSource } from "../partition-source.ts";
+import type { Commits } from "../offsets/commits.ts";
+import type { DeliveryTracker } from "../deliver/delivery-tracker.ts";
+import type { Partition } from "../partitions/partition.ts";
+import type { PartitionSource } from "../partitions/partition-source.ts";
 import type { ExactlyOnceSettings } from "./settings.ts";
 import { TransactionRecords } from "./transaction-records.ts";
 

@@ -1,8 +1,8 @@
 import { Fifo, type Logger, onAbort } from "@ottla/runtime";
-import type { RecordBudget } from "../delivery-tracker.ts";
-import type { Cursor, Partition } from "../partition.ts";
-import type { PartitionSource } from "../partition-source.ts";
-import { MAX_DECODED_BYTES } from "../ready-partitions.ts";
+import type { RecordBudget } from "../deliver/delivery-tracker.ts";
+import type { Cursor, Partition } from "../partitions/partition.ts";
+import type { PartitionSource } from "../partitions/partition-source.ts";
+import { MAX_DECODED_BYTES } from "../deliver/ready-partitions.ts";
 import type { RunSettings } from "./settings.ts";
 import { tasksOf, type Task } from "./task.ts";
 

@@ -1,6 +1,6 @@
 import { asBuffer } from "@ottla/runtime";
-import { decodeRecord, decodeRecords } from "../decode.ts";
-import type { Cursor, Partition, RawRecord } from "../partition.ts";
+import { decodeRecord, decodeRecords } from "../decode/decode.ts";
+import type { Cursor, Partition, RawRecord } from "../partitions/partition.ts";
 import type { RunSettings } from "./settings.ts";
 
 /** A record, or a batch of them, that the callback of `run` has to process. */

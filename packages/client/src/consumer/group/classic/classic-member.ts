@@ -1,7 +1,7 @@
 import { abortable, backoffMs, deadline, delay, onAbort, withLastError } from "@ottla/runtime";
 import { kafka, ProtocolError, type ErrorName, type pb } from "@ottla/protocol";
 import type { TopicPartition } from "../../../records.ts";
-import type { Committer } from "../../offset-requests.ts";
+import type { Committer } from "../../offsets/offset-requests.ts";
 import { Confirmation } from "../confirmation.ts";
 import { notMemberError, refusalError } from "../member-errors.ts";
 import type { Member, MemberOptions } from "../member.ts";
