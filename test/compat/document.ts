@@ -51,7 +51,7 @@ A broker serves every API that Kafka ${RECORDED_KAFKA_VERSION} lists in ApiVersi
 
 ${exceptionTable}
 
-Like Kafka without a telemetry plugin, a broker does not list GetTelemetrySubscriptions and PushTelemetry (KIP-714), so clients send no metrics. During an upgrade, the APIs of a new feature are listed once the cluster has its [\`metadata.version\`](../operations/upgrade.md#metadata-versions).
+Like Kafka without a telemetry plugin, a broker does not list GetTelemetrySubscriptions and PushTelemetry (KIP-714), so clients send no metrics.
 
 A request with any other API or version closes the connection, as in Kafka. Some clients then retry without reporting an error. The broker logs the client id, the API and the version, at most once a second for each API.
 
@@ -188,7 +188,7 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 
 ### Administration
 
-- \`kafka-features.sh upgrade\` confirms feature levels but changes none. Kafka's \`metadata.version\` is reported as 4.4, or 4.1 until share groups are enabled. It is not the same as [Ottla's \`metadata.version\`](../operations/upgrade.md#metadata-versions).
+- \`kafka-features.sh upgrade\` confirms feature levels but changes none. Kafka's \`metadata.version\` is reported as 4.4. It is not the same as [Ottla's \`metadata.version\`](../operations/upgrade.md#metadata-versions).
 - \`kafka-configs.sh --entity-type broker-loggers\` [reads and changes the log level](../operations/monitor.md#change-the-log-level-of-a-running-broker) of a running broker. A node has only the logger \`root\`, where Kafka also has one for each Java class.
 - While brokers run, you can change the [dynamic broker settings](settings.md#dynamic-broker-settings), and the defaults of topic settings for all brokers together. Of these defaults, only \`log.retention.ms\` and \`log.retention.bytes\` can be set for a single broker. Kafka allows that for the others too, such as \`message.max.bytes\`.
 - Only Kafka can change these settings while a broker runs: \`max.connections\`, \`max.connections.per.ip\`, \`producer.id.expiration.ms\`, \`listeners\`, \`listener.security.protocol.map\`, \`sasl.enabled.mechanisms\`, the \`ssl.*\` settings, \`errors.deadletterqueue.auto.create.topics.enable\` and \`errors.deadletterqueue.topic.name.prefix\`. Ottla rejects the change with \`INVALID_CONFIG\`, as it does for settings that it lacks, such as \`max.connection.creation.rate\`. Change the configuration of each node, and restart the nodes one by one. [Renewed certificates](../operations/certificates.md#renew-certificates) need no restart.

@@ -9,7 +9,8 @@ const ADDRESS = { host: "node2", port: 9095 };
 function linkToNodeTwo() {
   const { clock, ...host } = memoryHost({ hostName: "node1" });
   const dialled: Session[] = [];
-  const peer = { there: false, slowSteps: 0 };
+  const peer = { there: false, slowSteps: 0, mismatch: "" };
+  const warnings: string[] = [];
   const told: string[] = [];
   const theirs = handshakeAttributes({
     nodeId: 2,
@@ -26,7 +27,7 @@ function linkToNodeTwo() {
     host: { clock, ...host },
     nodeId: 2,
     addresses: () => [ADDRESS],
-    logger: silentLogger,
+    logger: { ...silentLogger, warn: (_, text) => void warnings.push(text) },
     handshake: () => ({}),
     dial: async (_peer, _service, _attributes, signal, onProgress) => {
       if (!peer.there) throw new NetworkError({ kind: "refused", message: "nothing listens there" });
@@ -35,11 +36,14 @@ function linkToNodeTwo() {
       dialled.push(session);
       return session;
     },
-    onHandshake: () => told.push("connected"),
+    onHandshake: () => {
+      if (peer.mismatch !== "") throw new Error(peer.mismatch);
+      told.push("connected");
+    },
     onBroken: () => told.push("broken"),
     onReconnectFailed: () => told.push("lost"),
   });
-  return { link, clock, peer, dialled, told };
+  return { link, clock, peer, dialled, told, warnings };
 }
 
 test("a peer that opens a stream is dialled at once, even if it was away for long", async () => {
@@ -75,5 +79,15 @@ test("a dial that takes longer than its limit succeeds as long as each step of c
   peer.slowSteps = 4;
   await clock.advance(7000);
   expect(link.connected).toBe(true);
+  await clock.run(link.close());
+});
+
+test("a handshake that does not match is logged once, with its reason, however often the peer is dialled", async () => {
+  const { link, clock, peer, dialled, warnings } = linkToNodeTwo();
+  peer.there = true;
+  peer.mismatch = "it is too old";
+  await clock.advance(10_000);
+  expect(dialled.length).toBeGreaterThan(1);
+  expect(warnings).toEqual(["Closed a connection to another controller: it is too old"]);
   await clock.run(link.close());
 });

@@ -229,6 +229,7 @@ export class Link {
    * @throws if the peer is the wrong node or does not belong to this cluster; the session is then closed */
   #adoptSession(session: Session, address: Address): Session {
     const { nodeId, logger } = this.#options;
+    const lastFailure = this.#failure;
     try {
       const theirs = readHandshake(session.attributes);
       if (nodeId !== UNKNOWN_NODE && theirs.nodeId !== nodeId)
@@ -244,8 +245,11 @@ export class Link {
     } catch (error) {
       this.#session = null;
       this.#handshake = null;
-      session.close({ code: "INVALID_REQUEST", message: messageOf(error) });
-      logger.warn({ controller: nodeId, address, error }, "Closed a connection to another controller: its handshake does not match");
+      const message = messageOf(error);
+      session.close({ code: "INVALID_REQUEST", message });
+      // The link redials twice a second, for as long as the other controller runs.
+      const level = message === lastFailure ? "debug" : "warn";
+      logger[level]({ controller: nodeId, address, error }, `Closed a connection to another controller: ${message}`);
       throw error;
     }
   }

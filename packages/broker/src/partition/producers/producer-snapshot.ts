@@ -5,8 +5,8 @@ import type { UnseenGap } from "./unseen-gaps.ts";
 
 const MAGIC = 0x4f505253; // "OPRS"
 /**
- * Version 2 adds transactions, and the latest adds unseen gaps. A state is written in the lowest version that can hold it, so that older
- * brokers can read it.
+ * Version 2 adds transactions, and the latest adds unseen gaps. A state is written in the lowest version that can hold it, which is also
+ * the smallest.
  */
 const VERSION = 3;
 const HEADER_BYTES = 20;
@@ -24,7 +24,7 @@ const ABORTED_BYTES = 32;
 const TRANSACTION_COUNTS_BYTES = 8;
 const GAP_COUNT_BYTES = 4;
 const GAP_BYTES = 24;
-/** The summary of dropped producers ends a snapshot of any version. Brokers of earlier releases ignore these bytes. */
+/** The summary of dropped producers ends a snapshot of any version. */
 const DROPPED_BYTES = 24;
 const CRC_BYTES = 4;
 const SEQUENCE_MODULUS = 2 ** 31;
