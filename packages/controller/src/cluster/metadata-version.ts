@@ -1,5 +1,5 @@
 import type { MetadataVersions } from "@ottla/metadata";
-import { type ErrorName, type pb, ProtocolError } from "@ottla/protocol";
+import type { pb } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import { writeEvent } from "./events.ts";
@@ -18,18 +18,6 @@ export function raiseMetadataVersion(entry: PendingEntry, level: number): void {
   if (currentLevel >= level) return;
   entry.write({ case: "feature", value: { name: METADATA_VERSION, level } });
   writeEvent(entry, "feature", {}, `${METADATA_VERSION} was raised from ${currentLevel} to ${level}`);
-}
-
-/** Refuses a request whose records some nodes of the cluster may not know yet.
- * @param what the start of the error message, such as "Group membership is supported"
- * @throws ProtocolError UNSUPPORTED_VERSION, or `error`, while the cluster runs a lower level */
-export function requireMetadataVersion(state: State, level: number, what: string, error: ErrorName = "UNSUPPORTED_VERSION"): void {
-  const currentLevel = metadataVersionOf(state);
-  if (currentLevel >= level) return;
-  throw new ProtocolError(
-    error,
-    `${what} from ${METADATA_VERSION} ${level} on, but the cluster runs level ${currentLevel}; once every node runs this version of Ottla, run ottla feature upgrade`,
-  );
 }
 
 /** Checks a record before it is replayed.
