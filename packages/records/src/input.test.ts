@@ -200,7 +200,8 @@ test("UTF-16 without a byte-order mark gets a message that asks for its encoding
   for (const format of [csv, json])
     for (const saved of [text, Buffer.from(text).swap16()])
       await expect(read(format, saved)).rejects.toThrow(/^Cannot read .*in1.txt: its first line has zero bytes; .* --encoding utf-16le/);
-  expect(await values(plain, "a\0b\0")).toEqual(["a\0b\0"]);
+  const line = Buffer.from("M\u00fcller", "utf16le");
+  expect(await read(plain, line)).toEqual([[1, { value: line }]]);
   expect(warnings).toEqual([expect.stringMatching(/line 1 has zero bytes; .* --encoding utf-16le/)]);
   await expect(read(plain, Buffer.from([0xff, 0xfe, 0x41]))).rejects.toThrow("in1.txt: it is not valid utf-16le; save it as UTF-8");
   expect(await values({ ...plain, encoding: "utf-16le" }, text)).toEqual(["Ann", "Bob"]);

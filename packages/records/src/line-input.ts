@@ -12,15 +12,15 @@ export function lineReader(
 ): Reader {
   const parse = (line: Line): ParsedRecord | null => {
     if (encodes && line.bytes.length === 0) return null;
-    if (!encodes && !isUtf8(line.bytes))
-      warnOnce(
-        "encoding",
-        advice`Warning: ${lineLocation(line)} is not UTF-8 and is stored byte for byte; if it is text, name its encoding, such as ${option("encoding", "windows-1252")}\n`,
-      );
-    else if (line.number === 1 && encoding === undefined && line.bytes.includes(0))
+    if (line.number === 1 && encoding === undefined && line.bytes.includes(0))
       warnOnce(
         "encoding",
         advice`Warning: ${lineLocation(line)} has zero bytes; if it is text, name its encoding, such as ${option("encoding", "utf-16le")}\n`,
+      );
+    else if (!encodes && !isUtf8(line.bytes))
+      warnOnce(
+        "encoding",
+        advice`Warning: ${lineLocation(line)} is not UTF-8 and is stored byte for byte; if it is text, name its encoding, such as ${option("encoding", "windows-1252")}\n`,
       );
     return keySeparator === undefined ? { value: line.bytes } : parseKeyed(line, keySeparator);
   };
