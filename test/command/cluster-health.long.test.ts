@@ -32,8 +32,7 @@ test("a healthy cluster says so in one line, and every advertised address answer
   });
   const answers = { problem: null, fix: null, address: expect.any(String), what: expect.any(String) };
   expect(await cluster.json("cluster check")).toEqual(Array.from({ length: 9 }, () => answers));
-  for (const option of ["--all-listeners", "--all-doors"])
-    expect(await cluster.json(`cluster check ${option}`)).toEqual(Array.from({ length: 15 }, () => answers));
+  expect(await cluster.json("cluster check --all-listeners")).toEqual(Array.from({ length: 15 }, () => answers));
 });
 
 test("creating a topic with two replicas says that writes need both", async () => {

@@ -42,11 +42,6 @@ test.each([
   expect((await ottla(["help", other])).stdout).toContain(`see \`ottla ${one}\``);
 });
 
-test("help and completion leave out the subcommands of offsets that duplicate ottla group", async () => {
-  expect((await ottla(["offsets", "--help"])).stdout.match(/(?<=^ {2})\w+/gm)).toEqual(["topic", "help"]);
-  expect((await ottla(["completion", "bash"])).stdout).not.toContain("offsets reset");
-});
-
 test("cluster start --port names --base-port", async () => {
   // With no nodes, the command ends before it opens a port.
   const { stderr } = await ottla(["cluster", "start", "--port", "26092", "--nodes", "0"]);

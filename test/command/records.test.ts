@@ -105,10 +105,11 @@ test("a group resumes where it stopped, and can be described, reset and deleted"
   await ottla(["produce", "queue"], { input: "1\n2\n3\n4\n" });
   expect(await ottla(["consume", "queue", "-g", "workers", "-n", "3"])).toMatchObject(ok("1\n2\n3\n"));
   expect(await ottla(["consume", "queue", "-g", "workers"])).toMatchObject(ok("4\n"));
-  expect(await ottla(["offsets", "group", "workers"])).toMatchObject(ok(/queue +0 +4 +4 +0 /));
-  expect(await ottla(["offsets", "reset", "workers", "--topic", "queue", "--to", "1"])).toMatchObject(ok(/queue +0 +1 +4 +3 /));
-  expect(await ottla(["offsets", "groups"])).toMatchObject(ok(/workers +1 /));
-  expect(await ottla(["offsets", "delete", "workers"])).toMatchObject(ok(/workers +all +deleted/));
+  expect(await ottla(["group", "offsets", "workers"])).toMatchObject(ok(/queue +0 +4 +4 +0 /));
+  await ottla(["group", "reset-offsets", "workers", "--topic", "queue", "--to-offset", "1", "--execute"]);
+  expect(await ottla(["group", "offsets", "workers"])).toMatchObject(ok(/queue +0 +1 +4 +3 /));
+  expect(await ottla(["group", "list"])).toMatchObject(ok(/workers +Empty +0 +1 /));
+  expect(await ottla(["group", "delete", "workers"])).toMatchObject(ok(/workers .*deleted/));
   expect(await ottla(["consume", "queue", "-g", "workers", "-n", "1"])).toMatchObject(ok("1\n"));
 });
 
@@ -116,7 +117,7 @@ test("a group commits only records that were printed, even if one partition reac
   await ottla(["topic", "create", "halves", "-p", "2"]);
   for (const partition of ["0", "1"]) await ottla(["produce", "halves", "-p", partition], { input: "a\nb\nc\n" });
   expect(await ottla(["consume", "halves", "-g", "careful", "--to", "1"])).toMatchObject(ok("a\na\n"));
-  expect(await ottla(["offsets", "group", "careful"])).toMatchObject(ok(/halves +0 +1 +3 +2 .*\nhalves +1 +1 +3 +2 /));
+  expect(await ottla(["group", "offsets", "careful"])).toMatchObject(ok(/halves +0 +1 +3 +2 .*\nhalves +1 +1 +3 +2 /));
   expect(await ottla(["consume", "halves", "-g", "careful"])).toMatchObject({ code: 0, stdout: expect.stringMatching(/^(b\nc\n){2}$/) });
 });
 
@@ -178,7 +179,7 @@ test("following ends in order at SIGINT, with its offsets committed", async () =
     code: 130,
     stdout: "one\ntwo\n",
   });
-  expect(await ottla(["offsets", "group", "followers"])).toMatchObject(ok(/live +0 +2 +2 +0 /));
+  expect(await ottla(["group", "offsets", "followers"])).toMatchObject(ok(/live +0 +2 +2 +0 /));
 });
 
 test.each([

@@ -200,7 +200,7 @@ test.each([
   await withNode(async (client, node) => {
     expect(await served(client)).toEqual(whole);
     expect((await command(["topic", "list", "--json"], node)).stdout).toContain(`other-${topics - 1}`);
-    expect((await command(["offsets", "group", "g"], node)).stdout).toMatch(/orders +0 +7 /);
+    expect((await command(["group", "offsets", "g"], node)).stdout).toMatch(/orders +0 +7 /);
   });
 });
 

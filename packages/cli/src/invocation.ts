@@ -31,18 +31,8 @@ export interface ClusterOptions extends Connection {
   readonly hasOwnTimeout?: boolean;
 }
 
-/** The names of the subcommands that only read from the cluster and then end, such as `topic list` and `offsets group`. */
-const readingSubcommands: ReadonlySet<string> = new Set([
-  "list",
-  "describe",
-  "status",
-  "members",
-  "history",
-  "explain",
-  "groups",
-  "group",
-  "topic",
-]);
+/** The names of the subcommands that only read from the cluster and then end, such as `topic list` and `offsets topic`. */
+const readingSubcommands: ReadonlySet<string> = new Set(["list", "describe", "status", "members", "history", "explain", "topic"]);
 
 /** Adds the options that all commands for a cluster share. */
 export function withClusterOptions(command: Command): Command {

@@ -55,7 +55,7 @@ const commandGroups: Record<string, readonly ((context: CommandContext, program:
 /** The last line of the help of commands that are easily mistaken for each other. */
 const seeAlso = new Map([
   ["group", "For a topic's first and next offsets, or those at a time, see `ottla offsets`."],
-  ["offsets", "For a group's members and rebalances, or to preview a reset, see `ottla group`."],
+  ["offsets", "For the committed offsets of a group, see `ottla group`."],
   ["restore", "For damaged records in a node's data directory, see `ottla recover`."],
   ["recover", "To get a cluster or a topic back from the backup, see `ottla restore`."],
 ]);

@@ -86,9 +86,7 @@ export function commandScenarios(bootstrap: () => string): void {
     expect(JSON.parse(await ottla(`group describe ${group} --json`))).toMatchObject([{ partitions: [{ lag: 2 }] }]);
     expect(await ottla(`group offsets ${group}`)).toContain(`${topic} 0 1 3 2 -\n`);
     expect(await ottla("group list --behind")).toContain(`${group} Empty 0 1 2 -\n`);
-    expect(await ottla("offsets groups")).toContain(`${group} 1 -\n`);
     expect(await ottla(`group reset-offsets ${group} --all-topics --to-latest --execute`)).toContain(`${topic} 0 1 3 +2\n`);
-    expect(await ottla(`offsets reset ${group} --topic ${topic} --to 2`)).toContain(`${topic} 0 2 3 1 -\n`);
     expect(await ottla(`group delete ${group}`)).toContain("deleted");
   });
 

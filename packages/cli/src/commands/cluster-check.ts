@@ -1,6 +1,6 @@
 import { messageOf } from "@ottla/host";
 import { formatAddress } from "@ottla/protocol";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import {
   type ClusterFlags,
   clusterOptions,
@@ -20,7 +20,6 @@ const DETECTION_SILENCE_MS = 1_000;
 
 interface Options extends ClusterFlags {
   allListeners: boolean;
-  allDoors: boolean;
 }
 
 /** The result for one entry of the --bootstrap list. */
@@ -39,11 +38,10 @@ export function clusterCheckCommand(context: CommandContext): Command {
       "also check the listeners for other nodes and for health and metrics; use this on the machine of a node",
       false,
     )
-    .addOption(new Option("--all-doors", "the former name of --all-listeners").default(false).hideHelp())
     .addHelpText("after", "\nRun it where the clients run: an address that works on the node may not work there.")
     .action(async (options: Options) => {
       const cluster = clusterOptions(options, context);
-      const checked = cluster.protocol === "kafka" ? [] : await checkAll(cluster, options.allListeners || options.allDoors, context.signal);
+      const checked = cluster.protocol === "kafka" ? [] : await checkAll(cluster, options.allListeners, context.signal);
       if (cluster.protocol !== "grpc" && checked.every(({ problem }) => problem !== null)) await rejectKafka(cluster);
       await printItems(context.terminal, cluster.json, checked, {
         columns: [{ title: "ADDRESS" }, { title: "WHAT" }, { title: "ANSWER" }, { title: "FIX" }],

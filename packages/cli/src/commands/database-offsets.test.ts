@@ -16,11 +16,10 @@ test("no command promises a replay to a group whose offsets are in a database", 
 
   const reset = ["group", "reset-offsets", "loader", "--all-topics", "--to-earliest", "--execute"];
   expect(await run(...reset)).toEqual({ code: 1, output: "", errors });
-  expect(await run("offsets", "reset", "loader", "--topic", "clicks", "--to", "beginning")).toMatchObject({ code: 1, errors });
   expect(await run(...reset, "--force")).toMatchObject({ code: 0, errors });
   for (const deletion of [
     ["group", "delete", "loader"],
-    ["offsets", "delete", "archiver", "--topic", "clicks"],
+    ["group", "delete", "archiver", "--topic", "clicks"],
   ]) {
     expect(await run(...deletion)).toEqual({ code: 1, output: "", errors });
     expect(await run(...deletion, "--force")).toMatchObject({ code: 0 });

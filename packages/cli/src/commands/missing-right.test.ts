@@ -30,7 +30,6 @@ test.each([
   ["partition list --unhealthy", "describe 'topic:*'"],
   ["group list", "describe 'group:*'"],
   ["group describe", "describe 'group:*'"],
-  ["offsets groups", "describe 'group:*'"],
   ["transaction list --json", "describe 'transactional-id:*'"],
   ["transaction describe", "describe 'transactional-id:*'"],
   ["user list", "describe cluster"],
