@@ -1,9 +1,7 @@
 import { type Delivery, Ottla, type OutgoingRecord } from "@ottla/client";
 import { memoryHost, type NetworkFault, silentLogger } from "@ottla/host";
 import type { Settings } from "@ottla/node";
-import { pb, ProtocolError } from "@ottla/protocol";
-import { delay } from "@ottla/runtime";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { BOOTSTRAP, IDS, cluster as startCluster } from "./three-nodes.test.kit.ts";
 
 /** One call of a worker's callback, which lasts until the test finishes it. */
@@ -244,41 +242,6 @@ test.each([75, 100, 125, 150])(
     expect(cluster.runs()).toEqual(["a 1", "b 1"]);
   },
 );
-
-test.each([
-  { when: "after the worker has got the job again", fetchDelayMs: 0 },
-  { when: "while the job is on its way to the worker again", fetchDelayMs: 4_000 },
-])("on a broker without lock ids, two workers never run a job whose release is retried $when", async ({ fetchDelayMs }) => {
-  await using cluster = await withJobs();
-  const { clock } = cluster;
-  const connection = (await cluster.startWorker("first", { concurrency: 2 })).client.context.cluster;
-  const call = connection.call.bind(connection);
-  let releaseCount = 0;
-  // The worker sees an older broker, which neither gives lock ids nor checks delivery counts. The response to its first release is lost.
-  vi.spyOn(connection, "call").mockImplementation(async (name, request, limits) => {
-    const outcomes =
-      name === "shareAcknowledge" ? (request.value as pb.ShareAcknowledgeCall).partitions.flatMap((each) => each.outcomes) : [];
-    for (const outcome of outcomes) outcome.deliveries = undefined;
-    const answer = await call(name, request, limits);
-    if (name === "shareFetch") {
-      for (const partition of (answer as pb.ShareFetchAnswer).partitions) partition.lockId = undefined;
-      if (releaseCount === 1) await delay(clock, fetchDelayMs);
-    }
-    if (!outcomes.some(({ kind }) => kind === pb.ShareOutcome_Kind.RELEASE) || ++releaseCount > 1) return answer;
-    await delay(clock, 3_000);
-    throw new ProtocolError("REQUEST_TIMED_OUT", "no response");
-  });
-  // The worker's first fetch was sent before the spy was in place, so let its long poll end.
-  await clock.advance(11_000);
-  await cluster.send({ value: "a" });
-  await clock.advance(100);
-  cluster.jobs[0]?.fail(new Error("the first attempt fails"));
-  await clock.advance(6_000);
-  await cluster.startWorker("second", { concurrency: 1 });
-  await clock.advance(40_000);
-  expect(releaseCount).toBeGreaterThan(1);
-  expect(cluster.jobs.slice(1).map(({ signal }) => signal.aborted)).toEqual([false]);
-});
 
 test("a running job keeps its lock when its group is switched to key order, and later jobs wait for it", async () => {
   await using cluster = await withJobs();

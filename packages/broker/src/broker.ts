@@ -133,7 +133,6 @@ export class Broker implements AsyncDisposable {
     this.#retentionHolds = new RetentionHolds({
       clock,
       logger,
-      image,
       controllerLink: () => this.#membership.controllerLink,
       partitions: () => this.#partitions.all(),
     });

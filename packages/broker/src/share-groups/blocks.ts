@@ -1,5 +1,4 @@
-import { METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } from "@ottla/metadata";
-import { OFFSETS_PER_SHARE_BLOCK, type pb, shareBlockForMirror } from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, type pb } from "@ottla/protocol";
 import type { UnfinishedRun } from "./unfinished-run.ts";
 
 /**
@@ -27,9 +26,8 @@ export function encodeRuns(
   { group, topicId, partition }: Pick<pb.ShareBlockRecord, "group" | "topicId" | "partition">,
   block: number,
   runs: readonly UnfinishedRun[],
-  metadataVersion: number,
 ): pb.ShareBlockRecord {
-  const storesPauses = metadataVersion >= METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS && runs.some(({ pausedUntilMs }) => pausedUntilMs > 0);
+  const storesPauses = runs.some(({ pausedUntilMs }) => pausedUntilMs > 0);
   return {
     group,
     topicId,

@@ -1,5 +1,4 @@
 import { ManualClock, silentLogger } from "@ottla/host";
-import { METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
 import { pb, ProtocolError, UUID_BYTES, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import type { ControllerLink } from "../membership/link.ts";
@@ -28,7 +27,6 @@ function broker() {
   const holds = new RetentionHolds({
     clock,
     logger: silentLogger,
-    image: { metadataVersion: METADATA_VERSION_WITH_SHARE_GROUPS },
     controllerLink: () => ({ command, contact: { throwIfLost() {} } }) as unknown as ControllerLink,
     partitions: () => [],
   });

@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { type Clock, type Logger, messageOf } from "@ottla/host";
-import { type BoundUsage, type ClusterImage, METADATA_VERSION_WITH_SHARE_GROUPS, usageOfFixed } from "@ottla/metadata";
+import { type BoundUsage, usageOfFixed } from "@ottla/metadata";
 import { distinctHolds, holdLine, holdNeedsAttention, type pb, ProtocolError, type ShareHold, uuidToBytes } from "@ottla/protocol";
 import { ClientWarnings } from "../client-warnings.ts";
 import type { ControllerLink } from "../membership/link.ts";
@@ -21,7 +21,6 @@ const HOLDS_MAX = 100;
 interface HoldComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly image: Pick<ClusterImage, "metadataVersion">;
   controllerLink(): Pick<ControllerLink, "command" | "contact">;
   partitions(): readonly Partition[];
 }
@@ -55,12 +54,12 @@ export class RetentionHolds implements ShareGroupHolds {
 
   /** Refreshes the list of topics with share groups, so that a retention check uses no list from before it began. */
   beginCheck(): void {
-    if (this.#components.image.metadataVersion >= METADATA_VERSION_WITH_SHARE_GROUPS) this.#topics.refresh();
+    this.#topics.refresh();
   }
 
   async heldFrom(leader: Leader, expiredTo: number): Promise<number> {
     const { settings, topicId, topicName: topic, name } = leader.replica;
-    if (!settings.hasDefaultRetention || this.#components.image.metadataVersion < METADATA_VERSION_WITH_SHARE_GROUPS) return Infinity;
+    if (!settings.hasDefaultRetention) return Infinity;
     let backlogs: pb.ShareBacklog[];
     try {
       backlogs = (await this.#topics.has(topicId)) ? await this.#read(leader) : [];
@@ -124,8 +123,7 @@ export class RetentionHolds implements ShareGroupHolds {
   }
 
   async #read({ replica: { topicId, index, settings } }: Leader): Promise<pb.ShareBacklog[]> {
-    const { clock, image, controllerLink } = this.#components;
-    if (image.metadataVersion < METADATA_VERSION_WITH_SHARE_GROUPS) return [];
+    const { clock, controllerLink } = this.#components;
     controllerLink().contact.throwIfLost();
     // A delayed job is overdue once it has been due for the retention time, as any other job is.
     const overdueUntilMs = Math.floor(clock.wallMs() - settings.retentionMs);

@@ -1,5 +1,5 @@
 import { BoundedMap, coalescedTimer, delay, NetworkError, type Timer } from "@ottla/host";
-import { type BoundUsage, METADATA_VERSION_WITH_SHARE_GROUPS } from "@ottla/metadata";
+import type { BoundUsage } from "@ottla/metadata";
 import { ProtocolError, pb, RECLAIMING_MEMBER_PREFIX, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { groupLimits } from "@ottla/settings";
 import { isMirror } from "../partition/mirror.ts";
@@ -182,8 +182,7 @@ export class ShareGroups {
    * next fetch.
    */
   async onRecordsExpired(partitions: readonly Partition[]): Promise<void> {
-    const { controllerLink, image, logger } = this.#components;
-    if (image.metadataVersion < METADATA_VERSION_WITH_SHARE_GROUPS) return;
+    const { controllerLink, logger } = this.#components;
     const byKey = new Map(partitions.map((partition) => [keyOf("", partition.topicId, partition.index), partition]));
     const logFailure = (err: unknown): void =>
       logger.debug({ err }, "Cannot check whether retention has deleted unfinished records of share groups");

@@ -1,5 +1,5 @@
 import assert from "node:assert";
-import { groupConfigRecord, METADATA_VERSION_WITH_SHARE_GROUPS, METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS } from "@ottla/metadata";
+import { groupConfigRecord } from "@ottla/metadata";
 import { errorName, kafka, pb, type Uuid, uuidToBytes } from "@ottla/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { KafkaClient, kafkaRig } from "../clients/kafka/apis/kafka-client.test.kit.ts";
@@ -143,13 +143,9 @@ test.each([
   expect(responses.flatMap(({ partitions }) => partitions.flatMap(({ acquiredRecords }) => acquiredRecords))).toHaveLength(count);
 });
 
-test.each([
-  [METADATA_VERSION_WITH_SHARE_GROUPS, 0],
-  [METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS, 1],
-])("at metadata.version %i, the controllers have stored %i retry pauses by the time a release is confirmed", async (level, count) => {
+test("the controllers have stored a retry pause by the time its release is confirmed", async () => {
   const rig = await kafkaRig({ batches: 1 });
   const { controller, kafkaClient, topicId } = rig;
-  controller.commit({ case: "feature", value: { name: "metadata.version", level } });
   await kafkaClient.ask(kafka.apis.shareFetch, 1, fetchOf(topicId, "one", 1));
   const outcomes = [
     {
@@ -174,7 +170,7 @@ test.each([
     started: [],
   });
   const written = controller.commands.flatMap(({ command }) => (command.case === "writeShareProgress" ? command.value.changes : []));
-  expect(written.at(-1)?.blocks.map(({ pausedUntilMs }) => pausedUntilMs.length)).toEqual([count]);
+  expect(written.at(-1)?.blocks.map(({ pausedUntilMs }) => pausedUntilMs.length)).toEqual([1]);
 });
 
 test("a fetch that needs a download waits for it, even while another fetch scans for the same records", async () => {

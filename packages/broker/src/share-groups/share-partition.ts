@@ -645,7 +645,7 @@ export class SharePartition implements WaitingFetch {
     return {
       progress: { ...groupPartition, end: changes.end, reset, leaderEpoch, write: ++this.#fence.write, origin: undefined },
       blocks: Array.from(changes.blocks, ([block, runs]) =>
-        encodeRuns(groupPartition, block, runs, this.#components.image.metadataVersion),
+        encodeRuns(groupPartition, block, runs)
       ),
     };
   }

@@ -35,8 +35,6 @@ export interface FetchingOptions {
    * of them the consumer has kept.
    */
   readonly onRecords: (records: readonly HeldRecord[], lockMs: number, epoch: number) => number;
-  /** Gives back a record that must not be processed, because its lock may have ended. */
-  readonly release: (held: HeldRecord) => void;
 }
 
 /**
@@ -153,7 +151,7 @@ export class ShareFetcher {
   }
 
   async #fetch(node: number, partitions: readonly NamedPartition[], maxWaitMs: number): Promise<void> {
-    const { cluster, settings, memberId, acknowledger, freeCapacity, onFetch, onRecords, release } = this.#options;
+    const { cluster, settings, memberId, freeCapacity, onFetch, onRecords } = this.#options;
     const requested = partitions.map(({ topicId, partition }) => ({ topicId: uuidToBytes(topicId), partition }));
     const window = getOrCreate(this.#windows, node, () => new AdaptiveWindow({ maxBytes: MAX_BYTES }));
     const value = {
@@ -170,9 +168,7 @@ export class ShareFetcher {
     this.#lostFetchIds.delete(node);
     this.#options.nodes.add(node);
     const epoch = onFetch();
-    const failuresBefore = await acknowledger.unnamedReleases.failuresWhenSettled(node);
     try {
-      if (this.#ended) return;
       const silenceMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
       // A single attempt on this broker. The broker may stay silent for the whole long poll without being suspected to be down.
       const limits = { ...untilSilentFor(silenceMs), node, attemptMs: silenceMs, suspectAfterMs: silenceMs, once: true };
@@ -188,8 +184,6 @@ export class ShareFetcher {
       const bytes = limitedBytes(answer, records);
       // A response with much room left may have waited for its records, so its duration says nothing about the link.
       if (bytes >= value.maxBytes / 4) window.complete(window.begin(bytes, sentMs), answeredMs);
-      const mayBeUnlocked = (await acknowledger.unnamedReleases.failuresWhenSettled(node)) !== failuresBefore;
-      if (mayBeUnlocked) for (const held of records.splice(0)) release(held);
       const keptCount = onRecords(records, answer.lockMs, epoch);
       if (records.length > 0 && keptCount === 0) this.#passedOver.add(node);
       if (isRefused) await delay(cluster.host.clock, RETRY_MS);

@@ -20,10 +20,10 @@ export interface HeldRecordId {
   readonly offset: number;
   /** The broker that keeps the record's lock. */
   readonly node: number;
-  /** The leader epoch in which that broker locked the record; null for an older broker, whose locks cannot be reclaimed. */
-  readonly leaderEpoch: number | null;
-  /** The broker's id of the lock; undefined for an older broker. */
-  readonly lockId: number | undefined;
+  /** The leader epoch in which that broker locked the record. */
+  readonly leaderEpoch: number;
+  /** The broker's id of the lock. */
+  readonly lockId: number;
 }
 
 /** A record whose lock this consumer holds, until it acknowledges the record or the lock expires. */
@@ -31,14 +31,14 @@ export class HeldRecord implements Startable {
   readonly at: NamedPartition;
   readonly offset: number;
   node: number;
-  leaderEpoch: number | null;
-  lockId: number | undefined;
+  leaderEpoch: number;
+  lockId: number;
   readonly record: RawRecord;
   /** The delivery count, including this delivery. */
   readonly attempt: number;
   /** How many of the last deliveries in a row have ended without an acknowledgement, as far as the partition's leader knows. */
   readonly crashes: number;
-  /** Whether the delivery count has reached this worker's limit, or the group's limit if an older broker has delivered the record. */
+  /** Whether the delivery count has reached this worker's limit, or the group's limit if the broker's release does not know limits of workers. */
   readonly isLast: boolean;
   /** When it was received, on the monotonic clock. */
   readonly sinceMs: number;

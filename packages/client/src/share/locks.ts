@@ -124,13 +124,13 @@ export class LockRenewer {
     if (!this.#isFromFormerLeader(held)) return;
     const { topicId, topic, partition } = held.at;
     const exists = this.#cluster.metadata.partition(topicId, partition) !== undefined;
-    if (exists && held.leaderEpoch !== null && held.slot !== NOT_STARTED) return;
+    if (exists && held.slot !== NOT_STARTED) return;
     this.markLost(held, formerLeaderError(held.node, topic, partition));
   }
 
-  #isFromFormerLeader({ at, node, leaderEpoch }: HeldRecord): boolean {
+  #isFromFormerLeader({ at, leaderEpoch }: HeldRecord): boolean {
     const known = this.#cluster.metadata.partition(at.topicId, at.partition);
-    return leaderEpoch === null || known === undefined ? known?.leader !== node : known.leaderEpoch > leaderEpoch;
+    return known === undefined || known.leaderEpoch > leaderEpoch;
   }
 
   onReclaimed(held: HeldRecord, node: number, leaderEpoch: number): void {
@@ -147,11 +147,11 @@ export class LockRenewer {
     const untilMs = clock.monotonicMs() + withinMs;
     for (;;) {
       const { leaderEpoch } = held;
-      const isReclaiming = kept.has(held) && leaderEpoch !== null && this.#isFromFormerLeader(held);
+      const isReclaiming = kept.has(held) && this.#isFromFormerLeader(held);
       // A release names its lock, because it may reach the broker after the record has been delivered to this member again.
       const sent = outcome.kind === pb.ShareOutcome_Kind.RELEASE ? { ...outcome, lockId: held.lockId, deliveries: held.attempt } : outcome;
       const error = isReclaiming ? null : await this.#acknowledger.acknowledge(held, sent, untilMs - clock.monotonicMs());
-      if (!isReclaiming && (error === null || leaderEpoch === null)) return error;
+      if (!isReclaiming && error === null) return null;
       const hasMoved = held.leaderEpoch !== leaderEpoch;
       if (error !== null && !error.retriable && !hasMoved && !this.#isFromFormerLeader(held)) return error;
       if (!hasMoved && kept.has(held)) await (this.#pause ??= delay(clock, RETRY_MS).finally(() => (this.#pause = null)));

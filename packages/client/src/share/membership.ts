@@ -97,9 +97,6 @@ export class Membership {
     const { group } = this.#settings;
     if (!this.#cluster.traits.hasExtensions && cause.error === "UNSUPPORTED_VERSION")
       return new GroupError(cause.error, group, needsExtensionsError(`shareGroup "${group}"`).message, cause);
-    // Only a broker of an older version, which does not know this call, refuses it as invalid.
-    const hint =
-      cause.error === "INVALID_REQUEST" ? "; if the brokers run an older version, upgrade them, then run ottla feature upgrade" : "";
-    return new GroupError(cause.error, group, `Cannot join share group "${group}": ${cause.message}${hint}`, cause);
+    return new GroupError(cause.error, group, `Cannot join share group "${group}": ${cause.message}`, cause);
   }
 }

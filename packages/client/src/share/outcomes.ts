@@ -3,7 +3,6 @@ import { pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import { type Cluster, untilSilentFor } from "../connection/cluster.ts";
 import { errorOfResponse } from "../response-error.ts";
 import { type HeldRecordId, partitionKey } from "./held-record.ts";
-import { UnnamedReleases } from "./unnamed-releases.ts";
 
 /** How long one ShareAcknowledge request may wait while no bytes move. */
 const TIMEOUT_MS = 10_000;
@@ -38,7 +37,6 @@ interface PendingAck {
  * meanwhile go into the next.
  */
 export class Acknowledger {
-  readonly unnamedReleases = new UnnamedReleases();
   readonly #cluster: Cluster;
   readonly #group: string;
   readonly #memberId: string;
@@ -64,12 +62,10 @@ export class Acknowledger {
   acknowledge(held: AckTarget, outcome: Outcome, withinMs = TIMEOUT_MS): Promise<ProtocolError | null> {
     const untilMs = this.#cluster.host.clock.monotonicMs() + withinMs;
     const { node } = held;
-    const settled = new Promise<ProtocolError | null>((settle) => {
+    return new Promise((settle) => {
       getOrCreate(this.#waiting, node, () => []).push({ held, node, outcome, untilMs, settle });
       if (!this.#sending.has(node)) this.#sending.set(node, this.#send(node));
     });
-    if (isUnnamedRelease(outcome)) this.unnamedReleases.add(node, settled);
-    return settled;
   }
 
   /** Why the acknowledgements for the broker are being retried, if they are. */
@@ -124,7 +120,6 @@ export class Acknowledger {
       } catch (error) {
         const why = error instanceof ProtocolError ? error : new ProtocolError("UNKNOWN_SERVER_ERROR", messageOf(error));
         if (why.retriable) this.#lastErrors.set(node, why);
-        if (remaining.some(({ outcome }) => isUnnamedRelease(outcome))) this.unnamedReleases.onRequestFailed(node);
         const toRetry: PendingAck[] = [];
         for (const one of remaining) {
           if (why.retriable && this.#isWorthRetrying(one)) toRetry.push(one);
@@ -179,10 +174,6 @@ export class Acknowledger {
       { node, ...untilSilentFor(leaves ? RETRY_MS * 10 : TIMEOUT_MS), once: true },
     );
   }
-}
-
-function isUnnamedRelease({ kind, lockId }: Outcome): boolean {
-  return kind === pb.ShareOutcome_Kind.RELEASE && lockId === undefined;
 }
 
 function isRenewal({ outcome }: PendingAck): boolean {

@@ -22,7 +22,7 @@ interface ReadContext {
 export async function decodeAcquiredRecords(
   { cluster, settings, acknowledger }: ReadContext,
   { at, node }: Pick<HeldRecordId, "at" | "node">,
-  { records, taken, leaderEpoch: lockEpoch, lockId }: pb.SharedPartition,
+  { records, taken, leaderEpoch = 0, lockId = 0 }: pb.SharedPartition,
   deliveryLimit: number,
 ): Promise<HeldRecord[]> {
   const { clock, codecs } = cluster.host;
@@ -38,7 +38,7 @@ export async function decodeAcquiredRecords(
       if (crashes !== undefined) crashCounts.set(offset, crashes);
     }
   const read: HeldRecord[] = [];
-  const idOf = (offset: number): HeldRecordId => ({ at, node, offset, leaderEpoch: lockEpoch ?? null, lockId });
+  const idOf = (offset: number): HeldRecordId => ({ at, node, offset, leaderEpoch, lockId });
   // From this time on the consumer holds the records.
   const sinceMs = clock.monotonicMs();
   const releaseUnreadable = (firstOffset: number, lastOffset: number, error: unknown): void => {

@@ -99,7 +99,7 @@ export class Reclaimer {
     }
     for (const held of this.#locks.all()) {
       const leadership = add(held.at.topicId, held.at.partition);
-      if (held.leaderEpoch !== null && leadership !== null && held.leaderEpoch < leadership.leaderEpoch) leadership.records.push(held);
+      if (leadership !== null && held.leaderEpoch < leadership.leaderEpoch) leadership.records.push(held);
     }
     return byLeader;
   }
@@ -111,7 +111,7 @@ export class Reclaimer {
       topicId: uuidToBytes(topicId),
       partition,
       leaderEpoch,
-      locks: records.map(({ offset, attempt, leaderEpoch }) => ({ offset, deliveries: attempt, leaderEpoch: leaderEpoch ?? 0 })),
+      locks: records.map(({ offset, attempt, leaderEpoch }) => ({ offset, deliveries: attempt, leaderEpoch })),
     }));
     const value = { ...this.#member, partitions, maxWaitMs: WAIT_MS };
     const silenceMs = WAIT_MS + RESPONSE_TIMEOUT_MS;
@@ -132,7 +132,7 @@ export class Reclaimer {
     } catch (error) {
       if (signal.aborted || closing.aborted) return;
       if (error instanceof ProtocolError && !error.retriable) {
-        // Typically this is an older broker, which does not know the call, and delivers the records again.
+        // The broker will deliver these records again, as when this member may no longer read from the group.
         for (const { records } of leaderships.values()) for (const held of records) this.#locks.markLost(held, error);
         pauseMs = WAIT_MS;
       } else metadata.requestRefresh();
@@ -147,7 +147,7 @@ export class Reclaimer {
     const [lost, finished] = [new Set(answered.lost), new Set(answered.finished)];
     for (const held of records) {
       // The response of a later leader has arrived first.
-      if ((held.leaderEpoch ?? Infinity) >= leaderEpoch) continue;
+      if (held.leaderEpoch >= leaderEpoch) continue;
       if (error === null && !lost.has(held.offset) && !finished.has(held.offset)) {
         this.#locks.onReclaimed(held, node, leaderEpoch);
         continue;

@@ -108,7 +108,6 @@ export class ShareRun {
       freeCapacity: () => this.#room(),
       onFetch: () => this.#beforeFetch(),
       onRecords: (records, lockMs, epoch) => this.#received(records, lockMs, epoch),
-      release: (held) => void this.#release(held),
     });
   }
 

@@ -62,8 +62,7 @@ export class StandIn {
       for (const [partition, { leader, leaderEpoch }] of partitions.entries()) {
         if (leader < 0 || this.#reclaimedEpochs.get(partitionKey({ topicId: id, partition })) === leaderEpoch) continue;
         const locks = started.filter(
-          (lock) =>
-            lock.partition === partition && uuidFromBytes(lock.topicId) === id && lock.leaderEpoch >= 0 && lock.leaderEpoch < leaderEpoch,
+          (lock) => lock.partition === partition && uuidFromBytes(lock.topicId) === id && lock.leaderEpoch < leaderEpoch,
         );
         getOrCreate(byLeader, leader, () => []).push({ topicId: uuidToBytes(id), partition, leaderEpoch, locks });
       }

@@ -14,7 +14,7 @@ const SLOT = { offset: 16, partition: 24, isUsed: 28, deliveries: 32, leaderEpoc
 export const NOT_STARTED = 0;
 const NO_FREE_SLOT = -1;
 
-/** A started record as the thread sees it. Its `leaderEpoch` is -1 if its lock cannot be reclaimed. */
+/** A started record as the thread sees it. */
 export type ListedRecord = pb.StartedRecord & pb.ReclaimedLock;
 
 export interface Startable extends Omit<HeldRecordId, "lockId"> {
@@ -82,7 +82,7 @@ export class StartedRecords {
   }
 
   updateLeaderEpoch({ slot, leaderEpoch }: Startable): void {
-    if (slot !== NOT_STARTED && slot !== NO_FREE_SLOT) Atomics.store(this.#numbers, (slot + SLOT.leaderEpoch) / 4, leaderEpoch ?? -1);
+    if (slot !== NOT_STARTED && slot !== NO_FREE_SLOT) Atomics.store(this.#numbers, (slot + SLOT.leaderEpoch) / 4, leaderEpoch);
   }
 
   delete(held: Startable): void {

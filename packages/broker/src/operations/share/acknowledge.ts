@@ -4,7 +4,6 @@ import { requireRight, topicAuthorizer } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
-import { requireShareGroups } from "./require-share-groups.ts";
 
 export interface ShareAcknowledgeRequest extends pb.ShareAcknowledgeCall {
   /**
@@ -15,13 +14,12 @@ export interface ShareAcknowledgeRequest extends pb.ShareAcknowledgeCall {
 }
 
 /** Applies the acknowledgements of a share group's member. Answers once the controllers have committed them.
- * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION; errors of single partitions are in the answer */
+ * @throws ProtocolError GROUP_AUTHORIZATION_FAILED; errors of single partitions are in the answer */
 export async function shareAcknowledge(
   components: Components<"access" | "image" | "nodeId" | "partitions" | "shareGroups">,
   context: RequestContext,
   { group, memberId, partitions, leaves, keepsAll, releasesUnstarted, started, ignoresFinishedStart = false }: ShareAcknowledgeRequest,
 ): Promise<pb.ShareAcknowledgeAnswer> {
-  requireShareGroups(components);
   requireRight(components, context, requiredRights.shareAcknowledge, "group", group);
   const authorizationErrorFor = topicAuthorizer(components, context, requiredRights.shareAcknowledge);
   const answers = await Promise.all(

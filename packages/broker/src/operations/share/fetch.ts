@@ -5,7 +5,6 @@ import type { SharePartition } from "../../share-groups/share-partition.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
-import { requireShareGroups } from "./require-share-groups.ts";
 
 const WAIT_MAX_MS = 300_000;
 /** How soon a fetch tries again if this broker has just become a partition's leader and does not know the high watermark yet. */
@@ -13,13 +12,12 @@ const NEW_LEADER_RETRY_MS = 100;
 const NO_BYTES = new Uint8Array(0);
 
 /** ShareFetch: locks records for one member of a share group and returns them. Waits if there are none.
- * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION; errors of single partitions are in the answer */
+ * @throws ProtocolError GROUP_AUTHORIZATION_FAILED; errors of single partitions are in the answer */
 export async function shareFetch(
   components: Components<"access" | "clock" | "config" | "image" | "nodeId" | "partitions" | "random" | "shareGroups" | "timeouts">,
   context: RequestContext,
   call: pb.ShareFetchCall,
 ): Promise<pb.ShareFetchAnswer> {
-  requireShareGroups(components);
   requireRight(components, context, requiredRights.shareFetch, "group", call.group);
   const { group, memberId, maxRecords, partitions: wanted } = call;
   if (memberId === "" || maxRecords === 0)

@@ -11,7 +11,6 @@ import {
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
-import { requireShareGroups } from "./require-share-groups.ts";
 
 /** Each becomes a metadata record of one entry, and takes kilobytes of memory on its way. A mirror fills a request with fewer. */
 const MAX_COPIED_BLOCKS = 25_000;
@@ -23,7 +22,6 @@ export async function describeShareOffsets(
   context: RequestContext,
   call: pb.DescribeShareOffsetsCall,
 ): Promise<pb.DescribeShareOffsetsAnswer> {
-  requireShareGroups(components);
   requireRight(components, context, requiredRights.describeShareOffsets, "group", call.group);
   for (const { topicId } of components.access.hasAuthorizer ? call.partitions : []) {
     const refusal = authorizationErrorByTopicId(components, context, requiredRights.describeShareOffsets, uuidFromBytes(topicId));
@@ -50,7 +48,6 @@ export async function alterShareOffsets(
   context: RequestContext,
   { group, partitions, copies }: pb.AlterShareOffsetsCall,
 ): Promise<pb.AlterShareOffsetsAnswer> {
-  requireShareGroups(components);
   requireRight(components, context, requiredRights.alterShareOffsets, "group", group);
   const blockCount = copies.reduce((sum, { blocks }) => sum + blocks.length, 0);
   if (blockCount > MAX_COPIED_BLOCKS)
@@ -84,7 +81,6 @@ export async function deleteShareOffsets(
   context: RequestContext,
   { group, topics }: { readonly group: string; readonly topics: readonly string[] },
 ): Promise<ReadonlyMap<string, ProtocolError | null>> {
-  requireShareGroups(components);
   requireRight(components, context, requiredRights.deleteShareOffsets, "group", group);
   // Starts with the authorization errors; null marks the topics that are allowed.
   const outcomes = new Map(

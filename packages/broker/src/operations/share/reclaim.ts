@@ -7,7 +7,6 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
 import { countNamedItems, limitRepeatedPartitions } from "../item-limits.ts";
-import { requireShareGroups } from "./require-share-groups.ts";
 
 const WAIT_MAX_MS = 300_000;
 
@@ -22,14 +21,13 @@ export function limitReclaimedLocks(call: pb.ShareReclaimCall): void {
 /**
  * ShareReclaim: gives a member back the locks that it got from earlier leaders. A call without locks waits until the leadership of one of
  * its partitions ends, so that even a member that is too busy to fetch learns of a leader change.
- * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST, UNSUPPORTED_VERSION; errors of single partitions are in the answer
+ * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST; errors of single partitions are in the answer
  */
 export async function shareReclaim(
   components: ReclaimComponents,
   context: RequestContext,
   call: pb.ShareReclaimCall,
 ): Promise<pb.ShareReclaimAnswer> {
-  requireShareGroups(components);
   requireRight(components, context, requiredRights.shareReclaim, "group", call.group);
   if (call.memberId === "") throw new ProtocolError("INVALID_REQUEST", "A request to reclaim locks needs a member id");
   // `noteFetch` treats a reset of this connection as a sign that the member has died. A call with `maxWaitMs` 0 skips that, because it can

@@ -4,16 +4,14 @@ import { groupConfig } from "@ottla/settings";
 import { requireRight } from "../../../../access/checks.ts";
 import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
-import { requireShareGroups } from "../../../../operations/share/require-share-groups.ts";
 import type { ShareSessions } from "./share-sessions.ts";
 
 /** The longest member id. Members choose their own ids, which are UUIDs. */
 const MEMBER_ID_MAX = 36;
 
-/** Checks that the cluster supports share groups, that the client may read from this group, and that both ids are valid.
- * @throws ProtocolError UNSUPPORTED_VERSION, GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST */
+/** Checks that the client may read from this group, and that both ids are valid.
+ * @throws ProtocolError GROUP_AUTHORIZATION_FAILED, INVALID_REQUEST */
 export function checkMember(components: Components<"access" | "image">, context: RequestContext, group: string, member: string): void {
-  requireShareGroups(components);
   requireRight(components, context, requiredRights.shareFetch, "group", group);
   if (group === "" || member === "" || member.length > MEMBER_ID_MAX)
     throw new ProtocolError(
