@@ -205,7 +205,7 @@ export const sabotages = {
   /** The controllers take a record that a member has for a finished one. */
   J3: [
     {
-      file: "packages/broker/src/share-groups/deliveries.ts",
+      file: "packages/broker/src/share-groups/jobs/deliveries.ts",
       intact: "const record = this.#unfinished.get(offset);\n      if (!record) continue;\n      const { notBeforeMs,",
       broken:
         "const record = this.#unfinished.get(offset);\n      if (!record || record.member !== null) continue;\n      const { notBeforeMs,",
@@ -222,7 +222,7 @@ export const sabotages = {
   /** A share group that reads committed records gets aborted ones too. */
   J5: [
     {
-      file: "packages/broker/src/share-groups/record-reading.ts",
+      file: "packages/broker/src/share-groups/reading/record-reading.ts",
       intact: "isAborted(partition, read, header)",
       broken: "false",
     },
@@ -230,7 +230,7 @@ export const sabotages = {
   /** A share group waits for records that retention or an administrator has removed. */
   J6: [
     {
-      file: "packages/broker/src/share-groups/record-search.ts",
+      file: "packages/broker/src/share-groups/reading/record-search.ts",
       intact: "this.#deliveries.finishRemovedBelow(startOffset);",
       broken: "",
     },
@@ -240,7 +240,7 @@ export const sabotages = {
       broken: "void offset;",
     },
     {
-      file: "packages/broker/src/share-groups/starting-point.ts",
+      file: "packages/broker/src/share-groups/progress/starting-point.ts",
       intact: "const from = Math.max(offset, startOffset);",
       broken: "const from = offset;",
     },
@@ -264,7 +264,7 @@ export const sabotages = {
   /** Retry pauses are not stored, so the next leader of a partition ends them. */
   J8: [
     {
-      file: "packages/broker/src/share-groups/blocks.ts",
+      file: "packages/broker/src/share-groups/progress/blocks.ts",
       intact: "pausedUntilMs: pausedUntilMs[at] ?? 0,",
       broken: "pausedUntilMs: 0,",
     },
@@ -280,7 +280,7 @@ export const sabotages = {
   /** A worker finishes a dead job without its dead letter. */
   J10: [{ file: "packages/client/src/share/processing.ts", intact: "await deadLetters.add(held.record, error, attempts);", broken: "" }],
   /** The default retention ignores share groups. */
-  J11: [{ file: "packages/broker/src/share-groups/retention-holds.ts", intact: "from = Math.min(from, start);", broken: "" }],
+  J11: [{ file: "packages/broker/src/share-groups/retention/retention-holds.ts", intact: "from = Math.min(from, start);", broken: "" }],
   /** A partition does not get the end markers of some transactions. */
   T1: [
     {

@@ -12,7 +12,7 @@ export type { SentCredentials } from "./authentication/sent-credentials.ts";
 export type { ClientWarnings } from "./client-warnings.ts";
 export { LogLevel } from "./log-level.ts";
 export { hostOf } from "./operations/context.ts";
-export type { LockObserver } from "./share-groups/lock-observer.ts";
+export type { LockObserver } from "./share-groups/members/lock-observer.ts";
 export { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";
 export { GapMarkers, type Outcome, type PartState, type TransactionPart } from "./partition/producers/gap-markers.ts";
 export type { SchemaStore } from "./schemas/schema-store.ts";

@@ -8,7 +8,7 @@ import type { Partitions } from "./partition/partitions.ts";
 import type { Retention } from "./partition/cleanup/retention.ts";
 import type { RemoteStorage } from "./remote/remote-storage.ts";
 import type { Replication } from "./replication/replication.ts";
-import type { RetentionHolds } from "./share-groups/retention-holds.ts";
+import type { RetentionHolds } from "./share-groups/retention/retention-holds.ts";
 import type { ShareGroups } from "./share-groups/share-groups.ts";
 import type { Tiering } from "./tiered/tiering.ts";
 import type { Timeouts } from "./timeouts.ts";

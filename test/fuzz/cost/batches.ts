@@ -11,7 +11,7 @@ import {
 } from "@ottla/protocol";
 import { BatchChecker } from "../../../packages/broker/src/operations/records/batch-checker.ts";
 import { rawBatch, rawRecords } from "../../../packages/broker/src/partition/raw-batches.test.kit.ts";
-import { DecompressedBatch } from "../../../packages/broker/src/share-groups/opened-batch.ts";
+import { DecompressedBatch } from "../../../packages/broker/src/share-groups/reading/opened-batch.ts";
 import type { Draw } from "../draw.ts";
 import type { CostTarget } from "./target.ts";
 

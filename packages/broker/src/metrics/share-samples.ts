@@ -1,5 +1,5 @@
 import type { Labels, Metric } from "@ottla/host";
-import type { LostCounts } from "../share-groups/lost-records.ts";
+import type { LostCounts } from "../share-groups/dead-letters/lost-records.ts";
 import type { SharePartition } from "../share-groups/share-partition.ts";
 import type { GroupPosition } from "./group-series.ts";
 

@@ -18,7 +18,7 @@ import type { MemberHeartbeats } from "./groups/member-heartbeats.ts";
 import type { ProducerIds } from "./transactions/producer-ids.ts";
 import type { BatchPreparation } from "./records/batch-preparation.ts";
 import type { MarkerWriter } from "../transactions/marker-writer.ts";
-import type { RetentionHolds } from "../share-groups/retention-holds.ts";
+import type { RetentionHolds } from "../share-groups/retention/retention-holds.ts";
 import type { ShareGroups } from "../share-groups/share-groups.ts";
 import type { TransactionStarts } from "./transactions/transaction-starts.ts";
 

@@ -1,8 +1,8 @@
 import type { Components } from "../operations/components.ts";
 import type { Partition } from "../partition/partition.ts";
 import type { Isolation } from "../partition/reading/readable.ts";
-import type { ShareRecordReader } from "./record-reading.ts";
-import type { UnfinishedLimit } from "./unfinished-limit.ts";
+import type { ShareRecordReader } from "./reading/record-reading.ts";
+import type { UnfinishedLimit } from "./reading/unfinished-limit.ts";
 
 /** The components of the broker that share groups use. */
 export interface ShareComponents extends Components<"clock" | "codecs" | "config" | "image" | "controllerLink" | "logger" | "random"> {

@@ -4,14 +4,14 @@ import { ProtocolError, pb, RECLAIMING_MEMBER_PREFIX, type Uuid, uuidFromBytes }
 import { groupLimits } from "@ottla/settings";
 import { isMirror } from "../partition/mirror.ts";
 import type { Partition } from "../partition/partition.ts";
-import { DeadLetters, type DeadLetterComponents } from "./dead-letters.ts";
-import { DisconnectedMembers } from "./disconnected-members.ts";
-import type { LockObserver } from "./lock-observer.ts";
-import { ProgressWriter } from "./progress-writer.ts";
-import { LostRecords } from "./lost-records.ts";
+import { DeadLetters, type DeadLetterComponents } from "./dead-letters/dead-letters.ts";
+import { DisconnectedMembers } from "./members/disconnected-members.ts";
+import type { LockObserver } from "./members/lock-observer.ts";
+import { ProgressWriter } from "./progress/progress-writer.ts";
+import { LostRecords } from "./dead-letters/lost-records.ts";
 import { SharePartition } from "./share-partition.ts";
 import type { ShareComponents } from "./share-components.ts";
-import { UnfinishedLimit } from "./unfinished-limit.ts";
+import { UnfinishedLimit } from "./reading/unfinished-limit.ts";
 
 /** The interval of the timer that calls {@link SharePartition.tick}, starts to write dead letters, and evicts idle share partitions. */
 const TICK_MS = 100;

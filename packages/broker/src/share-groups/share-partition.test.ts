@@ -4,7 +4,7 @@ import { errorName, kafka, pb, type Uuid, uuidToBytes } from "@ottla/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { KafkaClient, kafkaRig } from "../clients/kafka/apis/kafka-client.test.kit.ts";
 import { DownloadPendingError } from "../partition/reading/download-errors.ts";
-import { ShareRecordReader } from "./record-reading.ts";
+import { ShareRecordReader } from "./reading/record-reading.ts";
 
 test("unfinished records that were deleted before the leader loaded the group's progress count as finished", async () => {
   const { controller, kafkaClient, topicId } = await kafkaRig({ batches: 10 });

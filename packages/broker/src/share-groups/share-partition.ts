@@ -3,16 +3,16 @@ import { type GroupConfig, groupConfig } from "@ottla/settings";
 import type { WaitingFetch } from "../partition/environment.ts";
 import type { Partition } from "../partition/partition.ts";
 import { DownloadPendingError } from "../partition/reading/download-errors.ts";
-import { encodeRuns } from "./blocks.ts";
-import type { DeadRecord, Deliveries, DeliveryLimits, DroppedRecords, AcquiredRecord } from "./deliveries.ts";
-import { isSuspect } from "./fetch-limit.ts";
-import { LockHandover } from "./lock-handover.ts";
-import type { LockObserver } from "./lock-observer.ts";
-import { isRemoteError } from "./record-reading.ts";
-import { RecordSearch } from "./record-search.ts";
+import { encodeRuns } from "./progress/blocks.ts";
+import type { DeadRecord, Deliveries, DeliveryLimits, DroppedRecords, AcquiredRecord } from "./jobs/deliveries.ts";
+import { isSuspect } from "./jobs/fetch-limit.ts";
+import { LockHandover } from "./members/lock-handover.ts";
+import type { LockObserver } from "./members/lock-observer.ts";
+import { isRemoteError } from "./reading/record-reading.ts";
+import { RecordSearch } from "./reading/record-search.ts";
 import type { ShareSource, ShareComponents } from "./share-components.ts";
-import { initialDeliveries, restoreDeliveries } from "./starting-point.ts";
-import { TieredBatches } from "./tiered-batches.ts";
+import { initialDeliveries, restoreDeliveries } from "./progress/starting-point.ts";
+import { TieredBatches } from "./reading/tiered-batches.ts";
 
 const RESET_CHECK_TIMEOUT_MS = 5_000;
 /** At most this often, `tick` looks for expired locks and removed records, and retries the tiered records that could not be read. */

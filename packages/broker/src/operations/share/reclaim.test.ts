@@ -1,7 +1,7 @@
 import { errorName, kafka, limits, pb, ProtocolError, SHARE_BACKLOG_MARK_MS, uuidToBytes } from "@ottla/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { kafkaRig } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
-import { ProgressWriter } from "../../share-groups/progress-writer.ts";
+import { ProgressWriter } from "../../share-groups/progress/progress-writer.ts";
 
 /** Sends ShareReclaim for a partition with three records, in which the group has no progress. */
 async function reclaim(offsets: readonly number[], { memberId = "one", epochsAhead = 0 } = {}): Promise<unknown> {

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FetchBuffers } from "../../operations/records/fetch-buffers.ts";
 import { type PartitionsRead, readPartitions } from "../../operations/records/read-partitions.ts";
-import { ShareRecordReader } from "../../share-groups/record-reading.ts";
+import { ShareRecordReader } from "../../share-groups/reading/record-reading.ts";
 import { skipLostOffsets } from "../follower/realign.ts";
 import {
   batchOf,

@@ -1,14 +1,14 @@
 import { type pb, ProtocolError, shareProgressOrigin } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
-import { LATEST, listOffset } from "../partition/reading/list-offsets.ts";
-import { afterDownloads } from "../partition/reading/after-downloads.ts";
-import type { Leader } from "../partition/leader/leader.ts";
-import type { Partition } from "../partition/partition.ts";
-import { isBacklogRun } from "./backlog.ts";
+import { LATEST, listOffset } from "../../partition/reading/list-offsets.ts";
+import { afterDownloads } from "../../partition/reading/after-downloads.ts";
+import type { Leader } from "../../partition/leader/leader.ts";
+import type { Partition } from "../../partition/partition.ts";
+import { isBacklogRun } from "../jobs/backlog.ts";
 import { decodeRuns } from "./blocks.ts";
-import { Deliveries } from "./deliveries.ts";
-import type { KeyScan, ShareComponents, ShareSource } from "./share-components.ts";
-import type { UnfinishedRun } from "./unfinished-run.ts";
+import { Deliveries } from "../jobs/deliveries.ts";
+import type { KeyScan, ShareComponents, ShareSource } from "../share-components.ts";
+import type { UnfinishedRun } from "../jobs/unfinished-run.ts";
 
 /**
  * How long the loading of a share partition waits for a download from the object store. After that the load fails, and a later attempt

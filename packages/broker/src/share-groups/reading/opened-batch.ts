@@ -1,7 +1,7 @@
 import type { Clock } from "@ottla/host";
 import { type BatchHeader, compactedBatch, MAX_DECODED_HEADERS, murmur2, RecordCursor } from "@ottla/protocol";
-import { walkRecords } from "../partition/reading/walk-batch.ts";
-import type { FoundRecord } from "./deliveries.ts";
+import { walkRecords } from "../../partition/reading/walk-batch.ts";
+import type { FoundRecord } from "../jobs/deliveries.ts";
 
 /**
  * Selected records are sent uncompressed. Beyond this size the stored batch is sent instead, if it is smaller; members ignore the records

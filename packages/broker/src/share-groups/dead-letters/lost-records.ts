@@ -1,6 +1,6 @@
 import { BoundedMap, type Clock, type Logger } from "@ottla/host";
-import { ClientWarnings } from "../client-warnings.ts";
-import type { SharePartition } from "./share-partition.ts";
+import { ClientWarnings } from "../../client-warnings.ts";
+import type { SharePartition } from "../share-partition.ts";
 
 /** Limit on the pairs of group and topic that have counts. Beyond it, the oldest pair is forgotten. */
 const MAX_COUNTS = 10_000;

@@ -1,6 +1,6 @@
 import { type BatchHeader, MAX_DECOMPRESSED_BYTES } from "@ottla/protocol";
-import { UNOPENED_WINDOW } from "./backlog.ts";
-import type { FoundRecord } from "./deliveries.ts";
+import { UNOPENED_WINDOW } from "../jobs/backlog.ts";
+import type { FoundRecord } from "../jobs/deliveries.ts";
 import type { Selection } from "./opened-batch.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { ManualClock, silentLogger } from "@ottla/host";
 import { pb, ProtocolError, UUID_BYTES, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import type { ControllerLink } from "../membership/link.ts";
-import type { Leader } from "../partition/leader/leader.ts";
+import type { ControllerLink } from "../../membership/link.ts";
+import type { Leader } from "../../partition/leader/leader.ts";
 import { RetentionHolds } from "./retention-holds.ts";
 
 const [JOBS, EVENTS] = [new Uint8Array(UUID_BYTES).fill(1), new Uint8Array(UUID_BYTES).fill(2)];

@@ -1,5 +1,5 @@
 import { OFFSETS_PER_SHARE_BLOCK, type pb } from "@ottla/protocol";
-import type { UnfinishedRun } from "./unfinished-run.ts";
+import type { UnfinishedRun } from "../jobs/unfinished-run.ts";
 
 /**
  * Decodes one block of a share group's progress. The controllers store the records that the group has not finished in blocks of

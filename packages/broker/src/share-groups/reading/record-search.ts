@@ -1,8 +1,8 @@
 import { ProtocolError } from "@ottla/protocol";
-import { readableEnd } from "../partition/reading/readable.ts";
-import type { Deliveries } from "./deliveries.ts";
+import { readableEnd } from "../../partition/reading/readable.ts";
+import type { Deliveries } from "../jobs/deliveries.ts";
 import { isRemoteError } from "./record-reading.ts";
-import type { ShareSource, ShareComponents } from "./share-components.ts";
+import type { ShareSource, ShareComponents } from "../share-components.ts";
 import type { UnopenedBatch } from "./unopened-batch.ts";
 
 /**

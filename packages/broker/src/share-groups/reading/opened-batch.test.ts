@@ -1,8 +1,8 @@
 import { nodeHost } from "@ottla/host";
 import { limits, openBatch, readBatchHeader } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { rawBatch, rawRecords } from "../partition/raw-batches.test.kit.ts";
-import type { FoundRecord } from "./deliveries.ts";
+import { rawBatch, rawRecords } from "../../partition/raw-batches.test.kit.ts";
+import type { FoundRecord } from "../jobs/deliveries.ts";
 import { DecompressedBatch } from "./opened-batch.ts";
 
 const { clock, codecs } = nodeHost();

@@ -1,7 +1,7 @@
 import { groupConfigRecord } from "@ottla/metadata";
 import { accessOperations, decodeBatchSync, errorName, kafka, resourceTypes } from "@ottla/protocol";
 import { expect, test } from "vitest";
-import { type KafkaRig, kafkaRig } from "../clients/kafka/apis/kafka-client.test.kit.ts";
+import { type KafkaRig, kafkaRig } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
 
 const REJECT = 3;
 const ALLOWED = { "errors.deadletterqueue.group.enable": "true" };

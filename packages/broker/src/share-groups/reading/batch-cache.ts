@@ -1,4 +1,4 @@
-import type { Partition } from "../partition/partition.ts";
+import type { Partition } from "../../partition/partition.ts";
 import type { DecompressedBatch } from "./opened-batch.ts";
 import type { UnopenedBatch } from "./unopened-batch.ts";
 

@@ -1,8 +1,8 @@
 import { type Header, limits, ProtocolError, type RecordCursor, type RecordToEncode } from "@ottla/protocol";
-import { type BatchHost, walkRecords, withOpenedBatch } from "../partition/reading/walk-batch.ts";
-import type { SharePartition } from "./share-partition.ts";
-import type { DeadRecord } from "./deliveries.ts";
-import type { ShareRecordReader } from "./record-reading.ts";
+import { type BatchHost, walkRecords, withOpenedBatch } from "../../partition/reading/walk-batch.ts";
+import type { SharePartition } from "../share-partition.ts";
+import type { DeadRecord } from "../jobs/deliveries.ts";
+import type { ShareRecordReader } from "../reading/record-reading.ts";
 
 /** Limit on the bytes read from the log for one batch of dead letters. */
 const READ_BYTES = 1024 * 1024;

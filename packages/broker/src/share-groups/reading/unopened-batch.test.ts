@@ -3,8 +3,8 @@ import { memoryHost, silentLogger } from "@ottla/host";
 import { groupConfigRecord } from "@ottla/metadata";
 import { BATCH_HEADER_BYTES, batches, decodeBatchSync, kafka, pb } from "@ottla/protocol";
 import { assert, expect, test } from "vitest";
-import { kafkaRig, produceOf } from "../clients/kafka/apis/kafka-client.test.kit.ts";
-import { corruptBatch, oversizedBatch, rawBatch, rawRecords } from "../partition/raw-batches.test.kit.ts";
+import { kafkaRig, produceOf } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
+import { corruptBatch, oversizedBatch, rawBatch, rawRecords } from "../../partition/raw-batches.test.kit.ts";
 
 const timestamp = memoryHost().clock.wallMs();
 const REJECT = 3;

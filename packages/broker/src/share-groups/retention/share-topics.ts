@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/host";
 import { pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
-import type { ControllerLink } from "../membership/link.ts";
+import type { ControllerLink } from "../../membership/link.ts";
 
 const TIMEOUT_MS = 5_000;
 /** The partitions of a retention check share one answer of the controllers for this long. */

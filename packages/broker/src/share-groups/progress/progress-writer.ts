@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/host";
 import { errorName, ProtocolError } from "@ottla/protocol";
-import type { ControllerLink } from "../membership/link.ts";
-import type { SharePartition } from "./share-partition.ts";
+import type { ControllerLink } from "../../membership/link.ts";
+import type { SharePartition } from "../share-partition.ts";
 
 const TIMEOUT_MS = 5_000;
 /** After these errors the change is written again. Any other error closes the share partition. */

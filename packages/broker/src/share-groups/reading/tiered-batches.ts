@@ -1,6 +1,6 @@
 import { Limiter } from "@ottla/host";
-import type { Partition } from "../partition/partition.ts";
-import { DownloadPendingError } from "../partition/reading/download-errors.ts";
+import type { Partition } from "../../partition/partition.ts";
+import { DownloadPendingError } from "../../partition/reading/download-errors.ts";
 import type { ShareBatch } from "./batch-cache.ts";
 import type { ShareRecordReader } from "./record-reading.ts";
 

@@ -1,13 +1,13 @@
 import { messageOf } from "@ottla/host";
 import { batches, type BatchHeader, provesCorruption } from "@ottla/protocol";
-import type { Partition } from "../partition/partition.ts";
-import { isAborted, readRecords } from "../partition/reading/read-records.ts";
-import type { Isolation } from "../partition/reading/readable.ts";
-import { type BatchHost, withOpenedBatch } from "../partition/reading/walk-batch.ts";
-import { DownloadPendingError, RemoteReadError } from "../partition/reading/download-errors.ts";
-import type { PartitionRead } from "../tiered/tiered-reader.ts";
+import type { Partition } from "../../partition/partition.ts";
+import { isAborted, readRecords } from "../../partition/reading/read-records.ts";
+import type { Isolation } from "../../partition/reading/readable.ts";
+import { type BatchHost, withOpenedBatch } from "../../partition/reading/walk-batch.ts";
+import { DownloadPendingError, RemoteReadError } from "../../partition/reading/download-errors.ts";
+import type { PartitionRead } from "../../tiered/tiered-reader.ts";
 import { BatchCache, type ShareBatch } from "./batch-cache.ts";
-import type { FoundRecord, AcquiredRecord } from "./deliveries.ts";
+import type { FoundRecord, AcquiredRecord } from "../jobs/deliveries.ts";
 import { DecompressedBatch } from "./opened-batch.ts";
 import { UnopenedBatch } from "./unopened-batch.ts";
 

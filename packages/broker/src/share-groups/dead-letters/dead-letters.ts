@@ -2,15 +2,15 @@ import { type Clock, type Codecs, delay, type Logger, messageOf, SLOWEST_BYTES_P
 import type { ClusterImage, Topic } from "@ottla/metadata";
 import { DEAD_LETTER_TOPIC_CONFIGS, encodeBatchSync, errorName, pb, ProtocolError, type RecordToEncode, services } from "@ottla/protocol";
 import { groupConfig, type NodeConfig } from "@ottla/settings";
-import type { AskBroker } from "../ask-broker.ts";
-import { ClientWarnings } from "../client-warnings.ts";
-import type { ControllerLink } from "../membership/link.ts";
-import { effectiveSettings } from "../partition/settings.ts";
+import type { AskBroker } from "../../ask-broker.ts";
+import { ClientWarnings } from "../../client-warnings.ts";
+import type { ControllerLink } from "../../membership/link.ts";
+import { effectiveSettings } from "../../partition/settings.ts";
 import { buildDeadLetter, readOriginals } from "./dead-letter-records.ts";
 import { deadLetterTopic, requireDeadLetterName } from "./dead-letter-topic.ts";
-import type { DeadRecord } from "./deliveries.ts";
-import type { ShareRecordReader } from "./record-reading.ts";
-import type { SharePartition } from "./share-partition.ts";
+import type { DeadRecord } from "../jobs/deliveries.ts";
+import type { ShareRecordReader } from "../reading/record-reading.ts";
+import type { SharePartition } from "../share-partition.ts";
 
 /** Limit on the dead letters in one batch. */
 const RECORDS_MAX = 500;

@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { startBroker } from "../broker.test.kit.ts";
-import type { ShareGroups } from "./share-groups.ts";
+import { startBroker } from "../../broker.test.kit.ts";
+import type { ShareGroups } from "../share-groups.ts";
 
 test("a long-lived connection keeps no listener for a member that has left or moved to another connection", async () => {
   const shareGroups = (await startBroker()).broker.inspect().shareGroups as ShareGroups;

@@ -1,7 +1,7 @@
 import type { ClusterImage, Topic } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
-import { effectiveSettings } from "../partition/settings.ts";
+import { effectiveSettings } from "../../partition/settings.ts";
 
 /**
  * Checks that the name of a dead-letter topic has the configured prefix, as Kafka does. The broker writes dead letters with its own
