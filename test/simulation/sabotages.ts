@@ -205,18 +205,17 @@ export const sabotages = {
   /** The controllers take a record that a member has for a finished one. */
   J3: [
     {
-      file: "packages/broker/src/share-groups/jobs/deliveries.ts",
-      intact: "const record = this.#unfinished.get(offset);\n      if (!record) continue;\n      const { notBeforeMs,",
-      broken:
-        "const record = this.#unfinished.get(offset);\n      if (!record || record.member !== null) continue;\n      const { notBeforeMs,",
+      file: "packages/broker/src/share-groups/jobs/stored-runs.ts",
+      intact: 'current.kind === "done") continue;',
+      broken: 'current.kind === "done" || current.kind === "locked") continue;',
     },
   ],
   /** Records are taken from their members long before their locks end. */
   J4: [
     {
       file: "packages/broker/src/share-groups/share-partition.ts",
-      intact: "lockedUntilMs <= nowMs,",
-      broken: "lockedUntilMs <= nowMs + 28_000,",
+      intact: "untilMs <= nowMs,",
+      broken: "untilMs <= nowMs + 28_000,",
     },
   ],
   /** A share group that reads committed records gets aborted ones too. */
@@ -236,8 +235,8 @@ export const sabotages = {
     },
     {
       file: "packages/broker/src/share-groups/share-partition.ts",
-      intact: "if (gone.has(offset)) this.#finishGone(offset);",
-      broken: "void offset;",
+      intact: 'else jobs.applyAt(offset, offset, { kind: "not found",',
+      broken: 'else if (offset < 0) jobs.applyAt(offset, offset, { kind: "not found",',
     },
     {
       file: "packages/broker/src/share-groups/progress/starting-point.ts",
@@ -256,25 +255,25 @@ export const sabotages = {
   /** The next record of a key is given out before the controllers have committed that the one before is finished. */
   J7: [
     {
-      file: "packages/broker/src/share-groups/share-partition.ts",
+      file: "packages/broker/src/share-groups/progress/stored-progress.ts",
       intact: "this.#isWriting = true;",
-      broken: "this.onChangeCommitted();\n    this.#isWriting = true;",
+      broken: "this.onCommitted();\n    this.#isWriting = true;",
     },
   ],
   /** Retry pauses are not stored, so the next leader of a partition ends them. */
   J8: [
     {
-      file: "packages/broker/src/share-groups/progress/blocks.ts",
-      intact: "pausedUntilMs: pausedUntilMs[at] ?? 0,",
-      broken: "pausedUntilMs: 0,",
+      file: "packages/broker/src/share-groups/jobs/stored-runs.ts",
+      intact: "const pause = leftMs > 0 ?",
+      broken: "const pause = leftMs > Infinity ?",
     },
   ],
   /** A new leader delivers old records without waiting for the members to reclaim their locks. */
   J9: [
     {
       file: "packages/broker/src/share-groups/share-partition.ts",
-      intact: "if (reclaimingMembers.length > 0)",
-      broken: "if (reclaimingMembers.length < 0)",
+      intact: "inherited.members.length > 0",
+      broken: "inherited.members.length < 0",
     },
   ],
   /** A worker finishes a dead job without its dead letter. */

@@ -104,7 +104,6 @@ export {
   encodeShareBlock,
   MAX_SHARE_DELIVERIES,
   OFFSETS_PER_SHARE_BLOCK,
-  SHARE_BACKLOG_MARK_MS,
   shareBlockForMirror,
   type ShareRun,
 } from "./share-blocks.ts";

@@ -10,7 +10,7 @@ export const OFFSETS_PER_SHARE_BLOCK = 1024;
 export const MAX_SHARE_DELIVERIES = 999_999;
 
 /** The delivery time that marks a stored run as part of a leader's backlog. */
-export const SHARE_BACKLOG_MARK_MS = 1;
+const SHARE_BACKLOG_MARK_MS = 1;
 
 /** Unfinished records at consecutive offsets of one block that are alike. */
 export interface ShareRun {

@@ -27,7 +27,7 @@ test(
       });
       return answer.case === "shareFetch" ? answer.value.partitions[0]?.taken : answer;
     };
-    const sizes = (): number[] => Array.from(broker.inspect().shareGroups.all(), ({ size }) => size);
+    const sizes = (): number[] => Array.from(broker.inspect().shareGroups.all(), ({ jobs }) => jobs.size);
     for (let count = 0; count < GROUPS; count++) await take(`group-${count}`);
     expect(sizes()).toHaveLength(GROUPS);
     // A group looks ahead by 256 KiB.

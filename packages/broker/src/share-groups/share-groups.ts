@@ -8,6 +8,7 @@ import { DeadLetters, type DeadLetterComponents } from "./dead-letters/dead-lett
 import { DisconnectedMembers } from "./members/disconnected-members.ts";
 import type { LockObserver } from "./members/lock-observer.ts";
 import { ProgressWriter } from "./progress/progress-writer.ts";
+import { loadState } from "./progress/stored-progress.ts";
 import { LostRecords } from "./dead-letters/lost-records.ts";
 import { SharePartition } from "./share-partition.ts";
 import type { ShareComponents } from "./share-components.ts";
@@ -71,7 +72,7 @@ export class ShareGroups {
   }
 
   /** Returns the state of a group in a partition, and loads it from the controllers if it is not in memory.
-   * @throws ProtocolError NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, and as {@link SharePartition.open} */
+   * @throws ProtocolError NOT_LEADER_OR_FOLLOWER, GROUP_ID_NOT_FOUND, and as {@link loadState} */
   open(group: string, partition: Partition): SharePartition | Promise<SharePartition> {
     partition.requireLeader();
     const key = keyOf(group, partition.topicId, partition.index);
@@ -172,7 +173,7 @@ export class ShareGroups {
     for (const share of this.#open.values()) {
       if (share.group !== group) continue;
       if (countsAsDelivery) share.releaseMember(member);
-      else share.releaseMemberUntouched(member);
+      else share.releaseUnstarted(member, null);
     }
   }
 
@@ -195,7 +196,7 @@ export class ShareGroups {
         // progress from the source cluster.
         if (isMirror(partition.settings)) continue;
         const share = await this.open(group, partition);
-        share.finishRemoved();
+        if (share.search.forgetRemoved()) share.wakeNext();
         this.writeSoon(share);
       }
     };
@@ -212,7 +213,7 @@ export class ShareGroups {
     const { count, max } = this.#components.unfinishedLimit;
     const shares = [...this.#open.values()];
     const isBlocking = count >= max && shares.some(({ activity }) => activity.blockedReason !== undefined);
-    const used = isBlocking ? count : shares.reduce((sum, { waitingCount }) => sum + waitingCount, 0);
+    const used = isBlocking ? count : shares.reduce((sum, { jobs }) => sum + jobs.waitingCount, 0);
     return { name: "waiting_jobs", used, limit: max };
   }
 
@@ -236,7 +237,9 @@ export class ShareGroups {
   }
 
   async #openOne(key: string, group: string, partition: Partition): Promise<SharePartition> {
-    const opened = await SharePartition.open(this.#components, group, partition, OPEN_TIMEOUT_MS);
+    const { startOffset: epochStartOffset } = partition.requireLeader();
+    const state = await loadState(this.#components, group, partition, OPEN_TIMEOUT_MS);
+    const opened = new SharePartition(this.#components, group, state, epochStartOffset);
     opened.observer = this.observeLocks?.(partition) ?? null;
     if (this.#closed) opened.close(shuttingDown());
     try {
@@ -244,7 +247,7 @@ export class ShareGroups {
       // earlier leader has stored progress, the start offset is stored already, and we must not wait. A write that times out would then
       // close the share partition. If the controllers had stored that write after all, the next load would find this leader's epoch in the
       // progress, and would not wait for members to reclaim their locks (see `LockHandover`).
-      if (opened.continuesEarlierLeader) this.writeSoon(opened);
+      if (state.inherited !== null) this.writeSoon(opened);
       else await this.#writer.write(opened);
     } catch (error) {
       opened.close(idleOrNotLeader());
@@ -274,12 +277,13 @@ export class ShareGroups {
   #releaseDisconnected(): void {
     if (this.#disconnected.isEmpty) return;
     const connected = new Set(Array.from(this.#members.values(), ({ group }) => group));
-    const locking = new Set([...this.#open.values()].flatMap(({ group, hasLocks }) => (hasLocks ? group : [])));
+    const locking = new Set([...this.#open.values()].flatMap(({ group, jobs }) => (jobs.locked.size > 0 ? group : [])));
     for (const { group, member } of this.#disconnected.takeOverdue(TICK_MS, connected, locking)) this.#releaseMember(group, member);
   }
 
   #recount(): void {
-    if (this.#components.unfinishedLimit.recount(this.#open.values())) for (const share of this.#open.values()) share.wakeNext();
+    if (this.#components.unfinishedLimit.recount(this.#open.values().map(({ jobs }) => jobs)))
+      for (const share of this.#open.values()) share.wakeNext();
   }
 
   #tickLater(): Timer {
@@ -290,10 +294,10 @@ export class ShareGroups {
         // `tick` also asks for a write when locks have expired, so that the raised delivery counts survive a change of the leader.
         if (share.isOpen && share.isBusy && share.tick(nowMs, wallMs)) this.writeSoon(share);
         this.lostRecords.collect(share);
-        if (share.hasDead) this.#deadLetters.startWriting(share, () => this.writeSoon(share));
+        if (share.jobs.dead.size > 0) this.#deadLetters.startWriting(share, () => this.writeSoon(share));
         if (share.isOpen) share.closeIfDeleted(nowMs, EVICT_AFTER_MS);
         if (share.isOpen && share.idleMs(nowMs) < EVICT_AFTER_MS) continue;
-        if (share.isOpen && share.hasUnreportedChanges) {
+        if (share.isOpen && share.stored.isBehind) {
           // The controllers have not confirmed all changes. Write before evicting the share partition, or the next fetch would load a state
           // without them.
           this.writeSoon(share);

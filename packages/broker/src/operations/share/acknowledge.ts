@@ -31,7 +31,7 @@ export async function shareAcknowledge(
         const applied = ignoresFinishedStart ? sharePartition.withoutFinishedStart(memberId, outcomes) : outcomes;
         // If this request is a retry and the first attempt was applied, the retry fails below. The member then forgets the record, and will
         // not reclaim it from a new leader. So the controllers must have committed the first attempt before the member gets that error.
-        if (!ignoresFinishedStart && sharePartition.hasUnreportedChanges && !sharePartition.holdsAll(memberId, outcomes))
+        if (!ignoresFinishedStart && sharePartition.stored.isBehind && !sharePartition.holdsAll(memberId, outcomes))
           await components.shareGroups.write(sharePartition, context.deadlineMs);
         const hasChangedProgress = sharePartition.acknowledge(memberId, applied);
         // Records whose acknowledgement is ignored may have been finished by a change that is not committed yet.

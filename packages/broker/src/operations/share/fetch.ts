@@ -69,9 +69,8 @@ export async function shareFetch(
         };
         const acquired = await sharePartition.acquire(memberId, room, isAbandoned);
         // `acquire` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks
-        // later ones with its key until the share partition's state is written to the controllers. `mustWrite` means that such a write is
-        // due.
-        if (sharePartition.mustWrite) components.shareGroups.writeSoon(sharePartition);
+        // later ones with its key until the share partition's state is written to the controllers.
+        if (sharePartition.stored.isWriteUrgent) components.shareGroups.writeSoon(sharePartition);
         if (acquired === null) continue;
         partition.metrics.recordFetch(acquired.count, acquired.records.length);
         records += acquired.count;
@@ -147,9 +146,9 @@ async function waitForRecords(
   // The list is empty if every partition failed with OFFSET_NOT_AVAILABLE. No partition can wake this fetch then, so it polls.
   const timer = timeouts.after(partitions.length === 0 ? Math.min(waitMs, NEW_LEADER_RETRY_MS) : waitMs, wake);
   for (const each of [signal, draining, memberLeft]) each.addEventListener("abort", wake, { once: true });
-  for (const partition of partitions) partition.wait(wake);
+  for (const partition of partitions) partition.waitingFetches.add(wake);
   await woken;
-  for (const partition of partitions) partition.stopWaiting(wake);
+  for (const partition of partitions) partition.waitingFetches.delete(wake);
   for (const each of [signal, draining, memberLeft]) each.removeEventListener("abort", wake);
   timer.cancel();
   // If the client has disconnected, this fetch takes no records. A partition may have woken only this fetch, so wake the next one.

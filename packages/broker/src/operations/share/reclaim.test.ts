@@ -1,4 +1,4 @@
-import { errorName, kafka, limits, pb, ProtocolError, SHARE_BACKLOG_MARK_MS, uuidToBytes } from "@ottla/protocol";
+import { encodeShareBlock, errorName, kafka, limits, pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { kafkaRig } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
 import { ProgressWriter } from "../../share-groups/progress/progress-writer.ts";
@@ -36,18 +36,10 @@ test("a member gets back the lock of a record that is stored as the backlog of a
   const place = { group: "workers", topicId: uuidToBytes(topicId), partition: 0 };
   const earlierEpoch = controller.brokerEpoch;
   const leaderEpoch = earlierEpoch + 1;
-  const backlog = {
-    starts: [1],
-    lengths: [2],
-    deliveries: [0],
-    notBeforeMs: [SHARE_BACKLOG_MARK_MS],
-    pausedUntilMs: [],
-    pauseMs: [],
-    states: [],
-  };
+  const backlog = { offset: 1, length: 2, state: "backlog", deliveries: 0, notBeforeMs: 0, pausedUntilMs: 0, pauseMs: 0 } as const;
   controller.shareProgress = {
     progress: { ...place, end: 3, reset: 0, leaderEpoch: earlierEpoch, write: 1, origin: undefined },
-    blocks: [{ ...place, block: 0, ...backlog }],
+    blocks: [{ ...place, ...encodeShareBlock(0, [backlog], 16) }],
   };
   const elected = controller.partition(topicId, 0, { leaderEpoch, partitionEpoch: 1, completeSinceEpoch: 0 });
   controller.commit({ case: "partition", value: elected });

@@ -1,5 +1,5 @@
 import { groupConfigRecord } from "@ottla/metadata";
-import { accessOperations, decodeBatchSync, errorName, kafka, resourceTypes } from "@ottla/protocol";
+import { accessOperations, decodeBatchSync, decodeShareBlock, errorName, kafka, resourceTypes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { type KafkaRig, kafkaRig } from "../../clients/kafka/apis/kafka-client.test.kit.ts";
 
@@ -69,7 +69,7 @@ const origin = { topic: "orders", partition: "0", group: "workers", "delivery.co
 function unfinished({ controller }: KafkaRig): number {
   const last = controller.commands.findLast(({ command }) => command.case === "writeShareProgress")?.command;
   const blocks = last?.case === "writeShareProgress" ? (last.value.changes[0]?.blocks ?? []) : [];
-  return blocks.flatMap(({ deliveries }) => deliveries).filter((deliveries) => deliveries >= 1_000_000).length;
+  return blocks.flatMap(decodeShareBlock).filter(({ state }) => state === "rejected" || state === "failed too often").length;
 }
 
 test("a rejected record gets a dead letter whose headers name its topic, partition and offset", async () => {

@@ -70,7 +70,7 @@ export class DeadLetters {
     let failures = 0;
     while (from.isOpen && !this.#closed.signal.aborted) {
       // The dead records that still need a dead letter.
-      const dead = from.deadRecords(RECORDS_MAX);
+      const dead = from.deliveries.deadRecords(RECORDS_MAX);
       if (dead.length === 0) return;
       // After a successful write, the written records are finished. If writing fails for good, all of `dead` are finished, without dead
       // letters.
@@ -87,7 +87,10 @@ export class DeadLetters {
         this.#warn(from, dead, error);
       }
       failures = 0;
-      from.finishDead(writtenCount === 0 ? dead : dead.slice(0, writtenCount), { areDropped: writtenCount === 0 });
+      const isWritten = writtenCount > 0;
+      for (const { offset } of isWritten ? dead.slice(0, writtenCount) : dead)
+        from.jobs.applyAt(offset, offset, { kind: "dead letter ended", isWritten });
+      from.wakeNext();
       onFinished();
     }
   }

@@ -50,8 +50,9 @@ export class LostRecords {
   }
 
   #collectRemoved(share: SharePartition): void {
-    const count = share.takeRemovedCount();
+    const count = share.deliveries.removedCount;
     if (count === 0) return;
+    share.deliveries.removedCount = 0;
     this.#countsOf(share).removed += count;
     const { group } = share;
     const { topicName: topic, index: partition, startOffset } = share.partition;
@@ -62,8 +63,9 @@ export class LostRecords {
   }
 
   #collectDropped(share: SharePartition): void {
-    const dropped = share.takeDropped();
+    const { dropped } = share.deliveries;
     if (dropped === null) return;
+    share.deliveries.dropped = null;
     const { count, firstOffset: offset } = dropped;
     this.#countsOf(share).dropped += count;
     const { group, deliveryLimit } = share;

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Deliveries } from "./deliveries.ts";
 
 const BLOCK = 1024;
-const limits = { taken: 2000, deliveries: 5, hasDeadLetterTopic: false };
+const limits = { maxLocks: 2000, deliveryLimit: 5, hasDeadLetterTopic: false };
 const found = (offset: number) => [{ offset, key: null, notBeforeMs: 0 }];
 
 /** Offset 0 is available, 1 to 4,999 are in the backlog, and 5,000 is finished. */
@@ -12,20 +12,20 @@ function withBacklog(): Deliveries {
   deliveries.addToBacklog(5000);
   deliveries.addScanned(found(5000), 5001);
   deliveries.acquire("one", 2, 0, limits);
-  deliveries.finish(5000, 5000);
-  deliveries.releaseUntouched(0, 0);
+  deliveries.jobs.applyAt(5000, 5000, { kind: "accepted" });
+  deliveries.jobs.applyAt(0, 0, { kind: "released untouched", pause: null });
   return deliveries;
 }
 
 test("a new leader delivers each record of the backlog once, without loading all of them into memory", () => {
   const { end = 0, blocks = new Map<number, never[]>() } = withBacklog().takeChanges(BLOCK) ?? {};
   const restored = new Deliveries(end, { runs: [...blocks.values()].flat(), now: { monotonicMs: 0, wallMs: 1e12 }, keyOf: () => null });
-  expect([restored.size, restored.hasDueBacklog]).toEqual([1, false]);
+  expect([restored.jobs.size, restored.hasDueBacklog]).toEqual([1, false]);
   const delivered: number[] = [];
-  while (restored.availableCount > 0) {
+  while (restored.jobs.available.size > 0) {
     for (const { offset } of restored.acquire("one", 2000, 0, limits)) {
       delivered.push(offset);
-      restored.finish(offset, offset);
+      restored.jobs.applyAt(offset, offset, { kind: "accepted" });
     }
     expect(restored.start).toBe(delivered.length === 5000 ? 5001 : delivered.length);
     restored.takeFromBacklog();

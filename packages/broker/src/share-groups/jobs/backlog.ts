@@ -1,5 +1,4 @@
-import { SHARE_BACKLOG_MARK_MS } from "@ottla/protocol";
-import type { UnfinishedRun } from "./unfinished-run.ts";
+import type { ShareRun } from "@ottla/protocol";
 
 /** If the broker cannot open a batch (see `UnopenedBatch`), members are offered at most this many of its records at a time. */
 export const UNOPENED_WINDOW = 1000;
@@ -12,10 +11,6 @@ const OFFSETS_MAX = 10_000_000;
 interface Range {
   from: number;
   until: number;
-}
-
-export function isBacklogRun({ notBeforeMs }: UnfinishedRun): boolean {
-  return notBeforeMs === SHARE_BACKLOG_MARK_MS;
 }
 
 /**
@@ -68,11 +63,11 @@ export class Backlog {
   }
 
   /** The part of the backlog between two offsets, as the controllers store it. */
-  runsIn(from: number, until: number): UnfinishedRun[] {
+  runsIn(from: number, until: number): ShareRun[] {
     return this.#ranges.flatMap((range) => {
       const offset = Math.max(from, range.from);
       const length = Math.min(until, range.until) - offset;
-      return length > 0 ? { offset, length, deliveries: 0, notBeforeMs: SHARE_BACKLOG_MARK_MS, pausedUntilMs: 0, pauseMs: 0 } : [];
+      return length > 0 ? { offset, length, state: "backlog", deliveries: 0, notBeforeMs: 0, pausedUntilMs: 0, pauseMs: 0 } : [];
     });
   }
 

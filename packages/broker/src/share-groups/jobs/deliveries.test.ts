@@ -1,21 +1,18 @@
 import { SeededRandom } from "@ottla/host";
+import type { ShareRun } from "@ottla/protocol";
 import { describe, expect, test } from "vitest";
-import { Deliveries, type FoundRecord, type Moment, type Pause } from "./deliveries.ts";
-import type { UnfinishedRun } from "./unfinished-run.ts";
+import { Deliveries, type FoundRecord } from "./deliveries.ts";
+import type { Pause } from "./job.ts";
+import { type Moment, pauseFrom } from "./stored-runs.ts";
 
-const limits = { taken: 100, deliveries: 3, hasDeadLetterTopic: false };
+const limits = { maxLocks: 100, deliveryLimit: 3, hasDeadLetterTopic: false };
 const record = (offset: number, key: number | null = null, notBeforeMs = 0): FoundRecord => ({ offset, key, notBeforeMs });
 const offsets = (taken: readonly { readonly offset: number }[]): number[] => taken.map(({ offset }) => offset);
 const moment = (ms: number): Moment => ({ monotonicMs: ms, wallMs: ms });
-const pause = (pauseMs: number, fromMs = 0): Pause => ({ from: moment(fromMs), pauseMs });
+const pause = (pauseMs: number, fromMs = 0): Pause => pauseFrom(moment(fromMs), pauseMs);
 
 /** The state of a new leader that has read these blocks from the controllers. */
-function restored(
-  end: number,
-  blocks: ReadonlyMap<number, readonly UnfinishedRun[]>,
-  now = moment(0),
-  key: number | null = null,
-): Deliveries {
+function restored(end: number, blocks: ReadonlyMap<number, readonly ShareRun[]>, now = moment(0), key: number | null = null): Deliveries {
   return new Deliveries(end, { runs: [...blocks.values()].flat(), now, keyOf: () => key });
 }
 
@@ -32,7 +29,7 @@ test("a record is delivered to one member at a time, and to another member after
   expect(offsets(group.acquire("ann", 2, 10, limits))).toEqual([0, 1]);
   expect(offsets(group.acquire("bob", 5, 10, limits))).toEqual([2]);
   expect(group.firstNotHeld("bob", 0, 0)).toBe(0);
-  group.release(0, 0, limits);
+  group.jobs.applyAt(0, 0, { kind: "released", pause: null, rules: limits });
   expect(group.acquire("bob", 5, 10, limits)).toEqual([{ offset: 0, deliveries: 2 }]);
 });
 
@@ -42,7 +39,7 @@ test("a delivery that was released no longer counts as held, even if the same me
   group.acquire("ann", 1, 10, limits);
   const first = { lockId: group.lastLockId };
   expect(group.firstNotHeld("ann", 0, 0, first)).toBeNull();
-  group.releaseAllUntouched("ann");
+  group.jobs.applyAt(0, 0, { kind: "released untouched", pause: null });
   group.acquire("ann", 1, 10, limits);
   const second = { lockId: group.lastLockId };
   expect([first, second].map((lock) => group.firstNotHeld("ann", 0, 0, lock))).toEqual([0, null]);
@@ -53,9 +50,11 @@ test("a record that is always released is dropped at the delivery limit, and doe
   group.addScanned([record(0), record(1)], 2);
   for (const deliveries of [1, 2, 3]) {
     expect(group.acquire("ann", 1, 10, limits)).toEqual([{ offset: deliveries % 2 === 1 ? 0 : 1, deliveries: Math.ceil(deliveries / 2) }]);
-    group.release(deliveries % 2 === 1 ? 0 : 1, deliveries % 2 === 1 ? 0 : 1, limits);
+    group.jobs.applyAt(deliveries % 2 === 1 ? 0 : 1, deliveries % 2 === 1 ? 0 : 1, { kind: "released", pause: null, rules: limits });
   }
-  while (group.size > 0) for (const { offset } of group.acquire("ann", 2, 10, limits)) group.release(offset, offset, limits);
+  while (group.jobs.size > 0)
+    for (const { offset } of group.acquire("ann", 2, 10, limits))
+      group.jobs.applyAt(offset, offset, { kind: "released", pause: null, rules: limits });
   expect(group.givenUpCount).toBe(2);
 });
 
@@ -63,29 +62,32 @@ test("with key order, a record waits until the earlier records of its key are fi
   const group = new Deliveries(0);
   group.addScanned([record(0, 7), record(1, 8), record(2, 7), record(3)], 4);
   expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([0, 1, 3]);
-  group.release(0, 0, limits, pause(500));
+  group.jobs.applyAt(0, 0, { kind: "released", pause: pause(500), rules: limits });
   expect(group.acquire("ann", 9, 10, limits)).toEqual([]);
-  expect([group.endDueWaits(1e12, 499), group.endDueWaits(0, 500)]).toEqual([false, true]);
+  expect([group.jobs.endDueWaits(1e12, 499), group.jobs.endDueWaits(0, 500)]).toEqual([false, true]);
   expect(offsets(group.acquire("bob", 9, 10, limits))).toEqual([0]);
-  group.finish(0, 0);
+  group.jobs.applyAt(0, 0, { kind: "accepted" });
   commit(group);
   expect(offsets(group.acquire("bob", 9, 10, limits))).toEqual([2]);
 });
 
 describe("the next record of a key waits until the controllers have committed that the previous record is finished", () => {
-  const once = { ...limits, deliveries: 1 };
+  const once = { ...limits, deliveryLimit: 1 };
 
   test.each<[string, (group: Deliveries) => unknown]>([
-    ["is done", (group) => group.finish(0, 0)],
-    ["is rejected", (group) => group.reject(0, 0, once)],
-    ["has lost its last lock", (group) => group.unlock(() => true, once)],
-    ["was removed from the log", (group) => [group.releaseUntouched(0, 0), group.finishRemovedBelow(1)]],
+    ["is done", (group) => group.jobs.applyAt(0, 0, { kind: "accepted" })],
+    ["is rejected", (group) => group.jobs.applyAt(0, 0, { kind: "rejected", isDeadLettered: false, rules: once })],
+    ["has lost its last lock", (group) => group.jobs.applyToLocked(() => true, { kind: "lock lost", rules: once })],
+    [
+      "was removed from the log",
+      (group) => [group.jobs.applyAt(0, 0, { kind: "released untouched", pause: null }), group.finishRemovedBelow(1)],
+    ],
   ])("when the previous record %s", (_, end) => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
     group.acquire("ann", 9, 10, once);
     end(group);
-    expect([group.availableCount, group.hasBlockedKeys, group.hasChanges]).toEqual([0, true, true]);
+    expect([group.jobs.available.size, group.hasBlockedKeys, group.unreported.hasAny]).toEqual([0, true, true]);
     expect([commit(group), group.hasBlockedKeys]).toEqual([true, false]);
     expect(offsets(group.acquire("ann", 9, 10, once))).toEqual([1]);
   });
@@ -94,11 +96,11 @@ describe("the next record of a key waits until the controllers have committed th
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 8)], 2);
     group.acquire("ann", 9, 10, limits);
-    group.finish(0, 0);
+    group.jobs.applyAt(0, 0, { kind: "accepted" });
     group.takeChanges(1024);
-    group.finish(1, 1);
+    group.jobs.applyAt(1, 1, { kind: "accepted" });
     group.addScanned([record(2, 7), record(3, 8)], 4);
-    expect(group.availableCount).toBe(0);
+    expect(group.jobs.available.size).toBe(0);
     group.onChangesCommitted();
     expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
   });
@@ -107,17 +109,17 @@ describe("the next record of a key waits until the controllers have committed th
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
     group.acquire("ann", 9, 10, limits);
-    group.finish(0, 0);
+    group.jobs.applyAt(0, 0, { kind: "accepted" });
     group.takeChanges(1024);
-    group.markBlockUnreported(0);
-    expect([group.availableCount, group.hasBlockedKeys, commit(group), group.availableCount]).toEqual([0, true, true, 1]);
+    group.unreported.addBlockOf(0);
+    expect([group.jobs.available.size, group.hasBlockedKeys, commit(group), group.jobs.available.size]).toEqual([0, true, true, 1]);
   });
 
   test("and is not delivered if it was removed from the log meanwhile", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7), record(2, 7)], 3);
     group.acquire("ann", 9, 10, limits);
-    group.finish(0, 0);
+    group.jobs.applyAt(0, 0, { kind: "accepted" });
     group.takeChanges(1024);
     group.finishRemovedBelow(2);
     expect([group.onChangesCommitted(), commit(group)]).toEqual([false, true]);
@@ -128,11 +130,11 @@ describe("the next record of a key waits until the controllers have committed th
 test("a delayed record is delivered at its time, and until then neither holds a lock nor blocks its key", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, 7, 1_000), record(1, 7)], 2);
-  expect(offsets(group.acquire("ann", 9, 10, { taken: 1, deliveries: 3, hasDeadLetterTopic: false }))).toEqual([1]);
-  expect(group.endDueWaits(999, 1e12)).toBe(false);
-  group.finish(1, 1);
+  expect(offsets(group.acquire("ann", 9, 10, { maxLocks: 1, deliveryLimit: 3, hasDeadLetterTopic: false }))).toEqual([1]);
+  expect(group.jobs.endDueWaits(999, 1e12)).toBe(false);
+  group.jobs.applyAt(1, 1, { kind: "accepted" });
   commit(group);
-  expect(group.endDueWaits(1_000, 0)).toBe(true);
+  expect(group.jobs.endDueWaits(1_000, 0)).toBe(true);
   expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([0]);
 });
 
@@ -140,8 +142,8 @@ test("a member loses a record when its lock expires, but keeps a record whose lo
   const group = new Deliveries(0);
   group.addScanned([record(0), record(1)], 2);
   group.acquire("ann", 2, 10, limits);
-  group.renew(1, 1, 20);
-  expect(group.unlock(({ lockedUntilMs }) => lockedUntilMs <= 10, limits)).toBe(1);
+  group.jobs.applyAt(1, 1, { kind: "renewed", untilMs: 20 });
+  expect(group.jobs.applyToLocked(({ untilMs }) => untilMs <= 10, { kind: "lock lost", rules: limits })).toBe(true);
   expect([group.firstNotHeld("ann", 0, 0), group.firstNotHeld("ann", 1, 1)]).toEqual([0, null]);
 });
 
@@ -160,7 +162,7 @@ describe("the progress that the controllers store", () => {
 
   /** The state as a new leader would read it. */
   class Kept {
-    readonly #blocks = new Map<number, readonly UnfinishedRun[]>();
+    readonly #blocks = new Map<number, readonly ShareRun[]>();
     #end = 0;
 
     write(group: Deliveries): void {
@@ -197,14 +199,22 @@ describe("the progress that the controllers store", () => {
       const action = random.below(6);
       if (action === 0) look(group);
       else if (action === 1)
-        for (const { offset } of group.acquire(member, 1 + random.below(4), 10, { taken: 20, deliveries: 1000, hasDeadLetterTopic: false }))
+        for (const { offset } of group.acquire(member, 1 + random.below(4), 10, {
+          maxLocks: 20,
+          deliveryLimit: 1000,
+          hasDeadLetterTopic: false,
+        }))
           mine.add(offset);
       else if (action === 2 && any !== undefined) {
-        group.finish(any, any);
+        group.jobs.applyAt(any, any, { kind: "accepted" });
         mine.delete(any);
         done.add(any);
       } else if (action === 3 && any !== undefined) {
-        group.release(any, any, { taken: 20, deliveries: 1000, hasDeadLetterTopic: false });
+        group.jobs.applyAt(any, any, {
+          kind: "released",
+          pause: null,
+          rules: { deliveryLimit: 1000, hasDeadLetterTopic: false },
+        });
         mine.delete(any);
       } else if (action === 4) kept.write(group);
       else if (random.below(10) === 0) {
@@ -215,16 +225,16 @@ describe("the progress that the controllers store", () => {
       }
     };
     for (let i = 0; i < 3_000; i++) step();
-    while (group.firstUnseenOffset < LAST || group.size > 0) {
+    while (group.firstUnseenOffset < LAST || group.jobs.size > 0) {
       look(group);
       for (const [member, mine] of held)
         for (const { offset } of [
-          ...group.acquire(member, 50, 10, { taken: 20, deliveries: 1000, hasDeadLetterTopic: false }),
+          ...group.acquire(member, 50, 10, { maxLocks: 20, deliveryLimit: 1000, hasDeadLetterTopic: false }),
           ...[...mine].map((offset) => ({ offset })),
         ]) {
           expect(done.has(offset)).toBe(false);
           done.add(offset);
-          group.finish(offset, offset);
+          group.jobs.applyAt(offset, offset, { kind: "accepted" });
           mine.delete(offset);
         }
     }
@@ -234,7 +244,7 @@ describe("the progress that the controllers store", () => {
 });
 
 describe("with a dead-letter topic", () => {
-  const withDeadLetters = { ...limits, deliveries: 2, hasDeadLetterTopic: true };
+  const withDeadLetters = { ...limits, deliveryLimit: 2, hasDeadLetterTopic: true };
   const rejected = { offset: 0, deliveries: 1, isRejected: true };
   const failed = { offset: 1, deliveries: 2, isRejected: false };
 
@@ -242,23 +252,23 @@ describe("with a dead-letter topic", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0), record(1)], 2);
     group.acquire("ann", 2, 10, withDeadLetters);
-    group.reject(0, 0, withDeadLetters);
-    group.release(1, 1, withDeadLetters);
+    group.jobs.applyAt(0, 0, { kind: "rejected", isDeadLettered: false, rules: withDeadLetters });
+    group.jobs.applyAt(1, 1, { kind: "released", pause: null, rules: withDeadLetters });
     group.acquire("ann", 2, 10, withDeadLetters);
-    group.release(1, 1, withDeadLetters);
+    group.jobs.applyAt(1, 1, { kind: "released", pause: null, rules: withDeadLetters });
     expect(group.acquire("ann", 2, 10, withDeadLetters)).toEqual([]);
     expect(group.deadRecords(10)).toEqual([rejected, failed]);
     expect(group.start).toBe(0);
-    group.finishDead([0, 1]);
-    expect([group.start, group.hasDead]).toEqual([2, false]);
+    group.jobs.applyAt(0, 1, { kind: "dead letter ended", isWritten: true });
+    expect([group.start, group.jobs.dead.size]).toEqual([2, 0]);
   });
 
   test("the partition's next leader restores the dead records, and does not deliver them", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0), record(1)], 2);
-    group.acquire("ann", 2, 10, { ...withDeadLetters, deliveries: 1 });
-    group.reject(0, 0, withDeadLetters);
-    group.release(1, 1, { ...withDeadLetters, deliveries: 1 });
+    group.acquire("ann", 2, 10, { ...withDeadLetters, deliveryLimit: 1 });
+    group.jobs.applyAt(0, 0, { kind: "rejected", isDeadLettered: false, rules: withDeadLetters });
+    group.jobs.applyAt(1, 1, { kind: "released", pause: null, rules: { ...withDeadLetters, deliveryLimit: 1 } });
     const { end = 0, blocks = new Map() } = group.takeChanges(1024) ?? {};
     const next = restored(end, blocks);
     expect(next.acquire("bob", 2, 10, withDeadLetters)).toEqual([]);
@@ -269,10 +279,10 @@ describe("with a dead-letter topic", () => {
     const group = new Deliveries(0);
     group.addScanned([record(0, 7), record(1, 7)], 2);
     group.acquire("ann", 1, 10, withDeadLetters);
-    group.reject(0, 0, withDeadLetters);
+    group.jobs.applyAt(0, 0, { kind: "rejected", isDeadLettered: false, rules: withDeadLetters });
     expect(group.acquire("ann", 1, 10, withDeadLetters)).toEqual([]);
-    group.finishDead([0]);
-    expect([group.availableCount, commit(group)]).toEqual([0, true]);
+    group.jobs.applyAt(0, 0, { kind: "dead letter ended", isWritten: true });
+    expect([group.jobs.available.size, commit(group)]).toEqual([0, true]);
     expect(offsets(group.acquire("ann", 1, 10, withDeadLetters))).toEqual([1]);
   });
 });
@@ -281,10 +291,10 @@ test("a record that is removed from the log stops waiting for its delivery time 
   const group = new Deliveries(0);
   group.addScanned([record(0, null, 5_000), record(1), record(2, null, 5_000)], 3);
   group.acquire("ann", 1, 10, limits);
-  group.release(1, 1, limits, pause(5_000));
+  group.jobs.applyAt(1, 1, { kind: "released", pause: pause(5_000), rules: limits });
   group.finishRemovedBelow(2);
-  expect([group.size, group.delayedCount]).toEqual([1, 1]);
-  group.endDueWaits(5_000, 5_000);
+  expect([group.jobs.size, group.jobs.delayedCount]).toEqual([1, 1]);
+  group.jobs.endDueWaits(5_000, 5_000);
   expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
 });
 
@@ -295,7 +305,7 @@ test("after a million offsets are removed from the log, the report to the contro
   group.finishRemovedBelow(1_000_000);
   group.addScanned([record(1_000_000)], 1_000_001);
   group.acquire("bob", 1, 10, limits);
-  group.finish(1_000_000, 1_000_000);
+  group.jobs.applyAt(1_000_000, 1_000_000, { kind: "accepted" });
   const changes = group.takeChanges(1024);
   expect(changes?.end).toBe(1_000_001);
   expect(changes?.blocks.size).toBe(2);
@@ -306,12 +316,12 @@ test("with key order, a record whose restored retry pause ends still waits for t
   const group = new Deliveries(0);
   group.addScanned([record(0, 7, 1_000), record(1, 7)], 2);
   group.acquire("ann", 9, 10, limits);
-  group.release(1, 1, limits, pause(5_000));
+  group.jobs.applyAt(1, 1, { kind: "released", pause: pause(5_000), rules: limits });
   const { end = 0, blocks = new Map() } = group.takeChanges(1024) ?? {};
   const next = restored(end, blocks, { wallMs: 2_000, monotonicMs: 100 }, 7);
   expect(offsets(next.acquire("bob", 9, 10, limits))).toEqual([0]);
-  expect([next.endDueWaits(0, 3_099), next.endDueWaits(0, 3_100), next.availableCount]).toEqual([false, true, 0]);
-  next.finish(0, 0);
+  expect([next.jobs.endDueWaits(0, 3_099), next.jobs.endDueWaits(0, 3_100), next.jobs.available.size]).toEqual([false, true, 0]);
+  next.jobs.applyAt(0, 0, { kind: "accepted" });
   commit(next);
   expect(next.acquire("bob", 9, 10, limits)).toEqual([{ offset: 1, deliveries: 2 }]);
 });
@@ -320,8 +330,8 @@ test("a new leader whose clock is an hour behind does not prolong a retry pause 
   const group = new Deliveries(0);
   group.addScanned([record(0)], 1);
   group.acquire("ann", 1, 10, limits);
-  group.release(0, 0, limits, pause(5_000, 3_600_000));
+  group.jobs.applyAt(0, 0, { kind: "released", pause: pause(5_000, 3_600_000), rules: limits });
   const { end = 0, blocks = new Map() } = group.takeChanges(1024) ?? {};
   const next = restored(end, blocks, moment(0));
-  expect([next.endDueWaits(0, 4_999), next.endDueWaits(0, 5_000), next.availableCount]).toEqual([false, true, 1]);
+  expect([next.jobs.endDueWaits(0, 4_999), next.jobs.endDueWaits(0, 5_000), next.jobs.available.size]).toEqual([false, true, 1]);
 });

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { Deliveries } from "./deliveries.ts";
 
-const limits = { taken: 2, deliveries: 5, hasDeadLetterTopic: false };
+const limits = { maxLocks: 2, deliveryLimit: 5, hasDeadLetterTopic: false };
 
 /** What a new leader restores if three records have had one delivery that has ended. */
 function restored(keyOf: (offset: number) => number | null = () => null): Deliveries {
-  const runs = [{ offset: 0, length: 3, deliveries: 1, notBeforeMs: 0, pausedUntilMs: 0, pauseMs: 0 }];
+  const runs = [{ offset: 0, length: 3, state: "available", deliveries: 1, notBeforeMs: 0, pausedUntilMs: 0, pauseMs: 0 }] as const;
   return new Deliveries(3, { runs, now: { monotonicMs: 0, wallMs: 0 }, keyOf });
 }
 

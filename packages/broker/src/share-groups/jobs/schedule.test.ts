@@ -18,3 +18,12 @@ test("a million items that are due at the same time are all returned, without a 
   for (let item = 0; item < 1_000_000; item++) schedule.add(item, 500);
   expect(schedule.takeDue(500).length).toBe(1_000_000);
 });
+
+test("an item that was deleted and added again is due only at its new time", () => {
+  const schedule = new Schedule<string>();
+  for (const item of ["moved", "deleted", "kept"]) schedule.add(item, 500);
+  schedule.delete("moved");
+  schedule.add("moved", 1_000);
+  schedule.delete("deleted");
+  expect([schedule.size, schedule.takeDue(500), schedule.takeDue(1_000), schedule.size]).toEqual([2, ["kept"], ["moved"], 0]);
+});

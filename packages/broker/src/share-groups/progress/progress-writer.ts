@@ -64,21 +64,21 @@ export class ProgressWriter {
         outcomes.set(partition, partition.closeReason);
         return [];
       }
-      const change = partition.takeChange();
+      const change = partition.stored.takeChange();
       return change === null ? [] : [{ partition, change }];
     });
     if (changed.length === 0) return outcomes;
     const fail = ({ partition, change }: (typeof changed)[number], error: ProtocolError): void => {
       outcomes.set(partition, error);
-      if (RETRIABLE_ERRORS.has(error.error)) partition.onChangeFailed(change);
+      if (RETRIABLE_ERRORS.has(error.error)) partition.stored.onFailed(change);
       else partition.close(error);
     };
     try {
       const reply = await this.#link.command("writeShareProgress", { changes: changed.map(({ change }) => change) }, TIMEOUT_MS);
       for (const [at, one] of changed.entries()) {
         const { errorCode = 0, errorMessage = "" } = reply.outcomes[at] ?? {};
-        if (errorCode === 0) one.partition.onChangeCommitted();
-        else fail(one, new ProtocolError(errorName(errorCode), errorMessage));
+        if (errorCode !== 0) fail(one, new ProtocolError(errorName(errorCode), errorMessage));
+        else if (one.partition.stored.onCommitted()) one.partition.wakeNext();
       }
     } catch (error) {
       const why = error instanceof ProtocolError ? error : new ProtocolError("REQUEST_TIMED_OUT", messageOf(error));

@@ -1,14 +1,11 @@
-import { type pb, ProtocolError, shareProgressOrigin } from "@ottla/protocol";
+import { decodeShareBlock, type pb, ProtocolError, shareProgressOrigin, type ShareRun } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
 import { LATEST, listOffset } from "../../partition/reading/list-offsets.ts";
 import { afterDownloads } from "../../partition/reading/after-downloads.ts";
 import type { Leader } from "../../partition/leader/leader.ts";
 import type { Partition } from "../../partition/partition.ts";
-import { isBacklogRun } from "../jobs/backlog.ts";
-import { decodeRuns } from "./blocks.ts";
 import { Deliveries } from "../jobs/deliveries.ts";
 import type { KeyScan, ShareComponents, ShareSource } from "../share-components.ts";
-import type { UnfinishedRun } from "../jobs/unfinished-run.ts";
 
 /**
  * How long the loading of a share partition waits for a download from the object store. After that the load fails, and a later attempt
@@ -28,7 +25,7 @@ export async function restoreDeliveries(
   const { startOffset } = source.partition;
   const end = survivingEnd(source.partition.requireLeader(), progress);
   reportLostEpoch(components, source.partition, progress, end);
-  const runs = blocks.flatMap(decodeRuns);
+  const runs = blocks.flatMap(decodeShareBlock);
   // Cut each run to the offsets that the log still has.
   const survivingRuns = runs.flatMap((run) => {
     const { offset, length } = run;
@@ -45,8 +42,8 @@ export async function restoreDeliveries(
   );
   // If a run was cut, or the end of the progress had to move, the controllers' copy is out of date. Mark those parts for the next report to
   // the controllers. Otherwise their copy would list deleted or lost records as unfinished for ever.
-  for (const { offset, length } of runs) if (offset < startOffset || offset + length > end) deliveries.markBlockUnreported(offset);
-  if (end !== progress.end || end < startOffset) deliveries.markStartUnreported();
+  for (const { offset, length } of runs) if (offset < startOffset || offset + length > end) deliveries.unreported.addBlockOf(offset);
+  if (end !== progress.end || end < startOffset) deliveries.unreported.addStartOffset();
   return deliveries;
 }
 
@@ -86,7 +83,7 @@ export async function initialDeliveries(components: ShareComponents, source: Sha
   const deliveries = new Deliveries(await firstOffset(components, source, reset));
   // The start offset must be stored. Otherwise a group that starts at the end of the log would start at a later end after a change of the
   // leader, and miss records.
-  deliveries.markStartUnreported();
+  deliveries.unreported.addStartOffset();
   return deliveries;
 }
 
@@ -119,9 +116,9 @@ async function keysOf(
   { records: reader, clock, keyScans }: ShareComponents,
   { partition, isolation }: ShareSource,
   group: string,
-  runs: readonly UnfinishedRun[],
+  runs: readonly ShareRun[],
 ): Promise<Map<number, number | null>> {
-  const wanted = runs.filter((run) => !isBacklogRun(run)).sort((one, other) => one.offset - other.offset);
+  const wanted = runs.filter((run) => run.state !== "backlog").sort((one, other) => one.offset - other.offset);
   const goal = `${partition.requireLeader().epoch} ${isolation} ${wanted.map(({ offset, length }) => `${offset}+${length}`).join()}`;
   const name = `${partition.topicId}-${partition.index} ${group}`;
   const earlier = keyScans.get(name);

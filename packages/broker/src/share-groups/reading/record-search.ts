@@ -1,4 +1,5 @@
 import { ProtocolError } from "@ottla/protocol";
+import { DownloadPendingError } from "../../partition/reading/download-errors.ts";
 import { readableEnd } from "../../partition/reading/readable.ts";
 import type { Deliveries } from "../jobs/deliveries.ts";
 import { isRemoteError } from "./record-reading.ts";
@@ -27,7 +28,11 @@ export class RecordSearch {
   readonly #source: ShareSource;
   /** The group's unfinished records. */
   readonly #deliveries: Deliveries;
+  /** Throws once the share partition is closed. */
+  readonly #requireOpen: () => void;
   #runningScan: Promise<void> | null = null;
+  /** If the last scan stopped at a download from tiered storage, the next is due when the partition's `downloadsEnded` has reached this. */
+  #awaitedDownload = 0;
   /** The log start offset that {@link forgetRemoved} saw last. */
   #logStart = 0;
   #warnedMs = -Infinity;
@@ -35,11 +40,12 @@ export class RecordSearch {
   #reportedOffset = -1;
   #reportedMs = -Infinity;
 
-  constructor(components: ShareComponents, group: string, source: ShareSource, deliveries: Deliveries) {
+  constructor(components: ShareComponents, group: string, source: ShareSource, deliveries: Deliveries, requireOpen: () => void) {
     this.#components = components;
     this.#group = group;
     this.#source = source;
     this.#deliveries = deliveries;
+    this.#requireOpen = requireOpen;
   }
 
   /**
@@ -49,11 +55,12 @@ export class RecordSearch {
   get mayFindMore(): boolean {
     const { partition, isolation } = this.#source;
     const { hasDueBacklog, firstUnseenOffset } = this.#deliveries;
+    if (partition.downloadsEnded < this.#awaitedDownload) return false;
     return !this.#isFull && (hasDueBacklog || firstUnseenOffset < readableEnd(partition, isolation));
   }
 
   get #isFull(): boolean {
-    const { size } = this.#deliveries;
+    const { size } = this.#deliveries.jobs;
     return size >= UNFINISHED_MAX || this.#components.unfinishedLimit.roomFor(size) === 0;
   }
 
@@ -63,7 +70,8 @@ export class RecordSearch {
    */
   get blockedReason(): string | undefined {
     const { partition, isolation } = this.#source;
-    const { size, waitingCount, delayedCount, pausedCount, firstUnseenOffset } = this.#deliveries;
+    const { jobs, firstUnseenOffset } = this.#deliveries;
+    const { size, waitingCount, delayedCount, pausedCount } = jobs;
     if (!this.#isFull || firstUnseenOffset >= readableEnd(partition, isolation)) return undefined;
     // If only the broker's limit is reached and no record waits, the group is slowed down but not blocked: each record that it finishes
     // makes room for another.
@@ -90,26 +98,39 @@ export class RecordSearch {
     ].join(" ");
   }
 
-  /** Scans the log until `wanted` records are available or its end is reached. Concurrent fetches share one scan.
-   * @param requireOpen throws once the share partition is closed */
-  async findUntil(wanted: number, requireOpen: () => void): Promise<void> {
+  /** Scans the log until `wanted` records are available or its end is reached. Concurrent fetches share one scan. */
+  async findUntil(wanted: number): Promise<void> {
+    const { downloadsEnded } = this.#source.partition;
+    try {
+      await this.#scanUntil(wanted);
+      // Clear this only after the scan has succeeded. If it were cleared before, concurrent fetches would each see that there may be
+      // records, retry without waiting, and block the event loop.
+      this.#awaitedDownload = 0;
+    } catch (error) {
+      if (!(error instanceof DownloadPendingError)) throw error;
+      this.#awaitedDownload = downloadsEnded + 1;
+    }
+  }
+
+  async #scanUntil(wanted: number): Promise<void> {
+    const { available } = this.#deliveries.jobs;
     for (;;) {
-      requireOpen();
+      this.#requireOpen();
       this.#takeDueBacklog(() => this.#isFull);
-      const { availableCount, firstUnseenOffset } = this.#deliveries;
+      const { firstUnseenOffset } = this.#deliveries;
       // The limit of unfinished records stops the scan. The broker warns of that even if some records are available for delivery: records
       // that no worker can read are released and become available again and again, so the group may still be blocked.
       if (this.#isFull) return this.#warnOfLimit();
-      if (availableCount === 0 && this.#source.isolation === "read_committed")
+      if (available.size === 0 && this.#source.isolation === "read_committed")
         this.#source.partition.leader?.requireBeforeInDoubt(firstUnseenOffset);
-      if (availableCount >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
+      if (available.size >= wanted || firstUnseenOffset >= this.#readableEnd()) return;
       this.#runningScan ??= this.#findNext(wanted, 1).finally(() => (this.#runningScan = null));
       try {
         await this.#runningScan;
       } catch (error) {
         // Deliver the records that were found so far, instead of making them wait for the object store or for a repair of the log.
         const isUnreadable = isRemoteError(error) || (error instanceof ProtocolError && error.error === "KAFKA_STORAGE_ERROR");
-        if (isUnreadable && this.#deliveries.availableCount > 0) return;
+        if (isUnreadable && available.size > 0) return;
         throw error;
       }
     }
@@ -119,12 +140,11 @@ export class RecordSearch {
    * Scans the log up to and including an offset, unless its end or the limit of unfinished records comes first.
    * @param options.ignoresLimit true to apply only `INHERITED_MAX`. This is for records that an earlier leader has delivered: that leader
    *   had room for them, even if this broker has none.
-   * @param requireOpen throws once the share partition is closed
    */
-  async findThrough(offset: number, { ignoresLimit }: { readonly ignoresLimit: boolean }, requireOpen: () => void): Promise<void> {
-    const isFull = (): boolean => (ignoresLimit ? this.#deliveries.size >= INHERITED_MAX : this.#isFull);
+  async findThrough(offset: number, { ignoresLimit }: { readonly ignoresLimit: boolean }): Promise<void> {
+    const isFull = (): boolean => (ignoresLimit ? this.#deliveries.jobs.size >= INHERITED_MAX : this.#isFull);
     for (;;) {
-      requireOpen();
+      this.#requireOpen();
       this.#takeDueBacklog(isFull);
       const { firstUnseenOffset } = this.#deliveries;
       if (firstUnseenOffset > offset || isFull() || firstUnseenOffset >= this.#readableEnd()) return;
@@ -189,7 +209,7 @@ export class RecordSearch {
     // would use up the broker's limit with records that nobody has asked for yet. A scan that includes an unopened batch is kept whole,
     // because the rest of that batch is added to the `Backlog` below, from the offset at which the scan stopped.
     const { unfinishedLimit } = this.#components;
-    const room = Math.min(unfinishedLimit.roomFor(this.#deliveries.size), Math.max(wanted, unfinishedLimit.reserve));
+    const room = Math.min(unfinishedLimit.roomFor(this.#deliveries.jobs.size), Math.max(wanted, unfinishedLimit.reserve));
     const keptCount = unopened.length > 0 ? records.length : Math.max(minKept, room);
     const found = records.slice(0, keptCount).map(({ offset, key, notBeforeMs }) => ({
       offset,
@@ -206,9 +226,9 @@ export class RecordSearch {
 
   /** Counts the records that `add` adds toward the broker's limit. */
   #addCounted(add: () => void): void {
-    const before = this.#deliveries.size;
+    const before = this.#deliveries.jobs.size;
     add();
-    this.#components.unfinishedLimit.add(this.#deliveries.size - before);
+    this.#components.unfinishedLimit.add(this.#deliveries.jobs.size - before);
   }
 
   /** The offset at which a scan stops. Throws if this broker does not lead the partition. */

@@ -99,7 +99,7 @@ test("a group keeps only the beginning of a batch of very many records in memory
   const count = 150_000;
   const { rig, fetch } = await groupBehind(rawBatch(gzipSync(rawRecords({ count })), { timestamp, count }));
   expect([(await fetch()).ranges, (await fetch()).ranges]).toEqual([[[0, 99]], [[100, 199]]]);
-  expect(Array.from(rig.broker.inspect().shareGroups.all(), ({ size }) => size)).toEqual([10_000]);
+  expect(Array.from(rig.broker.inspect().shareGroups.all(), ({ jobs }) => jobs.size)).toEqual([10_000]);
 });
 
 test("a lookup by time that ends in an unreadable batch finds the start of the batch", { tags: "slow" }, async () => {
@@ -140,7 +140,7 @@ test("a batch of very many records that cannot be opened does not keep out the r
     [900, 999],
     [count, count],
   ]);
-  expect(Array.from(rig.broker.inspect().shareGroups.all(), ({ size }) => size)).toEqual([1001]);
+  expect(Array.from(rig.broker.inspect().shareGroups.all(), ({ jobs }) => jobs.size)).toEqual([1001]);
   await fetch([999]);
   await deadLetters();
   expect((await fetch()).ranges).toEqual([[1000, 1099]]);
