@@ -26,13 +26,7 @@ export {
 } from "./facts/facts.ts";
 export type { Topic } from "./facts/topics.ts";
 export type { ImageChange } from "./image-change.ts";
-export {
-  METADATA_VERSION_WITH_SHARE_GROUPS,
-  METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS,
-  FULL_STOP_ADVICE,
-  metadataVersions,
-  type MetadataVersions,
-} from "./metadata-version.ts";
+export { FULL_STOP_ADVICE, metadataVersions, type MetadataVersions } from "./metadata-version.ts";
 export { bounds, type BoundUsage, nearLimits, usageOfFixed } from "./bounds.ts";
 export { UNKNOWN_TRANSACTION_NUMBER } from "./unknown-number.ts";
 export { decodeOutcomes, encodeOutcomes } from "./outcome-reply.ts";

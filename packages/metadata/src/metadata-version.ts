@@ -12,8 +12,3 @@ export const metadataVersions: MetadataVersions = { min: 16, max: 17 };
 
 /** The fix for a cluster in which some nodes are too old to run beside this version. */
 export const FULL_STOP_ADVICE = "stop all nodes and start them on this version";
-
-/** From this level on there are share groups, whose members share the records of each partition. */
-export const METADATA_VERSION_WITH_SHARE_GROUPS = 8;
-/** From this level on the controllers store which topics a share group has subscribed to, and when the retry pauses of its records end. */
-export const METADATA_VERSION_WITH_SHARE_SUBSCRIPTIONS = 9;
