@@ -3,7 +3,7 @@ import type { Context } from "../commands/context.ts";
 import { PartitionSet } from "../partitions/partition-set.ts";
 
 /** Records which partitions have written a transaction's commit or abort marker. The last confirmation completes the transaction. */
-export function confirmMarkers(context: Context, { markers, tellsNextLeader }: pb.ConfirmMarkersCommand): pb.ConfirmMarkersReply {
+export function confirmMarkers(context: Context, { markers }: pb.ConfirmMarkersCommand): pb.ConfirmMarkersReply {
   const { entry, endingTransactions } = context;
   const confirmed = new Map<pb.MarkersRecord, PartitionSet>();
   for (const { producerId, producerEpoch, number, topicId, partition } of markers) {
@@ -18,9 +18,8 @@ export function confirmMarkers(context: Context, { markers, tellsNextLeader }: p
   for (const [record, partitions] of confirmed) {
     const confirmedSoFar = endingTransactions.addConfirmations(record, partitions);
     const unconfirmed = PartitionSet.of(record.partitions).filter((topic, partition) => !confirmedSoFar.has(topic, partition));
-    // A broker that sets `tellsNextLeader` repeats its confirmations to the next active controller after an election, so partial progress
-    // need not be written.
-    if (unconfirmed.size === 0 || !tellsNextLeader) writeProgress(context, record, unconfirmed);
+    // Brokers repeat their confirmations to the next active controller after an election, so partial progress need not be written.
+    if (unconfirmed.size === 0) writeProgress(context, record, unconfirmed);
   }
   return {};
 }

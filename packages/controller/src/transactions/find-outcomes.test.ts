@@ -26,6 +26,13 @@ function dropFencedNumber(rig: Rig, producer: pb.TransactionalProducer): void {
   rig.decisions.entry((entry) => entry.write({ case: "markers", value }));
 }
 
+/** Takes one partition out of the producer's pending marker, as old data may have it. */
+function storeConfirmation(rig: Rig, producer: pb.TransactionalProducer, confirmed: number): void {
+  const marker = rig.owed(producer)!;
+  const partitions = marker.partitions.map((topic) => ({ ...topic, partitions: topic.partitions.filter((each) => each !== confirmed) }));
+  rig.decisions.entry((entry) => entry.write({ case: "markers", value: { ...marker, partitions } }));
+}
+
 /** A new producer that has already reached this epoch. */
 function beginIn(rig: Rig, producerEpoch: number): pb.TransactionalProducer {
   const producer = { ...rig.begin(), producerEpoch };
@@ -52,7 +59,7 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
     expect(outcome(rig, producer)).toBe(ONGOING);
     const next = rig.end(producer, true, raiseEpoch);
     expect(outcome(rig, producer)).toBe(ONGOING);
-    rig.confirm(producer, 0);
+    storeConfirmation(rig, producer, 0);
     expect([outcome(rig, producer), outcome(rig, producer, 0, 1)]).toEqual([COMMITTED, ONGOING]);
     rig.confirm(producer);
     expect(outcome(rig, producer)).toBe(COMMITTED);
@@ -116,7 +123,7 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
     }
     rig.join(producer, 0, 1);
     rig.ask("abortTransaction", { transactionalId: "tx" });
-    rig.confirm(producer, 1);
+    storeConfirmation(rig, producer, 1);
     expect([0, 1, 2].map((lastEnded) => outcome(rig, producer, lastEnded))).toEqual([UNKNOWN, committed ? COMMITTED : ABORTED, ONGOING]);
   });
 
@@ -132,7 +139,7 @@ describe("the outcome of a transaction that a leader finds open in its log", () 
       rig.join(producer, 0, 1);
       rig.end(producer, commit, true);
       if (!isNumbered) dropFencedNumber(rig, producer);
-      rig.confirm(producer, 1);
+      storeConfirmation(rig, producer, 1);
       expect([outcome(rig, producer, 0, 0), outcome(rig, producer, 0, 1)]).toEqual(expected);
     },
   );
@@ -266,7 +273,7 @@ test("whatever a producer does, a transaction is never reported with the opposit
         check();
         next = rig.end(producer, each === "commit", raiseEpoch || each === "fence");
         if (isOld) dropFencedNumber(rig, producer);
-        rig.confirm(producer, 0);
+        storeConfirmation(rig, producer, 0);
         check();
         rig.confirm(producer);
         // An abort that raises the epoch is forgotten with its marker.

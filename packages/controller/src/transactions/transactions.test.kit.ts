@@ -58,7 +58,7 @@ export class Rig {
   }
 
   /** Confirms the producer's pending marker for all its partitions, or only for the partition `only`. */
-  confirm(producer: pb.TransactionalProducer, only?: number, tellsNextLeader = false): void {
+  confirm(producer: pb.TransactionalProducer, only?: number): void {
     const marker = this.owed(producer);
     if (!marker) throw new Error("nothing is owed");
     const { producerId, producerEpoch, number } = marker;
@@ -67,7 +67,7 @@ export class Rig {
         .filter((partition) => only === undefined || partition === only)
         .map((partition) => ({ producerId, producerEpoch, number, topicId, partition })),
     );
-    this.ask("confirmMarkers", { markers, tellsNextLeader });
+    this.ask("confirmMarkers", { markers, tellsNextLeader: true });
   }
 
   stateOf(transactionalId: string): pb.TransactionState | undefined {

@@ -15,8 +15,8 @@ test("a transaction completes once all its partitions have confirmed the marker,
   if (typeof next === "string") throw new Error(next);
   expect(rig.join(next, 0)).toBe("CONCURRENT_TRANSACTIONS");
   rig.confirm(producer, 2);
-  expect([rig.stateOf("tx"), rig.owed(producer)?.partitions]).toMatchObject([COMMITTING, [{ partitions: [0] }]]);
-  rig.confirm(producer);
+  expect(rig.stateOf("tx")).toBe(COMMITTING);
+  rig.confirm(producer, 0);
   expect([rig.stateOf("tx"), rig.owed(producer)]).toEqual([COMMITTED, undefined]);
   expect(rig.join(next, 0)).toBe(1);
 });
@@ -27,18 +27,18 @@ test("the controllers store nothing until every partition has confirmed its tran
   const producer = rig.begin();
   rig.join(producer, 0, 1);
   const next = rig.end(producer, true) as pb.TransactionalProducer;
-  rig.confirm(producer, 0, true);
+  rig.confirm(producer, 0);
   expect([decisions.entries.at(-1)?.records, decisions.endedProducers]).toEqual([[], []]);
-  rig.confirm(producer, 1, true);
+  rig.confirm(producer, 1);
   expect([rig.stateOf("tx"), rig.owed(producer), decisions.endedProducers]).toEqual([COMMITTED, undefined, [[1, producer.producerId]]]);
   // A new active controller does not know which partitions have confirmed to the previous one.
   rig.join(next, 0, 1);
   rig.end(next, true);
-  rig.confirm(next, 0, true);
+  rig.confirm(next, 0);
   decisions.ending.clear();
-  rig.confirm(next, 1, true);
+  rig.confirm(next, 1);
   expect(rig.stateOf("tx")).toBe(COMMITTING);
-  rig.confirm(next, 0, true);
+  rig.confirm(next, 0);
   expect(rig.stateOf("tx")).toBe(COMMITTED);
 });
 

@@ -2504,7 +2504,7 @@ export const EndTransactionReply: MessageType<EndTransactionReply> = messageType
 /** The leaders of these partitions have written how the transaction ended, and their replicas hold it. */
 export interface ConfirmMarkersCommand {
   markers: ConfirmedMarker[];
-  /** Whether the broker repeats this to the next leader of the controllers. If so, the present one writes nothing before all partitions of the transaction have confirmed. */
+  /** Always true: the broker repeats this to the next active controller. Without it, controllers of release 0.1.0 write each confirmation to their log. */
   tellsNextLeader: boolean;
 }
 export const ConfirmMarkersCommand: MessageType<ConfirmMarkersCommand> = messageType<ConfirmMarkersCommand>({
