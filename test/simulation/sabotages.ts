@@ -272,8 +272,8 @@ export const sabotages = {
   J9: [
     {
       file: "packages/broker/src/share-groups/share-partition.ts",
-      intact: "inherited.members.length > 0",
-      broken: "inherited.members.length < 0",
+      intact: "if (inherited?.members)",
+      broken: "if (false && inherited?.members)",
     },
   ],
   /** A worker finishes a dead job without its dead letter. */

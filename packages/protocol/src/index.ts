@@ -111,7 +111,13 @@ export { needsLevel16Forms } from "./level-16.ts";
 export { describeHold, distinctHolds, holdLine, holdNeedsAttention, type ShareHold, shareHoldReasons } from "./share-holds.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, defaultDeadLetterTopic, patternSkipsTopic } from "./dead-letter-topic.ts";
-export { MAX_LOST_FETCHES, RECLAIMED_LOCK_ID, RECLAIMING_MEMBER_PREFIX } from "./share-members.ts";
+export {
+  MAX_LOST_FETCHES,
+  RECLAIMED_LOCK_ID,
+  RECLAIMING_MEMBER_PREFIX,
+  shareMembersAtLevel16,
+  shareMembersFromLevel16,
+} from "./share-members.ts";
 export { shareProgressAtLevel16, shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";
 export { readsWholeTopics } from "./group-lag.ts";
 export { withoutManyUnused } from "./unused-groups.ts";

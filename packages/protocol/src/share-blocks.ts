@@ -9,9 +9,6 @@ export const OFFSETS_PER_SHARE_BLOCK = 1024;
 /** The highest delivery count that can be stored. */
 export const MAX_SHARE_DELIVERIES = 999_999;
 
-/** The delivery time that marks a stored run as part of a leader's backlog. */
-const SHARE_BACKLOG_MARK_MS = 1;
-
 /** Unfinished records at consecutive offsets of one block that are alike. */
 export interface ShareRun {
   readonly offset: number;
@@ -88,17 +85,18 @@ export function shareBlockForMirror(stored: StoredBlock): ShareBlock {
 
 // Up to metadata.version 16 a block has no states. A run's delivery time marks it as backlog, and its delivery count as dead.
 
+const BACKLOG_MARK_MS = 1;
 const FAILED_TOO_OFTEN = MAX_SHARE_DELIVERIES + 1;
 const REJECTED = 2 * FAILED_TOO_OFTEN;
 
 function packState(run: ShareRun): ShareRun {
-  if (run.state === "backlog") return { ...run, notBeforeMs: SHARE_BACKLOG_MARK_MS };
+  if (run.state === "backlog") return { ...run, notBeforeMs: BACKLOG_MARK_MS };
   const added = run.state === "rejected" ? REJECTED : run.state === "failed too often" ? FAILED_TOO_OFTEN : 0;
   return { ...run, deliveries: Math.min(run.deliveries, MAX_SHARE_DELIVERIES) + added };
 }
 
 function unpackState(run: ShareRun): ShareRun {
-  if (run.notBeforeMs === SHARE_BACKLOG_MARK_MS) return { ...run, state: "backlog", notBeforeMs: 0 };
+  if (run.notBeforeMs === BACKLOG_MARK_MS) return { ...run, state: "backlog", notBeforeMs: 0 };
   if (run.deliveries < FAILED_TOO_OFTEN) return run;
   return { ...run, state: run.deliveries < REJECTED ? "failed too often" : "rejected", deliveries: run.deliveries % FAILED_TOO_OFTEN };
 }

@@ -283,7 +283,7 @@ export class StandInController {
         const { group, topicId, partition } = command.value;
         const written = this.#shareProgress.get(`${group} ${Buffer.from(topicId).toString("hex")} ${partition}`);
         const { progress, blocks = [] } = written ?? this.shareProgress;
-        return { case: "readShareProgress", value: { progress, blocks, configs, reclaimingMembers: [] } };
+        return { case: "readShareProgress", value: { progress, blocks, configs, reclaiming: undefined, reclaimingMembers: [] } };
       }
       case "listShareTopics":
         return { case: "listShareTopics", value: { topicIds: [] } };

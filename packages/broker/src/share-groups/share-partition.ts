@@ -103,8 +103,7 @@ export class SharePartition implements WaitingFetch {
     this.search = new RecordSearch(components, group, source, deliveries, () => this.requireOpen());
     this.#batches = new TieredBatches(components.records, this.partition, () => this.#resumeTiered());
     this.#fetchedMs = components.clock.monotonicMs();
-    if (inherited !== null && inherited.members.length > 0)
-      this.#handover = new LockHandover(epochStartOffset, inherited.members, this.#fetchedMs, this.lockMs);
+    if (inherited?.members) this.#handover = new LockHandover(epochStartOffset, inherited.members, this.#fetchedMs, this.lockMs);
     this.partition.addReader(this);
   }
 

@@ -199,3 +199,16 @@ test("settings that were changed without removing the mark of level 16 are never
   rig.entry((entry) => dropSettingsOfDeletedGroups(entry, ["deleted"], 0));
   expect(Object.fromEntries(rig.state.groupConfigs.of("deleted"))).toEqual({ ...earliest, "share.order": "key" });
 });
+
+test.each([
+  { level: 16, expected: { reclaiming: undefined, reclaimingMembers: [""] } },
+  { level: 17, expected: { reclaiming: { ids: [], hasUnlisted: true }, reclaimingMembers: [] } },
+])("at level $level a new leader learns that members which are not listed may reclaim locks", ({ level, expected }) => {
+  const rig = new Rig(level);
+  const { leaderEpoch } = rig.partitions("jobs")[0]!;
+  const key = { group: "many", ...rig.place };
+  const value = pb.ShareProgressRecord.create({ ...key, leaderEpoch: leaderEpoch + 1, write: 1 });
+  rig.entry((entry) => entry.write({ case: "shareProgress", value }));
+  expectStoredMembers(rig.state, rig.shareMembers);
+  expect(rig.ask({ case: "readShareProgress", value: { ...key, leaderEpoch } })).toMatchObject({ value: expected });
+});

@@ -2,7 +2,7 @@
 // at a new record type, or drop a new field and so get another digest. This file gives those records their earlier forms.
 // Blocks of share groups get theirs from `encodeShareBlock`, because brokers send them to those controllers too.
 import { groupConfigAtLevel16, initialSettingsAtLevel16 } from "@ottla/metadata";
-import { needsLevel16Forms, pb, shareProgressAtLevel16 } from "@ottla/protocol";
+import { needsLevel16Forms, pb, shareMembersAtLevel16, shareMembersFromLevel16, shareProgressAtLevel16 } from "@ottla/protocol";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { State } from "./state.ts";
 
@@ -27,16 +27,15 @@ export function storedForm(state: State, record: AnyRecord): AnyRecord {
   }
 }
 
-/** Up to level 16 `leader` has the ids of a share group's members as JSON, in which the empty id stands for unlisted members. */
+/** Up to level 16 `leader` has the ids of a share group's members as JSON. */
 function groupAtLevel16(record: pb.GroupRecord): pb.GroupRecord {
   const { shareMembers } = record;
   if (!shareMembers) return record;
-  return { ...record, leader: JSON.stringify(shareMembers.hasUnlisted ? [""] : shareMembers.ids), shareMembers: undefined };
+  return { ...record, leader: JSON.stringify(shareMembersAtLevel16(shareMembers)), shareMembers: undefined };
 }
 
 /** The members that a share group's record lists, in the form of any level; undefined if it has none. */
 export function shareMembersOf({ type, leader, shareMembers }: pb.GroupRecord): pb.ShareMemberList | undefined {
   if (type !== pb.GroupType.SHARE || leader === "") return shareMembers;
-  const ids = JSON.parse(leader) as string[];
-  return ids.includes("") ? { ids: [], hasUnlisted: true } : { ids, hasUnlisted: false };
+  return shareMembersFromLevel16(JSON.parse(leader) as string[]);
 }

@@ -1,3 +1,5 @@
+import type { pb } from "@ottla/protocol";
+
 /**
  * How long a new leader waits for a member that is not connected to it. A live member may need a heartbeat interval to learn of the leader
  * change, and then several round trips to connect. If a member has crashed, the records from before the election are withheld for this
@@ -19,13 +21,16 @@ export class LockHandover {
   /** The log end at the start of this leader's epoch. No earlier leader can have delivered a record at or beyond it. */
   readonly endOffset: number;
   readonly #awaited: Set<string>;
+  /** Members that are not listed never report, so the wait for them must time out. */
+  readonly #hasUnlisted: boolean;
   readonly #latestEndMs: number;
   #sinceMs: number;
 
   /** @param lockMs how long a lock lasts; after that, all locks of earlier leaders have expired */
-  constructor(endOffset: number, members: readonly string[], nowMs: number, lockMs: number) {
+  constructor(endOffset: number, { ids, hasUnlisted }: pb.ShareMemberList, nowMs: number, lockMs: number) {
     this.endOffset = endOffset;
-    this.#awaited = new Set(members);
+    this.#awaited = new Set(ids);
+    this.#hasUnlisted = hasUnlisted;
     this.#latestEndMs = nowMs + lockMs;
     this.#sinceMs = nowMs;
   }
@@ -44,7 +49,7 @@ export class LockHandover {
   }
 
   isOver(nowMs: number, isConnected: (member: string) => boolean): boolean {
-    if (this.#awaited.size === 0 || nowMs >= this.#latestEndMs) return true;
+    if ((this.#awaited.size === 0 && !this.#hasUnlisted) || nowMs >= this.#latestEndMs) return true;
     const waitedMs = nowMs - this.#sinceMs;
     return waitedMs >= CONNECTED_WAIT_MS || (waitedMs >= WAIT_MS && ![...this.#awaited].some(isConnected));
   }

@@ -1,4 +1,4 @@
-import { encodeShareBlock, OFFSETS_PER_SHARE_BLOCK, type pb, uuidToBytes } from "@ottla/protocol";
+import { encodeShareBlock, OFFSETS_PER_SHARE_BLOCK, type pb, shareMembersFromLevel16, uuidToBytes } from "@ottla/protocol";
 import { groupConfig } from "@ottla/settings";
 import type { Partition } from "../../partition/partition.ts";
 import type { Deliveries } from "../jobs/deliveries.ts";
@@ -16,7 +16,7 @@ export interface LoadedState {
    * The end of the progress that an earlier leader stored, and the members that may hold its locks. Null if this state does not continue an
    * earlier leader's, as after a reset.
    */
-  readonly inherited: { readonly end: number; readonly members: readonly string[] } | null;
+  readonly inherited: { readonly end: number; readonly members: pb.ShareMemberList | undefined } | null;
 }
 
 /** Loads a group's progress from the controllers. A group without progress starts where share.auto.offset.reset says.
@@ -25,7 +25,7 @@ export async function loadState(components: ShareComponents, group: string, part
   const { epoch: leaderEpoch } = partition.requireLeader();
   const place = { group, topicId: uuidToBytes(partition.topicId), partition: partition.index };
   const read = await components.controllerLink.command("readShareProgress", { ...place, leaderEpoch }, timeoutMs);
-  const { progress, blocks, configs, reclaimingMembers: members } = read;
+  const { progress, blocks, configs, reclaiming: members = shareMembersFromLevel16(read.reclaimingMembers) } = read;
   const overrides = new Map(configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value] as const])));
   const { shareIsolationLevel: isolation, shareOrder, shareAutoOffsetReset } = groupConfig(components.config, overrides);
   const source = { partition, isolation, keepsOrder: shareOrder === "key" };

@@ -1,4 +1,5 @@
-import { type pb, ProtocolError, RECLAIMING_MEMBER_PREFIX, uuidFromBytes } from "@ottla/protocol";
+import { needsLevel16Forms, type pb, ProtocolError, RECLAIMING_MEMBER_PREFIX, shareMembersAtLevel16, uuidFromBytes } from "@ottla/protocol";
+import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import { findPartition } from "../../topics/find-topic.ts";
@@ -22,17 +23,20 @@ export function readShareProgress(context: Context, command: pb.ReadShareProgres
   const { record, blocks } = progressIn(state, command) ?? {};
   const configs = Array.from(state.groupConfigs.of(command.group), ([name, value]) => ({ name, value }));
   const isLeaderNew = record !== undefined && record !== null && record.write > 0 && record.leaderEpoch !== command.leaderEpoch;
-  const reclaimingMembers = isLeaderNew ? reclaimingMembersOf(context, command) : [];
-  return { progress: record ?? undefined, blocks: [...(blocks?.values() ?? [])], configs, reclaimingMembers };
+  const reclaiming = isLeaderNew ? reclaimingMembersOf(context, command) : undefined;
+  const reply = { progress: record ?? undefined, blocks: [...(blocks?.values() ?? [])], configs, reclaiming, reclaimingMembers: [] };
+  if (reclaiming === undefined || !needsLevel16Forms(metadataVersionOf(state))) return reply;
+  return { ...reply, reclaiming: undefined, reclaimingMembers: shareMembersAtLevel16(reclaiming) };
 }
 
-/** The members that a new leader waits for. The empty id stands for members that are not listed, and makes the leader wait until its time limit. */
-function reclaimingMembersOf({ entry, shareMembers }: Context, { group, topicId }: ProgressKey): string[] {
+/** The members that a new leader waits for. Members that are not listed make it wait until its time limit. */
+function reclaimingMembersOf({ entry, shareMembers }: Context, { group, topicId }: ProgressKey): pb.ShareMemberList | undefined {
   const topic = entry.state.topics.get(uuidFromBytes(topicId))?.name ?? "";
   const subscribers = shareMembers.of(group).flatMap(({ memberId, topics }) => (topics.includes(topic) ? memberId : []));
   const expected = shareMembers.expectedIn(group);
   const ids = [...subscribers, ...expected.ids].filter((id) => id.startsWith(RECLAIMING_MEMBER_PREFIX));
-  return expected.hasUnlisted || ids.length > MAX_LISTED_MEMBERS ? [""] : ids;
+  if (expected.hasUnlisted || ids.length > MAX_LISTED_MEMBERS) return { ids: [], hasUnlisted: true };
+  return ids.length === 0 ? undefined : { ids, hasUnlisted: false };
 }
 
 /** Stores the progress of share groups, as reported by the partition leaders. */
