@@ -12,7 +12,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../command/ottla.ts";
 import { KafkaWire } from "../compat/rig/wire.ts";
 import { askRegistry } from "./registry.ts";
-import { type Served, served } from "./served.ts";
+import { recordsOf, type Served, served } from "./served.ts";
 
 const { apis } = kafka;
 const folder = fileURLToPath(new URL(".", import.meta.url));
@@ -77,6 +77,53 @@ describe.concurrent.each(formats)("a data directory of format %s", (format) => {
     });
     expect(joined).toMatchObject({ errorCode: 0, generationId: 1, leader: joined.memberId });
   });
+});
+
+// Format 4 has no numbers of transactions, and up to format 15 a partition does not say whether its elections were clean.
+describe.concurrent.each(["4", "15", "16-release"])("the open transaction in a directory of format %s", (format) => {
+  test.each([true, false])("is ended by its producer (commit: %s)", async (commit) => {
+    await using copy = await copyOf(format);
+    await using node = await startNode(copy.path);
+    await using ottla = new Ottla({ bootstrap: node.bootstrap });
+    const producer = (await ottla.admin().listTransactions()).find(({ transactionalId }) => transactionalId === "vanished")!;
+    await ottla.context.cluster.call("endTransaction", { case: "endTransaction", value: { producer, commit } });
+    await ottla.producer().send("payments", { value: "later" });
+    const values = (await recordsOf(ottla, ["payments"])).map(({ value }) => value);
+    expect(values).toEqual(commit ? ["paid", "undecided", "later"] : ["paid", "later"]);
+  });
+});
+
+test.each([
+  { format: "16-release", level: 16 },
+  { format: "16-release", level: 17 },
+  { format: "17", level: 17 },
+])("the share groups of format $format continue at level $level", async ({ format, level }) => {
+  await using copy = await copyOf(format);
+  await using node = await startNode(copy.path);
+  await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  await ottla.admin().updateFeature("metadata.version", level);
+  await expect(ottla.admin().deleteGroups(["sorting"])).rejects.toThrow("it had members before the last controller election");
+  const deliveries = async (shareGroup: string, count: number): Promise<string[]> => {
+    const seen: string[] = [];
+    const worker = ottla.consumer({ shareGroup, topics: ["repairs"] });
+    await worker.run({
+      eachRecord: ({ offset }, { attempt }) => {
+        if (seen.push(`${offset} in attempt ${attempt}`) === count) void worker.close();
+      },
+    });
+    return seen.sort();
+  };
+  const firstAttempts = (...offsets: number[]): string[] => offsets.map((offset) => `${offset} in attempt 1`);
+  expect(await deliveries("resetting", 3)).toEqual(firstAttempts(7, 8, 9));
+  expect(await deliveries("repairing", 5)).toEqual(["0 in attempt 3", ...firstAttempts(4, 5, 8, 9)]);
+  const deadLetters = async (): Promise<unknown[]> =>
+    (await recordsOf(ottla, ["dlq.repairs"])).map(({ headers }) =>
+      ["offset", "delivery.count", "message"].map((name) => Object.fromEntries(headers)[`__dlq.errors.${name}`]),
+    );
+  await expect.poll(deadLetters, { timeout: 20_000 }).toEqual([
+    ["1", "5", expect.not.stringContaining("rejected")],
+    ["2", "1", expect.stringContaining("rejected")],
+  ]);
 });
 
 test("a registry of format 11 gives neither the id nor the version of a deleted schema again, and its topic still validates", async () => {

@@ -11,6 +11,7 @@ import { KafkaWire } from "../compat/rig/wire.ts";
 import { NodeProcess } from "../rigs/node-process.ts";
 import { askRegistry } from "./registry.ts";
 import { recordsOf, served } from "./served.ts";
+import { leaveShareMember, leaveShareProgress } from "./share-groups.ts";
 
 // Lets a build write a small data directory with some of everything, and records what that build serves of it. See README.md.
 const { apis } = kafka;
@@ -44,6 +45,7 @@ await transact(node);
 await admit(node);
 await share(node);
 await addSharedPartition(node);
+await leaveShareProgress(node);
 await registerSchemas(node);
 await mirror(node);
 await finish(node, folder);
@@ -55,6 +57,7 @@ for (const place of ["log", "controller/raft"]) await rm(join(dataDir, place, "r
 
 async function finish(running: NodeProcess, formatFolder: string): Promise<void> {
   await writeFile(join(formatFolder, "served.json"), `${JSON.stringify(await served(running), null, 2)}\n`);
+  await leaveShareMember(running);
   const { code } = await running.stop();
   if (code !== 0) throw new Error(`The node ended with ${code}: ${running.errors}`);
 }
@@ -323,6 +326,8 @@ async function mirror({ bootstrap }: NodeProcess): Promise<void> {
   }
   await rm(sourceDir, { recursive: true });
   await using target = new Ottla({ bootstrap });
+  const { features } = await target.admin().describeCluster();
+  if (features.some(({ name, level }) => name === "metadata.version" && level < 17)) return;
   const configs = { "retention.ms": "86400000", "mirror.default.retention.ms": "86400000" };
   await target.admin().createTopic({ name: "copied-default", partitions: 1, configs });
 }
