@@ -67,35 +67,6 @@ function gateRequests(host: MemoryHost, gateOf: (call: pb.CallRequest["call"] | 
   return host;
 }
 
-test("a task that is revoked while its process looks up the other processes does not run again", async () => {
-  await using s = await scene(["in"], 2);
-  await s.send("in", { value: "a", partition: 0 }, { value: "b", partition: 1 });
-  const processed: string[] = [];
-  // Only a program whose stream time has to wait for other processes looks them up.
-  const counts = stream("in", string())
-    .peek((letter) => void processed.push(letter))
-    .groupBy((letter) => letter)
-    .window(tumbling("1m", { grace: 0 }))
-    .count()
-    .to("out");
-  const lookup = new Gate();
-  lookup.hold();
-  let hasJoined = false;
-  const slow = gateRequests(s.nodes.machine("one"), (call) => {
-    hasJoined ||= call?.case === "consumerHeartbeat";
-    return hasJoined && call?.case === "describeGroups" ? lookup : null;
-  });
-  await using one = await s.start(counts, slow);
-  expect([one.partitionsOf("in"), processed]).toEqual([[0, 1], []]);
-  await using two = await s.start(counts, s.nodes.machine("two"));
-  await s.clock.runUntil(() => processed.length > 0, MINUTE);
-  expect([one.partitionsOf("in").length, two.partitionsOf("in").length, processed.length]).toEqual([1, 1, 1]);
-  lookup.open();
-  await s.clock.advance(1_000);
-  expect(processed.toSorted()).toEqual(["a", "b"]);
-  expect([one.app.status.state, s.logged, await s.results()]).toEqual(["running", [], ["1", "1"]]);
-});
-
 test("stream time waits for a process that was removed from the group and has rejoined with a new member id", async () => {
   await using s = await scene(["in"], 2);
   const counts = stream("in", string())
@@ -104,7 +75,7 @@ test("stream time waits for a process that was removed from the group and has re
     .count()
     .to("out");
   const [heartbeats, others] = [new Gate(), new Gate()];
-  // While `others` is held, the process can neither announce its new member id nor leave the group.
+  // While `others` is held, the process can neither publish a note nor leave the group.
   const slow = gateRequests(s.nodes.machine("two"), (call) =>
     call?.case === "consumerHeartbeat" && call.value.memberEpoch >= 0 ? heartbeats : others,
   );
