@@ -38,7 +38,7 @@ export class HeldRecord implements Startable {
   readonly attempt: number;
   /** How many of the last deliveries in a row have ended without an acknowledgement, as far as the partition's leader knows. */
   readonly crashes: number;
-  /** Whether the delivery count has reached this worker's limit, or the group's limit if the broker's release does not know limits of workers. */
+  /** Whether the delivery count has reached this worker's limit, or the group's limit if the broker runs the last release. */
   readonly isLast: boolean;
   /** When it was received, on the monotonic clock. */
   readonly sinceMs: number;

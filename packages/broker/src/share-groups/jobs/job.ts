@@ -1,7 +1,5 @@
-// What can happen to a job, which is a record of a share group (KIP-932). The usual way is available, locked, done:
-//
-//   waiting <--> available <--> locked --> awaiting dead letter --> done
-//      ^-------------------------'  '---------------------------------^
+// What can happen to a job, which is a record of a share group (KIP-932). It is usually available, then locked by a member, then done. It
+// may have to wait before any delivery. A job that is rejected or fails too often awaits its dead letter, and is done after that.
 import { MAX_SHARE_DELIVERIES, RECLAIMING_MEMBER_PREFIX, type ShareRun } from "@ottla/protocol";
 
 /** A record that a share group has read from the log. */
