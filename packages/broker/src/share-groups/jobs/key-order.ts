@@ -11,7 +11,7 @@ export class KeyOrder<Item> {
   add(key: number, item: Item): boolean {
     const queue = this.#queues.get(key);
     if (!queue) {
-      this.#queues.set(key, new Set([item]));
+      this.#queues.set(key, new Set<Item>().add(item));
       return true;
     }
     queue.add(item);
@@ -34,9 +34,12 @@ export class KeyOrder<Item> {
   remove(key: number, item: Item): Item | null {
     const queue = this.#queues.get(key);
     if (!queue?.has(item)) return null;
+    if (queue.size === 1) {
+      this.#queues.delete(key);
+      return null;
+    }
     const wasFirst = first(queue) === item;
     queue.delete(item);
-    if (queue.size === 0) this.#queues.delete(key);
     return wasFirst ? first(queue) : null;
   }
 }
