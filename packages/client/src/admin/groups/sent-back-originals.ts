@@ -5,6 +5,7 @@ import { stallDeadline } from "@ottla/runtime";
 import type { ClientContext } from "../../client-context.ts";
 import { Consumer } from "../../consumer/consumer.ts";
 import type { ReceivedRecord, TopicPartitionOffset } from "../../records.ts";
+import { checkedName } from "../../topic/topic.ts";
 import { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 
@@ -42,6 +43,7 @@ export interface Replay {
 
 /** @throws ProtocolError POLICY_VIOLATION if the group would read both the original of a dead letter and the copy that was sent back */
 export async function checkReplay(client: ClientContext, { group, offsets, howToForce }: Replay, limits: CallOptions): Promise<void> {
+  for (const { topic } of offsets) checkedName(topic);
   const repeated = await findRepeatedOriginals(client, group, offsets, limits);
   if (repeated.length === 0) return;
   const places = repeated
