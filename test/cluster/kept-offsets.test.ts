@@ -1,4 +1,5 @@
 import type { Settings } from "@ottla/node";
+import { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
@@ -98,4 +99,21 @@ test("a short job with assign on a quiet topic keeps its group from counting as 
   const startedMs = clock.wallMs();
   await clock.run(ottla.consumer({ assign: ["orders"], group: "billing", autoCommit: false, until: "end" }).run({ eachRecord() {} }));
   expect((await clock.run(admin.listGroups()))[0]?.lastCommitMs).toBeGreaterThanOrEqual(startedMs);
+});
+
+test("a consumer with assign that commits nothing over Kafka's protocol does not end the mirroring of its group's offsets", async () => {
+  await using nodes = new SimulatedNodes();
+  const { clock, ottla } = await start(nodes);
+  const { cluster } = ottla.context;
+  using _ = { [Symbol.dispose]: cluster.metadata.watch("orders") };
+  const { idBytes: topicId } = await clock.run(cluster.metadata.resolve("orders", cluster.closing));
+  const copy = async (offset: number) => {
+    const offsets = [{ topicId, partition: 0, offset, leaderEpoch: -1, metadata: "" }];
+    const value = pb.CommitOffsetsCall.create({ group: "billing", offsets, copy: { seenCommitTimeMs: clock.wallMs() } });
+    return (await clock.run(cluster.call("commitOffsets", { case: "commitOffsets", value }))).offsets;
+  };
+  await copy(1);
+  const consumer = nodes.client("node-1:9092").consumer({ assign: ["orders"], group: "billing", autoCommit: false, until: "end" });
+  await clock.run(consumer.run({ eachRecord() {} }));
+  expect(await copy(2)).toMatchObject([{ errorCode: 0 }]);
 });

@@ -21,7 +21,7 @@ import { checkGroupId } from "./group-id.ts";
 import { makeRoomForConsumerGroup } from "./limits.ts";
 import { ensureGroupExists, writeOffsets } from "./write-offsets.ts";
 import { findMember, rebalanceInProgress, throwIfShareGroup } from "./members.ts";
-import { asCopied } from "./copied-offsets.ts";
+import { asCopied, isCopied } from "./copied-offsets.ts";
 
 /**
  * Commits a group's offsets, directly or as part of a transaction. Each offset is accepted or refused on its own: `outcomeOf` turns a
@@ -94,6 +94,7 @@ class Commit {
     const { group } = this.#call;
     requirePartition(this.#topicOf(topicId), partition);
     checkEpoch(this.#context, group, { topicId, partition });
+    if (this.#repeatsCopy({ topicId, partition, offset, leaderEpoch, metadata })) return;
     if (metadata === "" && leaderEpoch < 0 && !this.#context.member) this.#checkReset(topicId, partition, offset);
     // Our consumers commit ONLY_FOR in place of empty metadata, so it must pass even if offset.metadata.max.bytes is 0.
     const bytes = metadata === "" || metadata === ONLY_FOR ? 0 : Buffer.byteLength(metadata);
@@ -125,6 +126,16 @@ class Commit {
       // commit.
       else dropOlderPendingOffsets(entry, offset, entry.index);
     }
+  }
+
+  /**
+   * A mirror stops copying an offset once the group has committed one itself. A consumer with `assign` may commit the copied offset again
+   * without having read anything, and over Kafka's protocol it cannot tell that the offset is a copy.
+   */
+  #repeatsCopy({ topicId, partition, offset, metadata }: pb.OffsetCommit): boolean {
+    if (this.#context.member || this.#call.copy) return false;
+    const stored = this.#context.entry.state.offsets.get(this.#call.group, uuidFromBytes(topicId), partition);
+    return stored?.offset === offset && isCopied(stored) && metadata === (stored.metadata || ONLY_FOR);
   }
 
   /**
