@@ -54,7 +54,7 @@ export async function findAssignedPartitions(
     const optionsWithDeadline = { ...options, signal: limit.signal };
     const created = partitionsToStart.filter(({ partition }) => isNew(partition.topic.name));
     const others = partitionsToStart.filter((each) => !created.includes(each));
-    await setStarts(optionsWithDeadline, others, settings.offsetReset === "earliest" ? "beginning" : "end");
+    await setStarts(optionsWithDeadline, others);
     await setStartsOfNew(optionsWithDeadline, created);
     if (settings.untilEnd) for (const [partition, end] of await findReadEnds(options, partitions, limit.signal)) partition.endOffset = end;
     return { topics, partitions };
@@ -84,8 +84,7 @@ export async function setStartOfAddedPartitions(options: AssignmentOptions, part
  * are not missed.
  */
 async function setStartsOfNew(options: AssignmentOptions, partitionsToStart: readonly PartitionStart[]): Promise<void> {
-  if (partitionsToStart.length > 0)
-    await setStarts({ ...options, settings: { ...options.settings, offsetReset: "earliest" } }, partitionsToStart, "beginning");
+  await setStarts({ ...options, settings: { ...options.settings, offsetReset: "earliest" } }, partitionsToStart);
 }
 
 /** Returns the error if a topic that is being consumed was deleted, or deleted and created again; else null. */
@@ -122,14 +121,14 @@ function select(info: TopicInfo, { name, codecs, partition, start }: Assignment,
   return all.map((each) => ({ partition: new Partition(info, each, codecs), start }));
 }
 
-/** Sets the start of each partition: the offset in `assign`, else the committed one of the group, else `fallback`. */
+/** Sets the start of each partition: the offset in `assign`, else the committed one of the group, else where `offsetReset` says. */
 async function setStarts(
   { cluster, settings, commits, signal }: AssignmentOptions,
   partitionsToStart: readonly PartitionStart[],
-  fallback: SeekTarget,
 ): Promise<void> {
   const withoutStart = partitionsToStart.filter(({ start }) => start === null).map(({ partition }) => partition);
   if (commits !== null && withoutStart.length > 0) await loadCommitted(cluster, commits, withoutStart, signal);
+  const fallback: SeekTarget = settings.offsetReset === "earliest" ? "beginning" : "end";
   const targets = partitionsToStart.map(({ partition, start }) => {
     const target = start ?? (partition.committed < 0 ? undefined : partition.committed);
     if (target === undefined && settings.offsetReset === "none") throw noStartError(partition, settings);

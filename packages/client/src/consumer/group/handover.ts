@@ -18,7 +18,6 @@ import { startPartitions } from "./start-partitions.ts";
 /** How long a topic that no broker knows yet, or a leader that is down, may delay the start of the other partitions. */
 const MAX_START_DELAY_MS = 2_000;
 const RETRY_MS = 500;
-const LAST_COMMIT_TIMEOUT_MS = 5_000;
 
 export interface HandoverOptions extends AssignmentOptions {
   readonly commits: Commits;
@@ -121,8 +120,7 @@ export class Handover {
     } finally {
       limit.cancel();
     }
-    // The program is ending: it does not wait long for brokers that are down.
-    await this.#release(this.#held.all, signal, cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS));
+    await this.#release(this.#held.all, signal);
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -147,7 +145,7 @@ export class Handover {
     const { toGiveUp } = this.#held;
     if (toGiveUp.length > 0) {
       await this.#finishRecords(partitionsOf(toGiveUp), signal);
-      await this.#release(toGiveUp, signal);
+      await this.#release(toGiveUp, signal, this.#options.cluster.requestTimeoutMs);
       return false;
     }
     // Newly assigned partitions are reported to the group as held at once. Each gets its `partition` object later, when it is started.
@@ -253,18 +251,14 @@ export class Handover {
   }
 
   async #commit(leaving: readonly Partition[], signal: AbortSignal, withinMs?: number): Promise<void> {
-    const { cluster, commits, group } = this.#options;
-    const limit = deadline(cluster.host.clock, withinMs ?? cluster.requestTimeoutMs, "the last commit", signal);
+    const { commits } = this.#options;
     try {
-      await commits.commitProcessed(leaving, { signal: limit.signal });
+      await commits.commitLast(leaving, signal, withinMs);
     } catch (error) {
       signal.throwIfAborted();
       // Partitions are also revoked when their topic is deleted. Its offsets are gone then, so the failed commit does not matter.
       if (error instanceof AdminError && error.failures.every((failure) => deletedTopicErrors.has(failure.error))) return;
-      const what = `the last offsets of group "${group.group}" were not stored: ${messageOf(error)}. Records since the last commit will be delivered again`;
-      cluster.logger.error({ group: group.group, error: messageOf(error) }, what);
-    } finally {
-      limit.cancel();
+      commits.logLastCommitFailure(error);
     }
   }
 

@@ -1,9 +1,7 @@
-import { deadline, messageOf, type Timer } from "@ottla/runtime";
+import { messageOf, type Timer } from "@ottla/runtime";
 import type { Cluster } from "../../connection/cluster.ts";
 import type { Commits } from "./commits.ts";
 import type { PartitionSource } from "../partitions/partition-source.ts";
-
-const LAST_COMMIT_TIMEOUT_MS = 5_000;
 
 /** The commits of a consumer with the option `autoCommit`. No method rejects. */
 export class AutoCommit {
@@ -47,7 +45,7 @@ export class AutoCommit {
   /** The commit of a consumer that has finished reading. After a failure the periodic commits try again, and log their errors.
    * @returns whether it has succeeded */
   commitAtEnd(): Promise<boolean> {
-    return this.#commitBriefly().then(
+    return this.#commits.commitLast(this.#source.partitions.all).then(
       () => true,
       () => false,
     );
@@ -55,29 +53,12 @@ export class AutoCommit {
 
   /**
    * Makes the consumer's final commit. It runs in `close`, and for a consumer with `assign` again when the application's loop or run has
-   * ended. Only the first failure is logged. It is logged as an error, because no periodic commit will try again.
+   * ended. Only the first failure is logged.
    */
-  async commitLast(): Promise<void> {
-    try {
-      await this.#commitBriefly();
-    } catch (error) {
-      if (this.#lastCommitFailed) return;
+  commitLast(): Promise<void> {
+    return this.#commits.commitLast(this.#source.partitions.all).catch((error: unknown) => {
+      if (!this.#lastCommitFailed) this.#commits.logLastCommitFailure(error);
       this.#lastCommitFailed = true;
-      const { group } = this.#commits;
-      const why = messageOf(error);
-      this.#cluster.logger.error(
-        { group, error: why },
-        `the last offsets of group "${group}" were not stored: ${why}. Records since the last commit will be delivered again`,
-      );
-    }
-  }
-
-  async #commitBriefly(): Promise<void> {
-    const limit = deadline(this.#cluster.host.clock, this.#cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit");
-    try {
-      await this.#commits.commitProcessed(this.#source.partitions.all, { signal: limit.signal });
-    } finally {
-      limit.cancel();
-    }
+    });
   }
 }

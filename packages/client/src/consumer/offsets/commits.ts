@@ -1,4 +1,4 @@
-import { abortable, explainTimeout } from "@ottla/runtime";
+import { abortable, deadline, explainTimeout, messageOf } from "@ottla/runtime";
 import { ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { GroupError } from "../../errors.ts";
@@ -15,6 +15,8 @@ import { TransactionOffsets } from "./transaction-offsets.ts";
  * `transaction.max.timeout.ms` was raised. */
 const MAX_UNSTABLE_MS = 1_200_000;
 const LOG_INTERVAL_MS = 60_000;
+/** A program that is ending does not wait long for brokers that are down. */
+const LAST_COMMIT_TIMEOUT_MS = 5_000;
 
 export interface OffsetToStore {
   readonly partition: Partition;
@@ -35,7 +37,7 @@ export class Commits {
   /** Set by @ottla/sql: the metadata for all commits, which then leave out the partitions without any. */
   metadataOf: ((partition: Partition) => string | undefined) | null = null;
   readonly #cluster: Cluster;
-  readonly #transactionOffsets = new WeakMap<OffsetTransaction, TransactionOffsets<OffsetToSend>>();
+  readonly #transactionOffsets = new WeakMap<OffsetTransaction, TransactionOffsets>();
   #partitions: () => readonly Partition[] = () => [];
   /** Resolves when all commits so far have ended. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -78,6 +80,8 @@ export class Commits {
   async commitProcessed(partitions: readonly Partition[], limits: CallLimits = {}): Promise<void> {
     // A rebalance must not wait in the queue behind a transaction, whose request may be waiting for that rebalance.
     if (this.#inTransaction) return;
+    // No group rejects the commit of a replaced consumer with `assign`, which would undo the commits of its successor.
+    if (this.renewal.isProducerFenced) return;
     await this.#enqueue(() => {
       const due = partitions.flatMap((partition) => {
         const offset = partition.apply({ kind: "autoCommit" });
@@ -85,6 +89,21 @@ export class Commits {
       });
       return this.requests.commit(this.#withMarks(due), { limits, onAccepted });
     }, limits.signal);
+  }
+
+  /** The automatic commit before the consumer stops or releases the partitions.
+   * @throws like {@link commitOffsets} */
+  commitLast(partitions: readonly Partition[], signal?: AbortSignal, withinMs?: number): Promise<void> {
+    const cluster = this.#cluster;
+    const limit = deadline(cluster.host.clock, withinMs ?? cluster.withRoundTrips(LAST_COMMIT_TIMEOUT_MS), "the last commit", signal);
+    return this.commitProcessed(partitions, { signal: limit.signal }).finally(() => limit.cancel());
+  }
+
+  /** Logs an error of {@link commitLast} after which no periodic commit will try again. */
+  logLastCommitFailure(error: unknown): void {
+    const { group } = this;
+    const text = `the last offsets of group "${group}" were not stored: ${messageOf(error)}. Records since the last commit will be delivered again`;
+    this.#cluster.logger.error({ group, error: messageOf(error) }, text);
   }
 
   /** Adds offsets to the producer's transaction; they take effect when it commits.
@@ -218,14 +237,10 @@ export class Commits {
     }
   }
 
-  #offsetsIn(transaction: OffsetTransaction): TransactionOffsets<OffsetToSend> {
+  #offsetsIn(transaction: OffsetTransaction): TransactionOffsets {
     const stored =
       this.#transactionOffsets.get(transaction) ??
-      new TransactionOffsets<OffsetToSend>({
-        group: this.group,
-        fetch: (partitions, limits) => this.requests.fetch(partitions, limits),
-        store: (offsets, next) => this.#enqueue(() => this.#sendChosen(offsets, {}, next)),
-      });
+      new TransactionOffsets(this.group, this.requests, (offsets, next) => this.#enqueue(() => this.#sendChosen(offsets, {}, next)));
     this.#transactionOffsets.set(transaction, stored);
     transaction.stored.add(stored);
     return stored;

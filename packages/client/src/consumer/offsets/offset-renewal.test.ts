@@ -107,6 +107,26 @@ test("a commit waits for the renewal in flight, so the renewal cannot overwrite 
   expect(cluster.groups.get("g")).toMatchObject([{ offset: 5, metadata: "mine" }]);
 });
 
+test("a renewal that has waited behind a slow commit does not undo a reset that was made meanwhile", async () => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("t", 2);
+  await fill(cluster, "t", numbers(5), { partition: 0 });
+  const admin = cluster.client().admin();
+  await cluster.run(admin.commitGroupOffsets("g", [{ ...partition, offset: 3 }]));
+  await cluster.clock.advance(60 * MINUTE_MS);
+  const consumer = cluster.client().consumer({ assign: ["t"], group: "g", offsetReset: "earliest", autoCommit: false });
+  await read(cluster, consumer, 1);
+  await cluster.clock.advance(19_000);
+  const faults = ["silent" as const];
+  cluster.onCall = (name) => (name === "commitOffsets" ? faults.pop() : undefined);
+  const slow = consumer.commit([{ topic: "t", partition: 1, offset: 0 }]).catch(() => {});
+  await cluster.clock.advance(2_000);
+  await cluster.run(admin.commitGroupOffsets("g", [{ ...partition, offset: 1 }]));
+  await cluster.run(slow);
+  await cluster.clock.advance(1_000);
+  expect(await cluster.run(consumer.committed())).toContainEqual({ ...partition, offset: 1 });
+});
+
 test("a consumer that may commit in transactions sends no plain renewal at its start, when the previous process may still commit", async () => {
   await using cluster = await FakeCluster.start();
   await cluster.run((await startConsumer(cluster)).close());

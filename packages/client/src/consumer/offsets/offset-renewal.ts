@@ -1,5 +1,4 @@
 import { abortable, deadline, messageOf, type Timer } from "@ottla/runtime";
-import type { pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { OffsetTarget, TransactionRunner } from "../../producer/api.ts";
 import type { OffsetTransaction } from "../../producer/transactions/coordinator.ts";
@@ -14,8 +13,6 @@ const FAILURES_BEFORE_WARNING = 3;
 /** The time limit of a round that `close` waits for. The last commit may wait for the round too, and has only 5 s itself. */
 const BRIEF_ROUND_MS = 2_000;
 
-type Found = ReadonlyMap<Partition, pb.FetchedOffset>;
-
 export interface OffsetRenewalOptions {
   readonly cluster: Cluster;
   readonly group: string;
@@ -28,6 +25,9 @@ export interface OffsetRenewalOptions {
 /**
  * Keeps the offsets of quiet partitions from expiring. Each "round" fetches them, and commits again those for which the event "renew" says
  * so (see offsets.ts). A consumer that commits in transactions also renews in transactions, so that fencing applies to its renewals.
+ *
+ * Ottla lets no offset expire, but it learns only from commits that a group without members is in use. Without renewals, it would remove a
+ * running consumer's offsets when it needs the room, and so would `ottla group delete --idle-for`.
  */
 export class OffsetRenewal {
   readonly #options: OffsetRenewalOptions;
@@ -77,6 +77,11 @@ export class OffsetRenewal {
     if (this.#firstRound === "postponed") this.#runFirstRound();
   }
 
+  /** Whether another process has taken the transactional id with which the consumer commits. */
+  get isProducerFenced(): boolean {
+    return this.#transactional?.producer.isFenced === true;
+  }
+
   /** Called when the application begins a loop or a run. Forgets the producer of an earlier `runExactlyOnce`, which is closed. */
   onReaderBegun(): void {
     if (this.#transactional?.mayOutlast === false) this.#transactional = null;
@@ -115,20 +120,15 @@ export class OffsetRenewal {
 
   /** Never rejects. */
   async #runRound(kind: "first" | "periodic", signal: AbortSignal): Promise<void> {
-    const { cluster, group, requests } = this.#options;
+    const { cluster, group } = this.#options;
     const { clock } = cluster.host;
-    const all = this.#partitionsThatCanExpire();
-    const quiet = all.filter(({ offsets }) => offsets.isQuiet);
-    for (const partition of all) partition.apply({ kind: "renewalBegan" });
-    if (quiet.length === 0) return;
+    if (this.#partitionsThatCanExpire().length === 0) return;
     try {
       const intervalMs = await this.#retention.renewalIntervalMs(signal);
-      // No transaction is open for this request, or an unreachable group coordinator would keep the application from using its producer.
-      const fetched = [...(await requests.fetch(quiet, { signal }))];
-      // Kafka does not tell the time of a commit, so all its offsets count as old.
-      const old = fetched.filter(([, { commitTimeMs }]) => commitTimeMs < 0 || Math.abs(clock.wallMs() - commitTimeMs) >= intervalMs);
-      const due = new Set(this.#select(new Map(old)).map(({ partition }) => partition));
-      if (due.size > 0) await this.#renew(new Map(old.filter(([partition]) => due.has(partition))), kind, signal);
+      // This fetch neither holds up the queue nor keeps a transaction open, however long the group's coordinator is unreachable.
+      const due = await this.#fetchDue(this.#partitionsThatCanExpire(), { signal }, intervalMs);
+      const partitions = due.map(({ partition }) => partition);
+      if (partitions.length > 0) await this.#renew(partitions, kind, signal);
       this.#failures = 0;
       if (kind === "periodic") this.#dueMs = clock.monotonicMs() + intervalMs - CHECK_INTERVAL_MS;
     } catch (error) {
@@ -150,50 +150,49 @@ export class OffsetRenewal {
     return partitions().filter(({ processing, revokedSignal }) => !processing.isActive && !revokedSignal.aborted);
   }
 
-  async #renew(found: Found, kind: "first" | "periodic", signal: AbortSignal): Promise<void> {
+  async #renew(partitions: readonly Partition[], kind: "first" | "periodic", signal: AbortSignal): Promise<void> {
     // A single attempt, because the group may have other offsets by the time of a second one.
-    const plainly = async (): Promise<void> => void (await this.#commit(found, { once: true, ...(kind === "first" && { signal }) }));
+    const plainly = async (): Promise<void> => void (await this.#commit(partitions, { once: true, ...(kind === "first" && { signal }) }));
+    const within = (tx: OffsetTarget): Promise<void> => tx.commitOffsets({ commitWithin: (open) => this.#commit(partitions, {}, open) });
     if (this.#transactional === null) return await plainly();
     const { producer, mayOutlast } = this.#transactional;
     // If the producer was fenced, or belonged to a `runExactlyOnce` that has ended, another process may be committing these offsets now.
     if (producer.isClosed) return mayOutlast && !producer.isFenced ? await plainly() : undefined;
     // A short job may do all its reading inside one transaction.
-    if (kind === "first" && producer.open !== null) return await this.#commitWithin(producer.open, found);
-    // The offsets are fetched again, because the transaction may have waited long for its turn.
-    const fetch = (): Promise<Found> => this.#options.requests.fetch([...found.keys()], {});
-    await producer.run(async (tx) => this.#commitWithin(tx, await fetch()), this.#stopped.signal);
+    await (kind === "first" && producer.open !== null ? within(producer.open) : producer.run(within, this.#stopped.signal));
   }
 
-  #commitWithin(tx: OffsetTarget, found: Found): Promise<void> {
-    return tx.commitOffsets({ commitWithin: (transaction) => this.#commit(found, {}, transaction) });
-  }
-
-  /** @returns whether anything was sent */
-  async #commit(found: Found, limits: CallLimits, transaction?: OffsetTransaction): Promise<boolean> {
+  /** Fetches the offsets again at its turn in the queue, so that what it commits is only one round trip old.
+   * @returns whether anything was sent */
+  async #commit(partitions: readonly Partition[], limits: CallLimits, transaction?: OffsetTransaction): Promise<boolean> {
     const { enqueue, requests } = this.#options;
     const { signal: stopped } = this.#stopped;
-    let offsets: readonly OffsetToSend[] = [];
-    await enqueue(() => {
-      if (!stopped.aborted) offsets = this.#select(found);
-      return requests.commit(offsets, { limits, transaction });
+    let hasSent = false;
+    await enqueue(async () => {
+      const offsets = await this.#fetchDue(partitions, limits, 0);
+      hasSent = offsets.length > 0 && !stopped.aborted;
+      if (hasSent) await requests.commit(offsets, { limits, transaction });
     });
-    return offsets.length > 0;
+    return hasSent;
   }
 
-  /** The choice is outdated after any `await`, in which the consumer may commit. */
-  #select(found: Found): OffsetToSend[] {
-    const { cluster, group } = this.#options;
+  /** Fetches the group's offsets, and returns those that need a renewal. Kafka does not tell their age, so there any age counts. */
+  async #fetchDue(partitions: readonly Partition[], limits: CallLimits, minAgeMs: number): Promise<OffsetToSend[]> {
+    const { cluster, group, requests } = this.#options;
+    const withOffset = new Set(partitions.filter(({ offsets }) => offsets.lastSeen !== -1));
+    const fetched = await requests.fetch(partitions, limits);
     return this.#partitionsThatCanExpire().flatMap((partition) => {
-      const stored = found.get(partition);
-      if (stored === undefined) return [];
-      const hadOffset = partition.offsets.lastSeen >= 0;
-      const offset = partition.apply({ kind: "renew", found: stored });
-      if (hadOffset && partition.offsets.lastSeen < 0)
+      const found = fetched.get(partition);
+      if (found === undefined) return [];
+      const offset = partition.apply({ kind: "renew", found });
+      if (withOffset.has(partition) && partition.offsets.lastSeen === -1)
         cluster.logger.warn(
           { group, topic: partition.topic.name, partition: partition.partition },
           `the offset of group "${group}" for ${partition.label} was deleted or has expired; until the next commit, a restarted consumer starts at offsetReset`,
         );
-      return offset === undefined ? [] : { partition, offset, leaderEpoch: stored.leaderEpoch, metadata: stored.metadata };
+      const { leaderEpoch, metadata, commitTimeMs } = found;
+      const isOld = commitTimeMs < 0 || Math.abs(cluster.host.clock.wallMs() - commitTimeMs) >= minAgeMs;
+      return offset !== undefined && isOld ? { partition, offset, leaderEpoch, metadata } : [];
     });
   }
 }

@@ -1,6 +1,7 @@
 import { deadline, explainTimeout } from "@ottla/runtime";
 import { errorName, ProtocolError, uuidFromBytes, type ErrorName, type pb, type Uuid } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { withRestoreCheck } from "../../connection/restore-check.ts";
 import { AdminError, GroupError, type Failure } from "../../errors.ts";
 import type { OffsetsToCommit, OffsetTransaction } from "../../producer/transactions/coordinator.ts";
 import { detailsOf } from "../../response-error.ts";
@@ -151,7 +152,10 @@ export class OffsetRequests {
       const commit = nextCommit();
       const isStale = (error: ErrorName): boolean => committer?.isStale(error) === true;
       try {
-        const answer = await this.#rollback.guard(
+        // The check comes before each attempt, because a commit that reached a restored cluster would overwrite the evidence.
+        const answer = await withRestoreCheck(
+          this.#cluster,
+          this.#rollback,
           { ...limits, onRetry },
           (guarded) =>
             transaction?.commitOffsets(this.#cluster, { ...commit, member }, { ...guarded, onUnanswered }) ??

@@ -1,6 +1,6 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
-import { type RestoreCheck, withRestoreCheck } from "../../connection/restore-check.ts";
+import type { RestoreCheck } from "../../connection/restore-check.ts";
 import type { Partition } from "../partitions/partition.ts";
 
 interface OffsetRollbackOptions {
@@ -47,13 +47,6 @@ export class OffsetRollback implements RestoreCheck {
       );
     }
     this.#checkedAt = cluster.metadata.invalidationCount;
-  }
-
-  /**
-   * Runs a commit, with a {@link check} before each of its attempts: a commit that reached a restored cluster would overwrite the evidence.
-   */
-  guard<T>(limits: CallLimits, commit: (limits: CallLimits) => Promise<T>): Promise<T> {
-    return withRestoreCheck(this.#options.cluster, this, limits, commit);
   }
 
   get isDue(): boolean {

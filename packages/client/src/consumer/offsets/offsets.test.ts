@@ -6,7 +6,7 @@ import { Partition } from "../partitions/partition.ts";
 
 const ACTIONS = [
   ...(["deliver", "deliver", "finish", "finish", "fail", "redeliver", "gap", "seek", "rewind", "release"] as const),
-  ...(["commit", "autoCommit", "autoCommit", "addToTransaction", "endTransaction", "fetchToRenew", "renew", "renew"] as const),
+  ...(["commit", "autoCommit", "autoCommit", "addToTransaction", "endTransaction", "renew", "renew"] as const),
 ] as const;
 /** What becomes of a request or a transaction. */
 const FATES = ["succeeds", "succeeds", "is rejected", "succeeds without a response"] as const;
@@ -30,7 +30,6 @@ class World {
   hasSought = false;
   batch: { from: number; until: number } | null = null;
   transaction: { offset: number; beganAt: number } | null = null;
-  fetchedToRenew: ReturnType<typeof found> | null = null;
   isReleased = false;
   clock = 0;
 
@@ -70,12 +69,9 @@ class World {
     } else if (kind === "autoCommit") this.commit(this.apply({ kind: "autoCommit" }), fate);
     else if (kind === "commit" && transaction === null && processed >= this.groupOffset)
       this.commit(this.apply({ kind: "commit", offset: processed }), fate);
-    else if (kind === "fetchToRenew") {
-      this.apply({ kind: "renewalBegan" });
-      this.fetchedToRenew = found(this.groupOffset, transaction !== null);
-    } else if (kind === "renew" && this.fetchedToRenew !== null) {
+    else if (kind === "renew") {
       // A renewal never changes the group's offset, and never replaces that of a transaction.
-      const send = this.apply({ kind: "renew", found: this.fetchedToRenew });
+      const send = this.apply({ kind: "renew", found: found(this.groupOffset, transaction !== null) });
       if (send !== undefined) expect({ send, transaction }).toEqual({ send: this.groupOffset, transaction: null });
     } else if (kind === "endTransaction" && transaction !== null) this.endTransaction(transaction, fate);
     else if (batch !== null && transaction === null) this.endBatch(kind, batch, amount);

@@ -1,11 +1,18 @@
-// Which offset a consumer commits for a partition, and when. `step` is the only code that changes a partition's `Offsets`, and every
-// offset that leaves the consumer is a `send` that it has returned. An offset is sent in three cases:
+// Which offset a consumer commits for a partition, and when. "The reader" is the application's loop or `run` callback. It has processed a
+// record when the callback returns, or when the loop asks for the next record. `step` is the only code that changes a partition's
+// `Offsets`, and every offset that leaves the consumer is a `send` that it has returned for one of three events:
 //
-// - "commit": the application has chosen it, with `consumer.commit`, `tx.commitOffsets` or `runExactlyOnce`.
-// - "autoCommit": with that option, `processed` is sent at each interval, before a partition is released, and when reading ends.
-// - "renew": the group's own offset is sent again, so that it does not expire on a quiet partition.
+// - "commit": the application asks for it. `consumer.commit()` and `tx.commitOffsets(consumer)` choose `position`, which includes the
+//   record in progress, unless they are given offsets or callbacks run concurrently. `runExactlyOnce` does the same in each transaction.
+//   `@ottla/sql` and `@ottla/kafkajs` choose the offset and the time themselves. An offset in a transaction counts once that is committed.
+// - "autoCommit": unless that option is off, `processed` is sent at each interval, before a partition is released, and when reading ends.
+//   A new group that starts at the end of the log also sends it immediately. `runExactlyOnce` suspends this event during each transaction,
+//   and once another process has fenced it.
+// - "renew": a consumer with `assign`, or a member under Kafka's consumer protocol, sends the group's stored offset again if that has not
+//   changed for a while, so that it does not expire.
 //
-// `Commits` applies these three events in its queue, each after the request before it has ended.
+// `Commits` applies these three events in its queue, each after the request before it has ended. Only `sendOffsets` of `@ottla/kafkajs`
+// does not wait there: it is a call of the producer, which names a group and no consumer.
 import type { TransactionOutcome } from "../../producer/transactions/coordinator.ts";
 
 /** An offset is that of the next record to read, and -1 if there is none or it is not known. */
@@ -32,15 +39,13 @@ export interface Offsets {
   readonly confirmedAt: number | null;
   /** Unless somebody else commits, the group's offset is at least this one, whatever has become of the requests without a response. */
   readonly lowest: number;
-  /** The group's offset at the last lookup, commit or attempt to renew it, whoever has committed it. */
-  readonly lastSeen: number;
-  /** Whether this consumer has neither sent nor completed a commit since the last "renewalBegan". */
-  readonly isQuiet: boolean;
+  /** The group's offset at the last lookup or "renew", whoever has committed it; null if this consumer has committed since. */
+  readonly lastSeen: number | null;
   /** The offset in a transaction that is open, or has ended with an unknown outcome. No automatic commit goes below it. */
   readonly transaction: { readonly offset: number; readonly beganAt: number; readonly isOpen: boolean } | null;
   /** The monotonic time since which lookups find a pending offset of a transaction (KIP-447). Reading cannot start meanwhile. */
   readonly unstableSinceMs: number | null;
-  /** Whether another member may own the partition. Nothing is sent from then on, because it could overwrite that member's commits. */
+  /** Whether another member may own the partition. Nothing is sent from then on, and a commit of the application throws. */
   readonly isReleased: boolean;
 }
 
@@ -68,8 +73,6 @@ type ReadEvent =
   | { readonly kind: "gap"; readonly from: number; readonly until: number }
   /** There is no record to deliver between `position` and `offset`. */
   | { readonly kind: "skipped"; readonly offset: number }
-  /** Everything that was fetched is discarded, as before a seek. */
-  | { readonly kind: "discarded" }
   | { readonly kind: "seek"; readonly offset: number }
   /** The consumer fetches unfinished records again. Unlike a seek, this does not make the committed offset go back. */
   | { readonly kind: "rewind"; readonly offset: number };
@@ -77,13 +80,12 @@ type ReadEvent =
 /** What happens between the consumer and its group. */
 type GroupEvent =
   | { readonly kind: "lookedUp"; readonly found: GroupOffset; readonly askedAt: number; readonly nowMs: number }
+  /** A check with {@link hasOtherReader} has found none. */
   | { readonly kind: "confirmed"; readonly askedAt: number }
   /** The group's offset has gone back, as after a restore from a backup. */
   | { readonly kind: "rolledBack"; readonly offset: number }
   | { readonly kind: "commit"; readonly offset: number }
   | { readonly kind: "autoCommit" }
-  | { readonly kind: "renewalBegan" }
-  /** `found` was fetched after the last "renewalBegan". */
   | { readonly kind: "renew"; readonly found: GroupOffset }
   | { readonly kind: "commitAnswered"; readonly committed: Offsets["committed"] }
   | { readonly kind: "addedToTransaction"; readonly offset: number; readonly beganAt: number }
@@ -114,7 +116,6 @@ export const NO_OFFSETS: Offsets = {
   confirmedAt: null,
   lowest: -1,
   lastSeen: -1,
-  isQuiet: true,
   transaction: null,
   unstableSinceMs: null,
   isReleased: false,
@@ -147,8 +148,6 @@ export function step(offsets: Offsets, event: OffsetEvent): Step {
       const next = afterGap(event.offset, gap);
       return change({ position: next, processed: processed === position ? next : processed });
     }
-    case "discarded":
-      return change({ gap: NO_OFFSETS.gap });
     case "seek": {
       const { offset } = event;
       return change({ position: offset, processed: offset, readFrom: offset, lastDelivered: -1, gap: NO_OFFSETS.gap, transaction: null });
@@ -169,23 +168,20 @@ export function step(offsets: Offsets, event: OffsetEvent): Step {
     case "commit":
       if (offsets.isReleased) return { offsets };
       // A commit may lower the group's offset even if it seems to fail.
-      return { ...change({ lowest: Math.min(offsets.lowest, event.offset), isQuiet: false }), send: event.offset };
+      return { ...change({ lowest: Math.min(offsets.lowest, event.offset) }), send: event.offset };
     case "autoCommit": {
       const isDue = processed >= 0 && processed !== committed.offset && processed >= (transaction?.offset ?? 0);
       return isDue ? step(offsets, { kind: "commit", offset: processed }) : { offsets };
     }
-    case "renewalBegan":
-      return change({ isQuiet: true });
     case "renew": {
       const { offset, pending, copied } = event.found;
       if (pending || copied) return { offsets };
-      // An offset that somebody else has just committed may be about to change again. A missing one may have been deleted on purpose.
-      const isSettled = offset >= 0 && (offset === offsets.lastSeen || offset === committed.offset);
-      const isDue = isSettled && offsets.isQuiet && transaction?.isOpen !== true && !offsets.isReleased;
+      // An offset that has changed needs no renewal, and may be about to change again. A missing one may have been deleted on purpose.
+      const isDue = offset >= 0 && offset === offsets.lastSeen && transaction?.isOpen !== true && !offsets.isReleased;
       return { ...change({ lastSeen: offset }), ...(isDue && { send: offset }) };
     }
     case "commitAnswered":
-      return change({ committed: event.committed, lowest: event.committed.offset, lastSeen: event.committed.offset, isQuiet: false });
+      return change({ committed: event.committed, lowest: event.committed.offset, lastSeen: null });
 
     case "addedToTransaction":
       return change({ transaction: { offset: event.offset, beganAt: event.beganAt, isOpen: true } });
@@ -194,7 +190,7 @@ export function step(offsets: Offsets, event: OffsetEvent): Step {
       const answered = outcome === "committed" ? step(offsets, { kind: "commitAnswered", committed: event.committed }).offsets : offsets;
       // After a seek, the transaction says nothing about what is processed.
       if (transaction?.beganAt !== beganAt) return { offsets: answered };
-      if (outcome === "unknown") return change({ transaction: { ...transaction, isOpen: false }, isQuiet: false });
+      if (outcome === "unknown") return change({ transaction: { ...transaction, isOpen: false } });
       const next = outcome === "committed" ? advance(processed, transaction.offset, gap) : processed;
       return { offsets: { ...answered, processed: next, transaction: null } };
     }

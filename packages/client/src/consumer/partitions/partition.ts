@@ -298,7 +298,6 @@ export class Partition {
     this.generation++;
     this.logIdentity = null;
     this.acceptedInEpoch = -1;
-    this.apply({ kind: "discarded" });
     this.fetchState.drop();
     this.fetchState.retryAtMs = Number.NEGATIVE_INFINITY;
     this.hasFetchOffset = false;
