@@ -113,6 +113,22 @@ test("a second program that assigns itself the same partitions takes over, and e
   expect(await payments(cluster)).toEqual(["a", "b"]);
 });
 
+test("a program with assign that was fenced does not undo the commits of its successor when it closes", async () => {
+  await using cluster = await FakeCluster.start();
+  cluster.addTopic("orders");
+  await fill(cluster, "orders", ["a", "b"]);
+  const options = { group: "g", assign: ["orders"], offsetReset: "earliest", until: "end" } as const;
+  const takeOver = () =>
+    cluster
+      .client()
+      .consumer(options)
+      .runExactlyOnce({ eachRecord() {} });
+  const first = cluster.client().consumer(options);
+  expect(await failure(cluster, first.runExactlyOnce({ eachRecord: takeOver }))).toMatchObject({ error: "PRODUCER_FENCED" });
+  await cluster.run(first.close());
+  expect(cluster.groups.get("g")).toMatchObject([{ offset: 2 }]);
+});
+
 test("a process with the instanceId of a killed process takes over without waiting for the old session to expire", async () => {
   await using cluster = await FakeCluster.start();
   cluster.addTopic("orders");
@@ -171,6 +187,30 @@ test.each(["lost", "silent"] as const)(
     await cluster.run(wait(cluster, 1_000));
     await cluster.run(Promise.all([consumer.close(), running]));
     expect(await payments(cluster)).toEqual(numbers(15));
+  },
+);
+
+test.each(["topics", "assign"])(
+  "if a run with %s ends before it knows that its last transaction is committed, the next run does not repeat that transaction",
+  { tags: "slow" },
+  async (source) => {
+    await using cluster = await FakeCluster.start();
+    cluster.addTopic("orders");
+    cluster.addTopic("payments");
+    await fill(cluster, "orders", numbers(3));
+    const client = cluster.client({ logger: silentLogger });
+    const options = { group: "g", offsetReset: "earliest", until: "end" } as const;
+    const consumer = source === "topics" ? consumerOf(client, options) : client.consumer({ ...options, assign: ["orders"] });
+    const stop = new AbortController();
+    const eachRecord = ({ value }: ReceivedRecord, tx: Transaction): void => {
+      void tx.send("payments", { value });
+      stop.abort();
+    };
+    cluster.onCall = (name) => (name === "endTransaction" ? "lost" : undefined);
+    await cluster.run(consumer.runExactlyOnce({ eachRecord, signal: stop.signal }));
+    cluster.onCall = () => undefined;
+    await cluster.run(consumer.runExactlyOnce({ eachRecord }));
+    expect(await payments(cluster)).toEqual(numbers(3));
   },
 );
 

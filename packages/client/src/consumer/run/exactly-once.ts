@@ -85,6 +85,7 @@ export class ExactlyOnceRun {
       // process and aborts its transaction.
       await this.#retryUntilDone(() => this.#producer.transaction(() => {}));
       if (!signal.aborted) onFenced(transactionalId);
+      await this.#resolveUnknownOutcomes();
       while (!signal.aborted) {
         const batch = delivery.nextBatch(() => Math.min(this.#records.limit, settings.batch?.records ?? Number.POSITIVE_INFINITY));
         if (batch !== undefined) await this.#process(batch);
@@ -119,8 +120,7 @@ export class ExactlyOnceRun {
       // After a seek, or once the group has given the partition to another consumer, the batch is obsolete: ignore the error and do not
       // retry.
       if (partition.generation !== generation) return;
-      if (error instanceof TransactionError && error.outcome === "unknown")
-        await this.#retryUntilDone(() => this.#resumeAtCommitted(partition, generation));
+      await this.#resolveUnknownOutcomes();
       await this.#backOffOrThrow(error);
     }
   }
@@ -157,7 +157,14 @@ export class ExactlyOnceRun {
     });
   }
 
-  /** Continues at the committed offset of the group, because it is unknown whether the last transaction was committed. */
+  /** Where it is unknown whether the last transaction was committed, even one of an earlier run, continues at the group's offset. */
+  async #resolveUnknownOutcomes(): Promise<void> {
+    for (const partition of this.#options.source.partitions.all) {
+      const { offsets, generation } = partition;
+      if (offsets.transaction?.isOpen === false) await this.#retryUntilDone(() => this.#resumeAtCommitted(partition, generation));
+    }
+  }
+
   async #resumeAtCommitted(partition: Partition, generation: number): Promise<void> {
     const { commits, source } = this.#options;
     const { signal } = this.#ending;
