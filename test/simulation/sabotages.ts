@@ -169,8 +169,8 @@ export const sabotages = {
   C2: [
     {
       file: "packages/broker/src/partition/cleanup/compaction.ts",
-      intact: "offset < (leader()?.inSync.leastAttachedEnd ?? Infinity)",
-      broken: "offset >= 0 || leader() === null",
+      intact: "leader()?.inSync.leastAttachedEnd ?? Infinity",
+      broken: "Infinity",
     },
     {
       file: "packages/log/src/log/log-status.ts",
