@@ -137,6 +137,7 @@ export class Access {
   denialError(context: RequestingClient, operation: AccessOperation, type: ResourceType, name: string): ProtocolError | null {
     if (this.allows(context, operation, type, name)) return null;
     const principal = context.principal ?? ANONYMOUS;
+    // Over Kafka's protocol, the client reads the details from this text.
     return new ProtocolError(errorByResourceType[type], `${principal} may not ${operation} ${type} "${name}"`, {
       details: { missingPermission: { principal, operation, resourceType: type, resource: name } },
     });

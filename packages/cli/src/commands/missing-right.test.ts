@@ -52,6 +52,11 @@ test("a user who may not write or read a topic is told which right is enough", a
   }
 });
 
+test("over Kafka's protocol, a user who has not logged in is told to do so", async () => {
+  const { code, printed } = command({ bootstrap: node.kafkaBootstrap }, "topic", "create", "bills", "--protocol", "kafka");
+  expect([await code, printed.errors]).toEqual([1, expect.stringContaining("Name a user with --user NAME")]);
+});
+
 // The quote cannot be told from the end of the name in the message, so this holds only if the node sends the permission as fields.
 test.each([
   ["group delete", "delete"],
