@@ -117,8 +117,6 @@ test("with many partitions, a late record is on the next page, whose cursor may 
     (await fetch(`${shown.url}/api/topics/wide/page?page=newer`, { method: "POST", body: JSON.stringify(body) })).text();
   expect(await post({ cursor: next })).toBe(await get("wide", `page=newer&cursor=${next}`));
   expect(await post(null)).toContain("The body must be");
-  const ofEarlierRelease = `t${timestamp.toString(36)}-${(119).toString(36)}`;
-  expect(await walk("wide", "page=newer", ofEarlierRelease)).toEqual(["order 119"]);
 });
 
 test("a page of large records ends early", async () => {

@@ -72,7 +72,7 @@ test("a topic that was created again is read by the next request", async () => {
   }
 });
 
-test.each(["0:1", "all:1"])("the id %s of an earlier release still resumes", async (id) => {
+test.each(["0:1", "all:1"])("the id %s resumes, although it does not name its topic", async (id) => {
   const topic = `earlier-${id.length}`;
   await write(topic, "a", "b");
   expect(await (await fetch(`${recordsOf(topic)}?after=${id}`)).json()).toMatchObject({ value: "b" });

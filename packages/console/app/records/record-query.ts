@@ -26,8 +26,7 @@ export function parseQuery(parameters: URLSearchParams): RecordQuery {
   const text = (name: string): string => parameters.get(name) ?? "";
   const search = { from: text("from"), find: text("find"), partition: text("partition"), isLive: parameters.has("live") };
   const direction = (["older", "newer"] as const).find((name) => text(name) !== "");
-  // Links of earlier releases may have a suffix after the cursor.
-  if (direction !== undefined) return { ...search, direction, cursor: text(direction).replace(/_.*/s, "") };
+  if (direction !== undefined) return { ...search, direction, cursor: text(direction) };
   return { ...search, direction: search.from === "" ? "older" : "newer", cursor: null };
 }
 

@@ -33,7 +33,7 @@ export interface Boundary {
 }
 
 /** A place in the order of timestamps, and of partitions among equal timestamps. */
-export type Moment = Pick<Match, "timestamp" | "partition">;
+type Moment = Pick<Match, "timestamp" | "partition">;
 
 export interface PageLimits {
   readonly records: number;

@@ -3,7 +3,7 @@ import { assert } from "@ottla/protocol";
 import { findEndOffsets, findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
 import { compileFilter, type Filter } from "../filter/filter.ts";
 import { ISOLATION, partitionsOf, type RecordSelection } from "../reading/reading.ts";
-import { checkTopic, type CursorBase, parseCursor, timestampIn, withTopic, writeCursor } from "./cursor.ts";
+import { checkTopic, parseCursor, withTopic, writeCursor } from "./cursor.ts";
 import type { Direction, OffsetRange } from "./merge.ts";
 
 const DEFAULT_RECORDS = 100;
@@ -58,10 +58,8 @@ export async function planPage(
     return { partition: start.partition, start: Math.min(start.offset, end), end };
   });
   let offsets: readonly number[];
-  if ("base" in place) {
-    const ofBase = await baseOffsets(ottla, topic, ranges, place.base, signal);
-    offsets = ranges.map(({ partition }, at) => place.offsets.get(partition) ?? ofBase[at] ?? 0);
-  } else if (place.kind === "beginning" || place.kind === "end")
+  if (place instanceof Map) offsets = ranges.map(({ partition }) => place.get(partition) ?? 0);
+  else if (place.kind === "beginning" || place.kind === "end")
     offsets = ranges.map(({ start, end }) => (place.kind === "end" ? end : start));
   else offsets = await findStartOffsets(ottla, partitions, place, options, () => {});
   const logs = ranges.map((range, at) => ({ ...range, from: clamp(offsets[at] ?? 0, range) }));
@@ -83,19 +81,6 @@ export async function planPage(
     limit,
     hasProgress: progress,
   };
-}
-
-async function baseOffsets(
-  ottla: Ottla,
-  topic: string,
-  logs: readonly OffsetRange[],
-  base: CursorBase,
-  signal: AbortSignal,
-): Promise<number[]> {
-  if ("offset" in base) return logs.map(() => base.offset);
-  const times = logs.map(({ partition }) => ({ topic, partition, at: timestampIn(partition, base) }));
-  // A time after the last record is listed as -1.
-  return (await ottla.admin().listOffsets(times, { signal })).map(({ offset }) => (offset < 0 ? Infinity : offset));
 }
 
 function clamp(offset: number, { start, end }: OffsetRange): number {

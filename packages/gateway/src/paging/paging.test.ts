@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { assert, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { parseCursor, writeCursor } from "./cursor.ts";
 import { type Direction, type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
 
@@ -12,10 +12,9 @@ interface Log extends OffsetRange {
 }
 
 async function readPage(logs: readonly Log[], direction: Direction, cursor: string, records: number, bytes = Infinity) {
-  const { base, offsets } = parseCursor(cursor);
-  assert("offset" in base);
+  const offsets = parseCursor(cursor);
   const ranges = logs.map(({ partition, start, end }) => {
-    const from = Math.min(end, Math.max(start, offsets.get(partition) ?? base.offset));
+    const from = Math.min(end, Math.max(start, offsets.get(partition) ?? 0));
     return direction === "newer" ? { partition, start: from, end } : { partition, start, end: from };
   });
   async function* read(windows: readonly OffsetRange[]): AsyncGenerator<ScannedPart> {
@@ -50,7 +49,7 @@ async function walk(logs: readonly Log[], direction: Direction, from: string, re
   return { found, cursors };
 }
 
-const [BEGINNING, END] = ["o0", "ozzzzzzzzzz"];
+const [BEGINNING, END] = ["o0", `o0${".zzzzzzzzzz".repeat(100)}`];
 const matchesOf = (logs: readonly Log[]): Match[] => logs.flatMap(({ entries }) => entries.filter(({ kind }) => kind === "match"));
 const byPartition = (found: readonly Match[]): Match[] => found.toSorted((one, other) => one.partition - other.partition);
 
@@ -107,6 +106,6 @@ test("if timestamps never fall within a partition, both directions sort by times
   );
 });
 
-test.each(["", "x1", "o1..2", "t5", "o1.-2", "ozzzzzzzzzzz"])("%j is not a cursor", (text) => {
+test.each(["", "x1", "o0..2", "t5", "o0.-2", "o0.zzzzzzzzzzz"])("%j is not a cursor", (text) => {
   expect(() => parseCursor(text)).toThrow('it must be the "next" or "previous" of a page');
 });

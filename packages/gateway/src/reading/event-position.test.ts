@@ -40,10 +40,3 @@ test.each(["garbage", "15", "0:15,", "0:15;1:22", "0:-1", "0:9999999999999999999
     expect(() => parseResumePosition(id)).toThrow(UsageError);
   },
 );
-
-test.each([3, 40])("an id for %i partitions has only parts that earlier releases accept, and the real offsets come last", (partitions) => {
-  const id = idOf(positionAt(each(partitions, 15), 7).positionEvent);
-  for (const part of id.split(",")) expect(part).toMatch(/^((\d+|left):\d+|all:[\da-z.]+)$/);
-  // They read 00 as partition 0.
-  expect(parseResumePosition(id.replace(/^00:/, "0:")).offsets).toEqual(each(partitions, 15));
-});

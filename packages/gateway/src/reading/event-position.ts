@@ -104,7 +104,7 @@ export function endEvent(openTransaction: string | null): string {
 
 /** Where an earlier request stopped. */
 export interface ResumePosition {
-  /** Undefined in the ids of earlier releases. */
+  /** Undefined if the id has no tag, as that of the last event. */
   readonly topicTag: number | undefined;
   /** The next offset of each partition; empty without an earlier request. */
   readonly offsets: ReadonlyMap<number, number>;
