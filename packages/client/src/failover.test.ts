@@ -272,14 +272,14 @@ test("requests to a broker that does not support this client fail immediately, w
   const other = cluster.brokers.get(2);
   if (partition === undefined || other === undefined) expect.unreachable();
   cluster.move(partition, 2);
-  other.refusal = { code: "UNSUPPORTED_ENDPOINT_TYPE", message: "broker 2 runs an earlier release" };
+  other.refusal = { code: "UNSUPPORTED_ENDPOINT_TYPE", message: "this listener is for nodes" };
   const client = cluster.client();
   await expect(cluster.run(client.producer().send("t", { value: "late" }), 1000)).rejects.toMatchObject({
     outcome: "not-appended",
-    message: expect.stringContaining("broker 2 runs an earlier release"),
+    message: expect.stringContaining("this listener is for nodes"),
   });
   const ends = client.admin().listOffsets([{ topic: "t", partition: 0, at: "latest" }]);
-  await expect(cluster.run(ends, 1000)).rejects.toThrow("broker 2 runs an earlier release");
+  await expect(cluster.run(ends, 1000)).rejects.toThrow("this listener is for nodes");
 });
 
 test("a call reports the error in a broker's response, not that other brokers are unreachable", async () => {

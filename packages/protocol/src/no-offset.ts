@@ -1,6 +1,5 @@
 /**
  * A group that commits this value for a partition removes its committed offset: its members then start as auto.offset.reset says. It is the
- * largest offset because fields of messages and records cannot hold a negative one. No partition ever reaches it. A controller of an older
- * release stores it as an ordinary offset; members then get an out-of-range error, and so follow auto.offset.reset as well.
+ * largest offset because fields of messages and records cannot hold a negative one. No partition ever reaches it.
  */
 export const NO_OFFSET = Number.MAX_SAFE_INTEGER;

@@ -1,6 +1,6 @@
-import { NetworkError, type Address, type Attributes } from "@ottla/host";
+import { sessionRejection, type Address, type Attributes } from "@ottla/host";
 import { FULL_STOP_ADVICE, type MetadataVersions } from "@ottla/metadata";
-import { uuidFromText, uuidToText, type ErrorName, type Uuid } from "@ottla/protocol";
+import { uuidFromText, uuidToText, type Uuid } from "@ottla/protocol";
 import type { Peer } from "./options.ts";
 
 /** Bounds the links that one handshake can make a controller open. */
@@ -79,37 +79,33 @@ export function readHandshake(attributes: Attributes): Handshake {
  */
 export function checkHandshake(theirs: Handshake, own: Handshake, expected: string | undefined): void {
   if (expected !== undefined && expected !== String(own.nodeId))
-    throw rejection(
+    throw sessionRejection(
       "WRONG_NODE",
       `This is node ${own.nodeId}, the dialling controller expected node ${expected}; correct the address of node ${expected}`,
     );
   if (theirs.nodeId === own.nodeId)
-    throw rejection(
+    throw sessionRejection(
       "WRONG_NODE",
       `Both controllers have node id ${own.nodeId}; give each node its own id (node.id) and correct the addresses`,
     );
   if (own.clusterId !== null && theirs.clusterId !== null && own.clusterId !== theirs.clusterId)
-    throw rejection(
+    throw sessionRejection(
       "INCONSISTENT_CLUSTER_ID",
       `Controller ${own.nodeId} belongs to cluster ${own.clusterId}, controller ${theirs.nodeId} to cluster ${theirs.clusterId}; correct the address, or remove the data directory of the node that belongs to the wrong cluster, which deletes that node's data`,
     );
   const [older, newer] = theirs.metadataVersions.max < own.metadataVersions.max ? [theirs, own] : [own, theirs];
   if (older.metadataVersions.max < newer.metadataVersions.min)
-    throw rejection(
+    throw sessionRejection(
       "UNSUPPORTED_VERSION",
       `Controller ${older.nodeId} supports metadata.version only up to ${older.metadataVersions.max}, and the version of controller ${newer.nodeId} needs ${newer.metadataVersions.min}; ${FULL_STOP_ADVICE}`,
     );
-}
-
-export function rejection(code: ErrorName, message: string): NetworkError {
-  return new NetworkError({ kind: "rejected", code, message });
 }
 
 function nonNegativeIntegerIn(attributes: Attributes, name: string): number {
   const text = attributes[name] ?? "";
   const value = Number(text);
   if (text === "" || !Number.isSafeInteger(value) || value < 0)
-    throw rejection("INVALID_REQUEST", `A stream between controllers needs a number as ${name}, not "${text}"`);
+    throw sessionRejection("INVALID_REQUEST", `A stream between controllers needs a number as ${name}, not "${text}"`);
   return value;
 }
 
@@ -131,6 +127,9 @@ function directoryIdIn(text: string): Uuid {
   try {
     return uuidFromText(text);
   } catch {
-    throw rejection("INVALID_REQUEST", `A stream between controllers needs ottla-directory-id, an id of 22 characters, not "${text}"`);
+    throw sessionRejection(
+      "INVALID_REQUEST",
+      `A stream between controllers needs ottla-directory-id, an id of 22 characters, not "${text}"`,
+    );
   }
 }

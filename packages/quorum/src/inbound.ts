@@ -1,6 +1,6 @@
-import { NetworkError, type Attributes, type Logger, type Session } from "@ottla/host";
+import { NetworkError, sessionRejection, type Attributes, type Logger, type Session } from "@ottla/host";
 import { pb, ProtocolError } from "@ottla/protocol";
-import { checkHandshake, handshakeAttributes, MEMBERS_ONLY, readHandshake, rejection, voterListText, type Handshake } from "./handshake.ts";
+import { checkHandshake, handshakeAttributes, MEMBERS_ONLY, readHandshake, voterListText, type Handshake } from "./handshake.ts";
 
 /** How many controllers may have a stream to this one, including learners. */
 const MAX_PEERS = 64;
@@ -64,11 +64,11 @@ export class Inbound {
     const from = readHandshake(session.attributes);
     checkHandshake(from, own, session.attributes["ottla-expected-node-id"]);
     if (own.clusterId === null && session.attributes[MEMBERS_ONLY] === "true")
-      throw rejection("INCONSISTENT_CLUSTER_ID", `Controller ${own.nodeId} belongs to no cluster yet, so it knows no leader`);
+      throw sessionRejection("INCONSISTENT_CLUSTER_ID", `Controller ${own.nodeId} belongs to no cluster yet, so it knows no leader`);
     const previous = this.#sessions.get(from.nodeId);
     this.#rejectDuplicateNodeId(from, previous);
     if (previous === undefined && this.#sessions.size >= MAX_PEERS)
-      throw rejection(
+      throw sessionRejection(
         "POLICY_VIOLATION",
         `Controller ${own.nodeId} already has streams from ${MAX_PEERS} other controllers, which is the limit`,
       );
@@ -108,7 +108,7 @@ export class Inbound {
     const other = [previous?.from, outbound].find((each) => each != null && each.directoryId !== directoryId);
     if (other == null) return;
     const where = previous === undefined ? `${other.address.host}:${other.address.port}` : previous.session.peer;
-    throw rejection(
+    throw sessionRejection(
       "INVALID_REGISTRATION",
       `Node ${nodeId} is already connected, from ${where} with another controller directory; give each node its own id (node.id)`,
     );

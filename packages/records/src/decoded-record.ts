@@ -7,7 +7,6 @@ export type RecordPart = "key" | "value";
 export interface SchemaLabel extends RecordSchema {
   readonly subject?: string;
   readonly version?: number;
-  /** In the label and not beside it, because earlier releases reject a record with an unknown field. */
   readonly branches?: UnionBranches;
 }
 

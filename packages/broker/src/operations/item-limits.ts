@@ -69,7 +69,7 @@ function limitRepeats<T>(items: readonly T[], keyOf: (item: T) => string): void 
     );
 }
 
-/** Not INVALID_REQUEST, which clients take as the sign of a broker that does not know the call. */
+/** Not INVALID_REQUEST, which clients of release 0.1.0 take as the sign of a broker that does not know the call. */
 function requireAtMost(max: number, count: number, what: string): void {
   if (count > max)
     throw new ProtocolError(

@@ -48,7 +48,7 @@ export function suspectsOf({ leader, remote, startOffset }: UploadGoal): Ranges 
 
 /**
  * Reads the suspect extents of a remote log, and replaces those that are missing or damaged. It also replaces a lost manifest.
- * @param earlier finds an earlier manifest to replace a lost manifest; null if the metadata.version is too low to allow that
+ * @param earlier finds an earlier manifest to replace a lost manifest; null while the controllers have not recorded who owns the store
  * @throws errors of the log and of the store
  */
 export async function repair(

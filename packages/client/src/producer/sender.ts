@@ -175,7 +175,7 @@ export class Sender {
         this.#rejectTooLarge({ queue, batch, attempt: batch.attempt }, batch.encoded.length, connection);
         continue;
       }
-      // A batch that does not fit begins the next request. MAX_RECORD_BYTES protects a broker that does not report its limit.
+      // A batch that does not fit begins the next request. MAX_RECORD_BYTES protects Kafka, which does not report its limit.
       if (batches.length > 0 && bytes + batch.encoded.length > Math.min(maxBytes, MAX_RECORD_BYTES)) {
         this.#ready = new Set([queue, ...this.#ready]);
         break;

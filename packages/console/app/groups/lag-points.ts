@@ -24,7 +24,7 @@ export function rememberLag(group: string, lag: number | null): void {
   if (seen.size > GROUPS_MAX) seen.delete(oldest);
 }
 
-/** Loads the brokers' samples. An older cluster has none, and the page then shows only its own. */
+/** Loads the brokers' samples. Kafka has none, and the page then shows only its own. */
 export async function loadSamples(groups: readonly string[], lastMs: number): Promise<Map<string, Points>> {
   const samples = new Map<string, Points>();
   for (let from = 0; from < groups.length; from += HISTORIES_AT_ONCE) {

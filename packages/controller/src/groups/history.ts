@@ -12,10 +12,7 @@ const MAX_REASON_LENGTH = 255;
 /** The optional fields of a group event. */
 type Details = Partial<Pick<pb.GroupEvent, "reason" | "members" | "moved" | "idleMs">>;
 
-/**
- * Adds an event to the group's history: which member joined or left, and why partitions moved. Does nothing while the cluster's metadata
- * version is too low for group histories.
- */
+/** Adds an event to the group's history: which member joined or left, and why partitions moved. */
 export function writeGroupEvent(
   entry: PendingEntry,
   groupId: string,

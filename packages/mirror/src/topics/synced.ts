@@ -6,10 +6,7 @@ import { tombstoneRetentionMs, type Topic } from "../side.ts";
 import { type MirroredPair, syncedMs } from "./pairs.ts";
 
 const MAX_CLOCK_SKEW_MS = 60_000;
-/**
- * The upper limit of `maxUnsavedMs`. Do not lower it: mirrors of earlier releases save the synced time only this often, and `isOverdue`
- * would report them as not running.
- */
+/** The upper limit of `maxUnsavedMs`. With a lower one, `isOverdue` would report the mirrors of the last release as not running. */
 const MAX_UNSAVED_MS = 3_600_000;
 /** Extra time for slow rounds, and for a mirror whose clock is behind the clock of the machine that runs `ottla mirror status`. */
 const GRACE_MS = 900_000;

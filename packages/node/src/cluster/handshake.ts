@@ -1,5 +1,4 @@
-import { NetworkError, type Attributes } from "@ottla/host";
-import type { ErrorName } from "@ottla/protocol";
+import { sessionRejection, type Attributes } from "@ottla/host";
 
 /** The versions of the protocol between nodes that this node speaks. */
 const PROTOCOL = { min: 1, max: 1 } as const;
@@ -25,32 +24,32 @@ export function checkHandshake(attributes: Attributes, self: LocalNode): Attribu
   const version = Math.min(max ?? 0, PROTOCOL.max);
   // The comparison is negated so that it also refuses a range that is not numeric (NaN).
   if (min === undefined || !(version >= Math.max(min, PROTOCOL.min)))
-    throw rejection(
+    throw sessionRejection(
       "UNSUPPORTED_PROTOCOL",
       `Node ${nodeId} at ${address} speaks versions ${PROTOCOL_RANGE} of the protocol between nodes, but the dialling node speaks versions ${attributes["ottla-protocol"] ?? "(none given)"}; run releases that have a protocol version in common`,
     );
   const diallingNodeId = Number(attributes["ottla-node-id"] ?? "none");
   if (!Number.isSafeInteger(diallingNodeId) || diallingNodeId < 0)
-    throw rejection(
+    throw sessionRejection(
       "INVALID_REQUEST",
       `A session between nodes needs the dialling node's id in ottla-node-id, but got "${attributes["ottla-node-id"] ?? ""}"`,
     );
   const cluster = attributes["ottla-cluster-id"];
   const expected = attributes["ottla-expected-node-id"];
   if (cluster !== undefined && cluster !== "" && clusterId !== null && cluster !== clusterId)
-    throw rejection(
+    throw sessionRejection(
       "INCONSISTENT_CLUSTER_ID",
       `Node ${nodeId} at ${address} belongs to cluster ${clusterId}, the dialling node ${diallingNodeId} to cluster ${cluster}; correct controller.quorum.voters or controller.quorum.bootstrap.servers of node ${diallingNodeId}, or give it its own data.dir${expected === String(nodeId) ? lostDataDirectoryAdvice(nodeId) : ""}`,
     );
   if (expected !== undefined && expected !== String(nodeId))
-    throw rejection("WRONG_NODE", `Node ${nodeId} is at ${address}, not node ${expected}; correct the address of node ${expected}`);
+    throw sessionRejection("WRONG_NODE", `Node ${nodeId} is at ${address}, not node ${expected}; correct the address of node ${expected}`);
   if (diallingNodeId === nodeId && attributes["ottla-process"] === processId)
-    throw rejection(
+    throw sessionRejection(
       "WRONG_NODE",
       `Node ${nodeId} has dialled itself: ${address} is its own address; remove it from the addresses that this node dials`,
     );
   if (diallingNodeId === nodeId)
-    throw rejection(
+    throw sessionRejection(
       "INVALID_REGISTRATION",
       `Another process with node.id=${nodeId} runs at ${address}; give this node another node.id, or stop the other process`,
     );
@@ -67,8 +66,4 @@ export function checkHandshake(attributes: Attributes, self: LocalNode): Attribu
  */
 function lostDataDirectoryAdvice(nodeId: number): string {
   return `; or, if node ${nodeId} lost its data directory and founded a cluster of its own, stop it, remove its data directory and start it with controller.quorum.bootstrap.servers`;
-}
-
-function rejection(code: ErrorName, message: string): NetworkError {
-  return new NetworkError({ kind: "rejected", code, message });
 }

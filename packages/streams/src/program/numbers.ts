@@ -11,8 +11,7 @@ type LostNumber = readonly [path: readonly string[], number: string];
 
 /**
  * Extends the JSON codec of a state store to preserve NaN, Infinity and -Infinity, which JSON writes as null. Otherwise a minimum that
- * starts at Infinity would be null after a restart, and compare as less than any price. Processes of earlier versions restore these numbers
- * only from this layout.
+ * starts at Infinity would be null after a restart, and compare as less than any price.
  */
 export function withNonFiniteNumbers<T>(codec: Codec<T>): Codec<T> {
   const values = internalCodec(codec);

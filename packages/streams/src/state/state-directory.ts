@@ -63,7 +63,7 @@ export async function openStateDirectory(
 
 /** Opens a store.
  * @returns null if it is in use */
-export async function openUnlessLocked(stores: StoreFactory, directory: string): Promise<Store | null> {
+async function openUnlessLocked(stores: StoreFactory, directory: string): Promise<Store | null> {
   try {
     return await stores.openCache(directory);
   } catch (error) {

@@ -49,10 +49,7 @@ interface Entry<S> {
   readonly state: S | null;
   /** The times of its alarms, the earliest first. */
   readonly alarms: readonly number[];
-  /**
-   * The timestamp of the key's latest deferred record, if it has one. Processes of earlier versions need it to keep the key's records in
-   * order.
-   */
+  /** The timestamp of the key's latest deferred record, if it has one. No later record can collide with a deferred one. */
   readonly waitsUntil?: number;
 }
 
@@ -189,7 +186,7 @@ class ProcessWorker<V, S, W, K> {
     const { timestamp } = record;
     const { state, alarms, waitsUntil = 0 } = this.#entries.get(key) ?? { state: null, alarms: [] };
     this.#entries.set(key, { state, alarms, waitsUntil: Math.max(timestamp, waitsUntil) });
-    // Earlier versions number deferred records from their offsets. Records that follow theirs must get higher numbers.
+    // A state may hold deferred records that are numbered from their offsets. Records that follow those must get higher numbers.
     let end = 1 + Math.max(this.#context.source?.offset ?? 0, this.#time.doneUntil(LAST_SEQUENCE));
     while (timestamp <= waitsUntil && this.#schedule.get({ key, start: timestamp, end }) !== null) end++;
     this.#time.setDone(LAST_SEQUENCE, end);

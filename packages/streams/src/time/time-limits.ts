@@ -88,7 +88,7 @@ function followingOf(peers: readonly Stage[], writers: HeldTopicWriters, known: 
 
 /** The progress of a stage's tasks in their external topics. */
 function sourceProgressOf(stage: Stage, writers: HeldTopicWriters, known: KnownTasks): SourceProgress[] {
-  // Earlier versions publish notes only for tasks that write held topics, so the notes of other tasks may never come.
+  // A task that passes no records on to a held topic counts only once it has published its progress.
   const isWriter = stage.timing.outputSources.length > 0;
   return notesOf(stage, writers, known).flatMap((note) => note?.source ?? (isWriter ? sourceOf(note ?? NOT_STARTED) : []));
 }

@@ -73,7 +73,7 @@ export const assignByTasks: Assignor = (members, topics) => {
   return result;
 };
 
-/** The name of the assignor for stateful stream programs. It needs metadata.version 6. */
+/** The name of the assignor for stateful stream programs. */
 export const TASKS_ASSIGNOR = "tasks";
 
 /** The assignors by the names that consumers use. */

@@ -239,8 +239,7 @@ export interface ReplicaProgress {
   relaxed: boolean;
   /** The follower's log is damaged where the leader's may not be. It wants to leave the in-sync set, and to fetch everything from the damage on again. */
   damaged: boolean;
-  /** The follower's log takes no records at present, because the disk is full or a write has failed. The leader sends none and does not wait for this follower. Older
-   * leaders ignore the field, and wait until the follower lags too much. */
+  /** The follower's log takes no records at present, because the disk is full or a write has failed. The leader sends none and does not wait for this follower. */
   refusesWrites: boolean;
 }
 export const ReplicaProgress: MessageType<ReplicaProgress> = messageType<ReplicaProgress>({

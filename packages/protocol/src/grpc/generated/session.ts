@@ -81,7 +81,7 @@ export interface Command {
   sequence: number;
   /** The caller's timeout, counted from the arrival of the command. A command that has waited longer is not decided, and gets the answer REQUEST_TIMED_OUT. */
   timeoutMs: number;
-  /** Whether the answer may be `waiting` if the command cannot be decided yet. */
+  /** Whether the answer may be `waiting` if the command cannot be decided yet. Always set, because controllers of release 0.1.0 tell false from absent. */
   mayWait: boolean | undefined;
   /** True for clients of Kafka's protocol, in which the empty group id is valid. For others such a group is refused, and not listed. */
   allowEmptyGroup: boolean;
