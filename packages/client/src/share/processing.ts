@@ -2,7 +2,6 @@ import { isThenable, messageOf, onAbort } from "@ottla/runtime";
 import { pb, type ProtocolError } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
-import type { Cluster } from "../connection/cluster.ts";
 import { BadRecords } from "../consumer/deliver/bad-records.ts";
 import { codecFailedError, decodeRecord, stepsBeforeDecoding } from "../consumer/decode/decode.ts";
 import type { RawRecord } from "../consumer/partitions/partition.ts";
@@ -41,15 +40,7 @@ export interface RecordProcessorOptions {
  * rejected.
  */
 export class RecordProcessor {
-  readonly #client: ClientContext;
-  readonly #cluster: Cluster;
-  readonly #subscription: ShareSettings;
-  readonly #work: ShareRunSettings;
-  readonly #callbacks: CallbackScope;
-  readonly #ending: AbortSignal;
-  readonly #onFatalError: (error: unknown) => void;
-  readonly #locks: LockRenewer;
-  readonly #onDone: (record: RawRecord) => void;
+  readonly #options: RecordProcessorOptions;
   readonly #deadLetters: JobDeadLetters | null;
   /** Carries out the option `onDecodeError`; null without it. */
   readonly #badRecords: JobDeadLetters | BadRecords | null;
@@ -58,16 +49,9 @@ export class RecordProcessor {
   /** Whether any record has been processed yet, successfully or not. */
   #hasProcessedAny = false;
 
-  constructor({ client, subscription, runSettings, callbacks, ending, onFatalError, locks, onDone }: RecordProcessorOptions) {
-    this.#client = client;
-    this.#cluster = client.cluster;
-    this.#subscription = subscription;
-    this.#work = runSettings;
-    this.#callbacks = callbacks;
-    this.#ending = ending;
-    this.#onFatalError = onFatalError;
-    this.#locks = locks;
-    this.#onDone = onDone;
+  constructor(options: RecordProcessorOptions) {
+    this.#options = options;
+    const { client, subscription, runSettings } = options;
     this.#deadLetters =
       runSettings.deadLetterTopic === null ? null : new JobDeadLetters(client, runSettings.deadLetterTopic, subscription.group);
     const { onDecodeError, group } = subscription;
@@ -85,31 +69,33 @@ export class RecordProcessor {
    * caused the crash.
    */
   mayBePoisonPill({ attempt, crashes }: HeldRecord): boolean {
-    return attempt > this.#work.retry.attempts || crashes >= this.#work.crashAttempts;
+    const { retry, crashAttempts } = this.#options.runSettings;
+    return attempt > retry.attempts || crashes >= crashAttempts;
   }
 
   /** Runs the application's callback, and acknowledges the record with the outcome.
    * @param held a record whose lock this consumer holds. */
   async process(held: HeldRecord): Promise<void> {
+    const { client, subscription, runSettings } = this.#options;
     const { record, attempt } = held;
-    const codecs = this.#subscription.codecs.get(record.topic) ?? null;
-    const boundCodecs = this.#client.topicCodecs.bindTopic(codecs);
+    const codecs = subscription.codecs.get(record.topic) ?? null;
+    const boundCodecs = client.topicCodecs.bindTopic(codecs);
     const steps = stepsBeforeDecoding(boundCodecs, record);
     if (steps !== null && !(await this.#runSteps(steps, held))) return;
-    const { stalledSends } = this.#client.topicCodecs;
+    const { stalledSends } = client.topicCodecs;
     const { mark } = stalledSends;
     let isDecoded = false;
     try {
       // Fail a suspected poison pill on its last delivery without running the callback. If the callback crashed this worker too, the record
       // would never get its dead letter.
-      const isLast = held.isLast || held.crashes + 1 >= this.#work.crashAttempts + EXTRA_DELIVERIES_FOR_CRASHES;
+      const isLast = held.isLast || held.crashes + 1 >= runSettings.crashAttempts + EXTRA_DELIVERIES_FOR_CRASHES;
       if (this.mayBePoisonPill(held) && isLast)
         throw new UnrecoverableError(`it was already delivered ${attempt - 1} times, and its workers exited without acknowledging it`);
       const decoded = decodeRecord({ codecs, boundCodecs }, record);
       isDecoded = true;
-      const { telemetry } = this.#client;
+      const { telemetry } = client;
       if (telemetry === null) await this.#call(decoded, held);
-      else await telemetry.process(record, { group: this.#subscription.group, attempt, isJob: true }, () => this.#call(decoded, held));
+      else await telemetry.process(record, { group: subscription.group, attempt, isJob: true }, () => this.#call(decoded, held));
       this.#finish(held, ACCEPTED);
     } catch (error) {
       if (!isDecoded) await this.#handleUndecoded(held, error);
@@ -120,8 +106,8 @@ export class RecordProcessor {
 
   async #releaseAfterStall(held: HeldRecord, error: unknown): Promise<void> {
     const { topic, partition, offset } = held.record;
-    this.#cluster.logger.warn({ topic, partition, offset, error: messageOf(error) }, FAILED_WHILE_STALLED);
-    await this.#client.topicCodecs.stalledSends.waitUntilNone(this.#ending);
+    this.#options.client.cluster.logger.warn({ topic, partition, offset, error: messageOf(error) }, FAILED_WHILE_STALLED);
+    await this.#options.client.topicCodecs.stalledSends.waitUntilNone(this.#options.ending);
     this.#releaseUntouched(held);
   }
 
@@ -138,7 +124,7 @@ export class RecordProcessor {
   }
 
   #stopAt(held: HeldRecord, error: unknown): void {
-    this.#onFatalError(error);
+    this.#options.onFatalError(error);
     this.#releaseUntouched(held);
   }
 
@@ -146,14 +132,14 @@ export class RecordProcessor {
    * @returns false if this consumer no longer holds the record */
   async #runSteps(steps: readonly CodecStep<void>[], held: HeldRecord): Promise<boolean> {
     const ended = new AbortController();
-    const signals = [this.#ending, held.signal];
+    const signals = [this.#options.ending, held.signal];
     const stopListening = signals.map((signal) => onAbort(signal, () => ended.abort()));
     if (signals.some(({ aborted }) => aborted)) ended.abort();
     try {
-      for (const step of steps) await this.#client.topicCodecs.run(step, held.record.topic, ended.signal);
+      for (const step of steps) await this.#options.client.topicCodecs.run(step, held.record.topic, ended.signal);
       return true;
     } catch (cause) {
-      if (!ended.signal.aborted) this.#onFatalError(codecFailedError(held.record, cause));
+      if (!ended.signal.aborted) this.#options.onFatalError(codecFailedError(held.record, cause));
       this.#releaseUntouched(held);
       return false;
     } finally {
@@ -163,28 +149,28 @@ export class RecordProcessor {
 
   /** Gives the record back without using up an attempt. */
   #releaseUntouched(held: HeldRecord): void {
-    if (!held.isLost) void this.#locks.acknowledge(held, { kind: RELEASE, untouched: true });
+    if (!held.isLost) void this.#options.locks.acknowledge(held, { kind: RELEASE, untouched: true });
   }
 
   #call(decoded: unknown, held: HeldRecord): Promise<void> | void {
-    const { callback, timeoutMs } = this.#work;
+    const { callback, timeoutMs } = this.#options.runSettings;
     if (timeoutMs === null) {
       const result = callback(decoded, held);
-      return isThenable(result) ? this.#callbacks.track(result) : undefined;
+      return isThenable(result) ? this.#options.callbacks.track(result) : undefined;
     }
-    return withTimeout(this.#cluster.host.clock, timeoutMs, (timeout) => {
+    return withTimeout(this.#options.client.cluster.host.clock, timeoutMs, (timeout) => {
       onAbort(timeout, () => held.abort(timeout.reason));
-      return this.#callbacks.track(callback(decoded, held));
+      return this.#options.callbacks.track(callback(decoded, held));
     });
   }
 
   /** Acknowledges the record without waiting for the broker: the next record may begin meanwhile. */
   #finish(held: HeldRecord, outcome: Outcome): void {
     this.#hasProcessedAny = true;
-    void this.#locks.acknowledge(held, outcome).then((error) => {
-      if (error === null) return this.#onDone(held.record);
+    void this.#options.locks.acknowledge(held, outcome).then((error) => {
+      if (error === null) return this.#options.onDone(held.record);
       this.#failedAcks.push(held);
-      if (this.#failedAcks.length === 1) this.#cluster.host.clock.soon(() => this.#logFailedAcks(error));
+      if (this.#failedAcks.length === 1) this.#options.client.cluster.host.clock.soon(() => this.#logFailedAcks(error));
     });
   }
 
@@ -195,21 +181,21 @@ export class RecordProcessor {
     if (first === undefined) return;
     const { topic, partition } = first.at;
     const others = records.length === 1 ? "" : ` and ${records.length - 1} more`;
-    this.#cluster.logger.warn(
-      { group: this.#subscription.group, topic, partition, offset: first.offset, count: records.length },
+    this.#options.client.cluster.logger.warn(
+      { group: this.#options.subscription.group, topic, partition, offset: first.offset, count: records.length },
       `the record of ${topic}-${partition} at offset ${first.offset}${others} was processed, but its acknowledgement was not confirmed, so it may be redelivered: ${message}`,
     );
   }
 
   async #handleFailure(held: HeldRecord, error: unknown): Promise<void> {
-    const { retry } = this.#work;
+    const { retry } = this.#options.runSettings;
     const { attempts } = retry;
     const { record, attempt } = held;
     const { topic, partition, offset } = record;
-    const { logger } = this.#cluster;
+    const { logger } = this.#options.client.cluster;
     // This consumer has lost the record's lock, so it can no longer acknowledge the record.
     if (held.isLost) return;
-    if (this.#ending.aborted && isCausedByClose(error)) {
+    if (this.#options.ending.aborted && isCausedByClose(error)) {
       logger.warn({ topic, partition, offset, error: messageOf(error) }, "the shutdown has interrupted a job; this attempt does not count");
       return this.#releaseUntouched(held);
     }
@@ -230,7 +216,7 @@ export class RecordProcessor {
         { topic, partition, offset, error: messageOf(error) },
         `processing failed; attempt ${attempt + 1} of ${attempts} follows in ${pauseMs} ms`,
       );
-      void this.#locks.acknowledge(held, { kind: RELEASE, pauseMs });
+      void this.#options.locks.acknowledge(held, { kind: RELEASE, pauseMs });
       return;
     }
     if (this.#deadLetters === null) {
@@ -238,7 +224,7 @@ export class RecordProcessor {
         { topic, partition, offset, error: messageOf(error) },
         `the record of ${topic}-${partition} at offset ${offset} is dropped after ${attempt} attempts, because deadLetterTopic is false: ${messageOf(error)}`,
       );
-      void this.#locks.acknowledge(held, { kind: REJECT });
+      void this.#options.locks.acknowledge(held, { kind: REJECT });
       return;
     }
     await this.#deadLetter(this.#deadLetters, held, error, attempt);
@@ -250,9 +236,9 @@ export class RecordProcessor {
       this.#finish(held, { kind: REJECT, deadLettered: true });
     } catch (failure) {
       const { topic, partition, offset } = held.record;
-      this.#cluster.logger.error({ topic, partition, offset, error: messageOf(failure) }, messageOf(failure));
+      this.#options.client.cluster.logger.error({ topic, partition, offset, error: messageOf(failure) }, messageOf(failure));
       // The record is redelivered later. `untouched` keeps this delivery from counting, so the record is not mistaken for a poison pill.
-      void this.#locks.acknowledge(held, { kind: RELEASE, untouched: true, pauseMs: DEAD_LETTER_RETRY_MS });
+      void this.#options.locks.acknowledge(held, { kind: RELEASE, untouched: true, pauseMs: DEAD_LETTER_RETRY_MS });
     }
   }
 }

@@ -29,14 +29,9 @@ export async function decodeAcquiredRecords(
   // Keys and values are views of the batch's bytes, normally Buffers (`bufferView`). If the topic has codecs that decode its keys and
   // values, they get a plain Uint8Array (`view`), because its `slice` makes a copy and that of a Buffer does not.
   const makeView = settings.codecs.has(at.topic) ? view : bufferView;
-  /** The delivery count of each acquired record, by offset. An entry is removed when its record is found in a batch. */
-  const attempts = new Map<number, number>();
-  const crashCounts = new Map<number, number>();
-  for (const { firstOffset, lastOffset, deliveries, crashes } of taken)
-    for (let offset = firstOffset; offset <= lastOffset; offset++) {
-      attempts.set(offset, deliveries);
-      if (crashes !== undefined) crashCounts.set(offset, crashes);
-    }
+  /** The counts of each acquired record, by offset. An entry is removed when its record is found in a batch. */
+  const acquired = new Map<number, pb.TakenRecords>();
+  for (const run of taken) for (let offset = run.firstOffset; offset <= run.lastOffset; offset++) acquired.set(offset, run);
   const read: HeldRecord[] = [];
   const idOf = (offset: number): HeldRecordId => ({ at, node, offset, leaderEpoch, lockId });
   // From this time on the consumer holds the records.
@@ -49,9 +44,9 @@ export async function decodeAcquiredRecords(
     // Records that this consumer lacks the codec or the memory for may be valid. Their delivery is not counted, so that the group never
     // gives them up.
     const untouched = error instanceof ProtocolError && !provesCorruption(error);
-    for (const [offset, attempt] of attempts) {
+    for (const [offset, { deliveries: attempt }] of acquired) {
       if (offset < firstOffset || offset > lastOffset) continue;
-      attempts.delete(offset);
+      acquired.delete(offset);
       // A corrupt record has no content that a dead letter could keep.
       const { REJECT, RELEASE } = pb.ShareOutcome_Kind;
       const isDead = !untouched && attempt >= deliveryLimit;
@@ -70,8 +65,8 @@ export async function decodeAcquiredRecords(
       const { bytes } = cursor;
       while (cursor.next()) {
         const { offset, timestamp, keyFrom, keyUntil, valueFrom, valueUntil } = cursor;
-        const attempt = attempts.get(offset);
-        if (attempt === undefined) continue;
+        const run = acquired.get(offset);
+        if (run === undefined) continue;
         let headers: ReceivedRecord["headers"];
         try {
           headers = headerBuffers(cursor.headers);
@@ -79,7 +74,7 @@ export async function decodeAcquiredRecords(
           releaseUnreadable(offset, offset, error);
           continue;
         }
-        attempts.delete(offset);
+        acquired.delete(offset);
         const key = keyFrom < 0 ? null : makeView(bytes, keyFrom, keyUntil);
         const value = valueFrom < 0 ? null : makeView(bytes, valueFrom, valueUntil);
         const { topic, partition } = at;
@@ -93,14 +88,15 @@ export async function decodeAcquiredRecords(
           headers,
           leaderEpoch: header.leaderEpoch,
         });
+        const { deliveries: attempt, crashes = 0 } = run;
         const isLast = attempt >= deliveryLimit;
-        read.push(new HeldRecord(idOf(offset), record, { attempt, crashes: crashCounts.get(offset) ?? 0, isLast, sinceMs }));
+        read.push(new HeldRecord(idOf(offset), record, { attempt, crashes, isLast, sinceMs }));
       }
     } catch (error) {
       releaseUnreadable(header.baseOffset, header.lastOffset, error);
     }
   }
   // The remaining offsets have no record, because compaction has removed it. They are acknowledged as accepted.
-  for (const offset of attempts.keys()) void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.ACCEPT });
+  for (const offset of acquired.keys()) void acknowledger.acknowledge(idOf(offset), { kind: pb.ShareOutcome_Kind.ACCEPT });
   return read;
 }

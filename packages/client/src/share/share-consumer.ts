@@ -63,15 +63,7 @@ export class ShareConsumer<R = unknown> implements AsyncDisposable {
     if (this.#running !== null)
       throw new OptionError("eachRecord", "Cannot run twice at a time: use concurrency, or create another consumer");
     const run = new ShareRun(this.#client, this.#settings, settings, this.#callbacks, (record) => this.onDone(record));
-    const stop = new AbortController();
-    const listenerRemovers = [this.#closing.signal, options.signal].map((signal) => {
-      if (signal?.aborted) stop.abort();
-      return signal === undefined ? () => {} : onAbort(signal, () => stop.abort());
-    });
-    this.#running = run.runUntilStopped(stop).finally(() => {
-      for (const remove of listenerRemovers) remove();
-      this.#running = null;
-    });
+    this.#running = run.runUntilStopped(this.#closing.signal, options.signal).finally(() => (this.#running = null));
     return this.#running;
   }
 

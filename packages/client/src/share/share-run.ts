@@ -1,4 +1,4 @@
-import { abortable, onAbort, type Timer } from "@ottla/runtime";
+import { abortable, forwardAbort, type Timer } from "@ottla/runtime";
 import { pb } from "@ottla/protocol";
 import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
@@ -111,8 +111,11 @@ export class ShareRun {
     });
   }
 
-  /** Works until `stop` aborts. */
-  async runUntilStopped(stop: AbortController): Promise<void> {
+  /** Works until one of the signals aborts. No record is started after that, even if a callback has aborted it. */
+  async runUntilStopped(closing: AbortSignal, stopped: AbortSignal | undefined): Promise<void> {
+    using _closing = forwardAbort(closing, this.#ending);
+    using _stopped = stopped && forwardAbort(stopped, this.#ending);
+    const ending = this.#ending.signal;
     const { metadata } = this.#cluster;
     using thread = new ThreadMembership({
       client: this.#client,
@@ -129,23 +132,18 @@ export class ShareRun {
       this.#reclaimer.update();
       this.#fetcher.fetchIfNeeded();
     });
-    // A callback may stop the consumer: no record is started after that.
-    const stopListeningForAbort = onAbort(stop.signal, () => this.#ending.abort());
-    onAbort(this.#ending.signal, () => stop.abort());
     const stopRenewing = new AbortController();
     const renewing = this.#locks.renewUntilAborted(stopRenewing.signal);
     try {
-      await abortable(metadata.refresh(), stop.signal).catch(() => {}); // if no broker responds, the heartbeats report it
-      if (stop.signal.aborted) return;
+      await abortable(metadata.refresh(), ending).catch(() => {}); // if no broker responds, the heartbeats report it
+      if (ending.aborted) return;
       // Logs subscribed topics that do not exist. A share group subscribes by names only, so there is no regular `expression`.
-      new MissingTopicsWatch(this.#cluster, { ...this.#subscription, expression: null }, stop.signal).start();
+      new MissingTopicsWatch(this.#cluster, { ...this.#subscription, expression: null }, ending).start();
       await this.#membership.heartbeatUntilAborted((topics) => {
         this.#fetcher.assign(topics);
         this.#reclaimer.assign(topics);
-      }, stop.signal);
+      }, ending);
     } finally {
-      stop.abort();
-      stopListeningForAbort();
       await this.#end();
       stopRenewing.abort();
       await renewing;
