@@ -1,15 +1,14 @@
 import { requiredRights } from "@ottla/metadata";
-import { MAX_LOST_FETCHES, type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { MAX_LOST_FETCHES, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { requireRight, topicAuthorizer } from "../../access/checks.ts";
 import type { SharePartition } from "../../share-groups/share-partition.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
+import { WAIT_MAX_MS, waitIn } from "./waiting.ts";
 
-const WAIT_MAX_MS = 300_000;
 /** How soon a fetch tries again if this broker has just become a partition's leader and does not know the high watermark yet. */
 const NEW_LEADER_RETRY_MS = 100;
-const NO_BYTES = new Uint8Array(0);
 
 /** ShareFetch: locks records for one member of a share group and returns them. Waits if there are none.
  * @throws ProtocolError GROUP_AUTHORIZATION_FAILED; errors of single partitions are in the answer */
@@ -92,7 +91,10 @@ export async function shareFetch(
         const error = asProtocolError(cause);
         // This error is temporary, typically because this broker is a new leader and does not know its high watermark yet. Try again soon.
         if (error.error === "OFFSET_NOT_AVAILABLE") isLeaderNew = true;
-        else found.push(failed(components, topicId, index, error));
+        else {
+          const leader = isNotLeaderError(error) ? leaderHint(components, uuidFromBytes(topicId), index) : undefined;
+          found.push(pb.SharedPartition.create({ topicId, partition: index, errorCode: error.code, errorMessage: error.message, leader }));
+        }
       }
     }
     // A partition wakes only one waiting fetch. That fetch must wake the next one, which then gets the records that are left. A round can
@@ -107,51 +109,12 @@ export async function shareFetch(
       context.quota.charge(requiredRights.shareFetch.quota, bytes);
       return { partitions: found, lockMs, deliveryLimit };
     }
-    await waitForRecords(components, context, memberLeft, checked, isLeaderNew ? Math.min(leftMs, NEW_LEADER_RETRY_MS) : leftMs);
+    if (checked.some(({ mayHaveRecords }) => mayHaveRecords)) continue;
+    const lists = checked.map(({ waitingFetches }) => waitingFetches);
+    const signals = [context.signal, context.draining, memberLeft];
+    // A partition that could not be opened does not wake this fetch, so it polls.
+    await waitIn(components, lists, signals, isLeaderNew || checked.length === 0 ? Math.min(leftMs, NEW_LEADER_RETRY_MS) : leftMs);
+    // If the client has disconnected, this fetch takes no records. A partition may have woken only this fetch, so wake the next one.
+    if (context.signal.aborted) for (const sharePartition of checked) sharePartition.wakeNext();
   }
-}
-
-function failed(
-  components: Components<"image" | "nodeId" | "partitions">,
-  topicId: Uint8Array,
-  partition: number,
-  error: ProtocolError,
-): pb.SharedPartition {
-  const leader = isNotLeaderError(error) ? leaderHint(components, uuidFromBytes(topicId), partition) : undefined;
-  return {
-    topicId,
-    partition,
-    errorCode: error.code,
-    errorMessage: error.message,
-    leader,
-    records: NO_BYTES,
-    taken: [],
-    leaderEpoch: undefined,
-    lockId: undefined,
-  };
-}
-
-/** Resolves when one of the partitions may have records, or after `waitMs` at the latest.
- * @throws the reason of the context's signal when the client disconnects */
-async function waitForRecords(
-  { timeouts }: Components<"timeouts">,
-  { signal, draining }: RequestContext,
-  memberLeft: AbortSignal,
-  partitions: readonly SharePartition[],
-  waitMs: number,
-): Promise<void> {
-  if (partitions.some((partition) => partition.mayHaveRecords)) return;
-  let wake = (): void => {};
-  const woken = new Promise<void>((resolve) => (wake = resolve));
-  // The list is empty if every partition failed with OFFSET_NOT_AVAILABLE. No partition can wake this fetch then, so it polls.
-  const timer = timeouts.after(partitions.length === 0 ? Math.min(waitMs, NEW_LEADER_RETRY_MS) : waitMs, wake);
-  for (const each of [signal, draining, memberLeft]) each.addEventListener("abort", wake, { once: true });
-  for (const partition of partitions) partition.waitingFetches.add(wake);
-  await woken;
-  for (const partition of partitions) partition.waitingFetches.delete(wake);
-  for (const each of [signal, draining, memberLeft]) each.removeEventListener("abort", wake);
-  timer.cancel();
-  // If the client has disconnected, this fetch takes no records. A partition may have woken only this fetch, so wake the next one.
-  if (signal.aborted) for (const partition of partitions) partition.wakeNext();
-  signal.throwIfAborted();
 }

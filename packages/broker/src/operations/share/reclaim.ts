@@ -1,4 +1,3 @@
-import { onAbort } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { requireRight, topicAuthorizer } from "../../access/checks.ts";
@@ -7,8 +6,7 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
 import { countNamedItems, limitRepeatedPartitions } from "../item-limits.ts";
-
-const WAIT_MAX_MS = 300_000;
+import { WAIT_MAX_MS, waitIn } from "./waiting.ts";
 
 type ReclaimComponents = Components<"access" | "image" | "nodeId" | "partitions" | "shareGroups" | "timeouts">;
 
@@ -36,7 +34,10 @@ export async function shareReclaim(
   const { answered, opened } = await reclaimAll(components, context, call);
   if (answered.length > 0 || memberLeft === null) return { partitions: answered };
   const signals = [context.signal, context.draining, memberLeft];
-  const hasChanged = await waitForChange(components, opened, signals, Math.min(call.maxWaitMs, WAIT_MAX_MS));
+  if (signals.some(({ aborted }) => aborted)) return { partitions: [] };
+  const lists = opened.map(({ watchers }) => watchers);
+  const hasChanged =
+    opened.some(({ isOpen }) => !isOpen) || (await waitIn(components, lists, signals, Math.min(call.maxWaitMs, WAIT_MAX_MS)));
   return { partitions: hasChanged ? (await reclaimAll(components, context, call)).answered : [] };
 }
 
@@ -71,27 +72,4 @@ async function reclaimAll(
   };
   await Promise.all(partitions.map(reclaimOne));
   return { answered, opened };
-}
-
-/** @returns whether one of the partitions has changed, as opposed to the time running out or a signal aborting */
-async function waitForChange(
-  { timeouts }: Components<"timeouts">,
-  partitions: readonly SharePartition[],
-  signals: readonly AbortSignal[],
-  waitMs: number,
-): Promise<boolean> {
-  if (signals.some(({ aborted }) => aborted)) return false;
-  if (partitions.some(({ isOpen }) => !isOpen)) return true;
-  let wake = (_hasChanged: boolean): void => {};
-  const woken = new Promise<boolean>((resolve) => (wake = resolve));
-  const onChange = (): void => wake(true);
-  const onEnd = (): void => wake(false);
-  const timer = timeouts.after(waitMs, onEnd);
-  const stopListening = signals.map((signal) => onAbort(signal, onEnd));
-  for (const partition of partitions) partition.watchers.add(onChange);
-  const hasChanged = await woken;
-  for (const partition of partitions) partition.watchers.delete(onChange);
-  for (const stop of stopListening) stop();
-  timer.cancel();
-  return hasChanged;
 }
