@@ -35,10 +35,7 @@ interface FetchingMember {
   readonly connection: AbortSignal;
   /** Aborted when the member leaves the group, or its program is blocked. */
   left: AbortController;
-  /**
-   * Removes this member's listener from `connection`. A connection can outlast many members, and their listeners would otherwise keep them
-   * all in memory.
-   */
+  /** Stops listening to `connection`, which can outlast many members and would otherwise keep them all in memory. */
   stopWatching(): void;
 }
 
@@ -120,7 +117,7 @@ export class ShareGroups {
     // If this member is new and no other has fetched recently, the group may have been empty. An empty group can be reset or deleted
     // without this broker being told, so its share partitions must check with the controllers.
     if (known === undefined && (before === undefined || nowMs - before.atMs > FETCH_GAP_MAX_MS))
-      for (const share of this.#open.values()) if (share.group === group) share.requestResetCheck();
+      for (const share of this.#ofGroup(group)) share.requestResetCheck();
     known?.stopWatching();
     this.#disconnected.delete(key);
     const onEnd = (): void => {
@@ -142,12 +139,12 @@ export class ShareGroups {
   /** Extends the locks of all records that a member holds. */
   renewLocks(group: string, member: string): void {
     this.#disconnected.prolong(memberKey(group, member));
-    for (const share of this.#open.values()) if (share.group === group) share.renewLocks(member);
+    for (const share of this.#ofGroup(group)) share.renewLocks(member);
   }
 
   /** Releases the records of fetches whose response has not reached the member. */
   releaseLost(group: string, member: string, fetchIds: readonly number[]): void {
-    for (const share of this.#open.values()) if (share.group === group) share.releaseLost(member, fetchIds);
+    for (const share of this.#ofGroup(group)) share.releaseLost(member, fetchIds);
   }
 
   /** Ends the waiting fetches of a member whose program is blocked, and releases the records that it has not started. */
@@ -170,11 +167,8 @@ export class ShareGroups {
   leave(group: string, member: string, { countsAsDelivery = false } = {}): void {
     this.#members.get(memberKey(group, member))?.left.abort();
     this.#forget(group, member);
-    for (const share of this.#open.values()) {
-      if (share.group !== group) continue;
-      if (countsAsDelivery) share.releaseMember(member);
-      else share.releaseUnstarted(member, null);
-    }
+    if (countsAsDelivery) this.#releaseMember(group, member);
+    else for (const share of this.#ofGroup(group)) share.releaseUnstarted(member, null);
   }
 
   /**
@@ -270,8 +264,12 @@ export class ShareGroups {
     if (this.#lastFetch.get(group)?.member === member) this.#lastFetch.delete(group);
   }
 
+  #ofGroup(group: string): Iterable<SharePartition> {
+    return this.#open.values().filter((share) => share.group === group);
+  }
+
   #releaseMember(group: string, member: string): void {
-    for (const share of this.#open.values()) if (share.group === group) share.releaseMember(member);
+    for (const share of this.#ofGroup(group)) share.releaseMember(member);
   }
 
   #releaseDisconnected(): void {
@@ -324,7 +322,8 @@ function shuttingDown(): ProtocolError {
   return new ProtocolError("NOT_LEADER_OR_FOLLOWER", "This broker is shutting down: try again at the next leader");
 }
 
-function memberKey(group: string, member: string): string {
+/** The length keeps the key unique even if a group id contains spaces. */
+export function memberKey(group: string, member: string): string {
   return `${group.length} ${group} ${member}`;
 }
 

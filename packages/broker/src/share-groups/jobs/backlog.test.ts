@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { Deliveries } from "./deliveries.ts";
 
-const BLOCK = 1024;
 const limits = { maxLocks: 2000, deliveryLimit: 5, hasDeadLetterTopic: false };
 const found = (offset: number) => [{ offset, key: null, notBeforeMs: 0 }];
 
@@ -18,7 +17,7 @@ function withBacklog(): Deliveries {
 }
 
 test("a new leader delivers each record of the backlog once, without loading all of them into memory", () => {
-  const { end = 0, blocks = new Map<number, never[]>() } = withBacklog().takeChanges(BLOCK) ?? {};
+  const { end = 0, blocks = new Map<number, never[]>() } = withBacklog().takeChanges() ?? {};
   const restored = new Deliveries(end, { runs: [...blocks.values()].flat(), now: { monotonicMs: 0, wallMs: 1e12 }, keyOf: () => null });
   expect([restored.jobs.size, restored.hasDueBacklog]).toEqual([1, false]);
   const delivered: number[] = [];
@@ -35,9 +34,9 @@ test("a new leader delivers each record of the backlog once, without loading all
 
 test("records that retention removes from the backlog are counted, and their stored blocks are emptied", () => {
   const deliveries = withBacklog();
-  deliveries.takeChanges(BLOCK);
+  deliveries.takeChanges();
   deliveries.finishRemovedBelow(4500);
   expect([deliveries.removedCount, deliveries.start]).toEqual([4500, 4500]);
-  const blocks = deliveries.takeChanges(BLOCK)?.blocks;
+  const blocks = deliveries.takeChanges()?.blocks;
   expect([0, 1, 2, 3, 4].map((block) => blocks?.get(block))).toMatchObject([[], [], [], [], [{ offset: 4500, length: 500 }]]);
 });

@@ -19,7 +19,7 @@ function restored(end: number, blocks: ReadonlyMap<number, readonly ShareRun[]>,
 /** Acts as if the controllers had committed all changes.
  * @returns whether a record has become available */
 function commit(group: Deliveries): boolean {
-  group.takeChanges(1024);
+  group.takeChanges();
   return group.onChangesCommitted();
 }
 
@@ -97,7 +97,7 @@ describe("the next record of a key waits until the controllers have committed th
     group.addScanned([record(0, 7), record(1, 8)], 2);
     group.acquire("ann", 9, 10, limits);
     group.jobs.applyAt(0, 0, { kind: "accepted" });
-    group.takeChanges(1024);
+    group.takeChanges();
     group.jobs.applyAt(1, 1, { kind: "accepted" });
     group.addScanned([record(2, 7), record(3, 8)], 4);
     expect(group.jobs.available.size).toBe(0);
@@ -110,7 +110,7 @@ describe("the next record of a key waits until the controllers have committed th
     group.addScanned([record(0, 7), record(1, 7)], 2);
     group.acquire("ann", 9, 10, limits);
     group.jobs.applyAt(0, 0, { kind: "accepted" });
-    group.takeChanges(1024);
+    group.takeChanges();
     group.unreported.addBlockOf(0);
     expect([group.jobs.available.size, group.hasBlockedKeys, commit(group), group.jobs.available.size]).toEqual([0, true, true, 1]);
   });
@@ -120,7 +120,7 @@ describe("the next record of a key waits until the controllers have committed th
     group.addScanned([record(0, 7), record(1, 7), record(2, 7)], 3);
     group.acquire("ann", 9, 10, limits);
     group.jobs.applyAt(0, 0, { kind: "accepted" });
-    group.takeChanges(1024);
+    group.takeChanges();
     group.finishRemovedBelow(2);
     expect([group.onChangesCommitted(), commit(group)]).toEqual([false, true]);
     expect(offsets(group.acquire("ann", 9, 10, limits))).toEqual([2]);
@@ -160,20 +160,22 @@ describe("the progress that the controllers store", () => {
     );
   };
 
+  const BLOCK_SIZE = 4;
+
   /** The state as a new leader would read it. */
   class Kept {
     readonly #blocks = new Map<number, readonly ShareRun[]>();
     #end = 0;
 
     write(group: Deliveries): void {
-      const changes = group.takeChanges(4);
+      const changes = group.takeChanges();
       if (changes === null) return;
       this.#end = changes.end;
       for (const [block, runs] of changes.blocks) this.#blocks.set(block, runs);
     }
 
     read(): Deliveries {
-      return restored(this.#end, this.#blocks);
+      return new Deliveries(this.#end, { runs: [...this.#blocks.values()].flat(), now: moment(0), keyOf: () => null }, BLOCK_SIZE);
     }
 
     has(offset: number): boolean {
@@ -186,7 +188,7 @@ describe("the progress that the controllers store", () => {
   test.each([1, 2, 3, 4, 5])("a new leader delivers every record except those stored as finished (seed %i)", (seed) => {
     const random = new SeededRandom(seed);
     const kept = new Kept();
-    let group = new Deliveries(0);
+    let group = new Deliveries(0, undefined, BLOCK_SIZE);
     const done = new Set<number>();
     const held = new Map<string, Set<number>>([
       ["ann", new Set()],
@@ -269,7 +271,7 @@ describe("with a dead-letter topic", () => {
     group.acquire("ann", 2, 10, { ...withDeadLetters, deliveryLimit: 1 });
     group.jobs.applyAt(0, 0, { kind: "rejected", isDeadLettered: false, rules: withDeadLetters });
     group.jobs.applyAt(1, 1, { kind: "released", pause: null, rules: { ...withDeadLetters, deliveryLimit: 1 } });
-    const { end = 0, blocks = new Map() } = group.takeChanges(1024) ?? {};
+    const { end = 0, blocks = new Map() } = group.takeChanges() ?? {};
     const next = restored(end, blocks);
     expect(next.acquire("bob", 2, 10, withDeadLetters)).toEqual([]);
     expect(next.deadRecords(10)).toEqual([rejected, { ...failed, deliveries: 1 }]);
@@ -306,7 +308,7 @@ test("after a million offsets are removed from the log, the report to the contro
   group.addScanned([record(1_000_000)], 1_000_001);
   group.acquire("bob", 1, 10, limits);
   group.jobs.applyAt(1_000_000, 1_000_000, { kind: "accepted" });
-  const changes = group.takeChanges(1024);
+  const changes = group.takeChanges();
   expect(changes?.end).toBe(1_000_001);
   expect(changes?.blocks.size).toBe(2);
   expect(changes?.blocks.get(0)).toMatchObject([{ offset: 0, length: 1 }]);
@@ -317,7 +319,7 @@ test("with key order, a record whose restored retry pause ends still waits for t
   group.addScanned([record(0, 7, 1_000), record(1, 7)], 2);
   group.acquire("ann", 9, 10, limits);
   group.jobs.applyAt(1, 1, { kind: "released", pause: pause(5_000), rules: limits });
-  const { end = 0, blocks = new Map() } = group.takeChanges(1024) ?? {};
+  const { end = 0, blocks = new Map() } = group.takeChanges() ?? {};
   const next = restored(end, blocks, { wallMs: 2_000, monotonicMs: 100 }, 7);
   expect(offsets(next.acquire("bob", 9, 10, limits))).toEqual([0]);
   expect([next.jobs.endDueWaits(0, 3_099), next.jobs.endDueWaits(0, 3_100), next.jobs.available.size]).toEqual([false, true, 0]);
@@ -331,7 +333,7 @@ test("a new leader whose clock is an hour behind does not prolong a retry pause 
   group.addScanned([record(0)], 1);
   group.acquire("ann", 1, 10, limits);
   group.jobs.applyAt(0, 0, { kind: "released", pause: pause(5_000, 3_600_000), rules: limits });
-  const { end = 0, blocks = new Map() } = group.takeChanges(1024) ?? {};
+  const { end = 0, blocks = new Map() } = group.takeChanges() ?? {};
   const next = restored(end, blocks, moment(0));
   expect([next.jobs.endDueWaits(0, 4_999), next.jobs.endDueWaits(0, 5_000), next.jobs.available.size]).toEqual([false, true, 1]);
 });

@@ -1,4 +1,4 @@
-import { type pb, RECLAIMED_LOCK_ID, type ShareRun } from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, type pb, RECLAIMED_LOCK_ID, type ShareRun } from "@ottla/protocol";
 import { Backlog } from "./backlog.ts";
 import { fetchLimit } from "./fetch-limit.ts";
 import { initialState, type Job, type JobRules, type JobState } from "./job.ts";
@@ -62,9 +62,9 @@ export class Deliveries {
   dropped: { readonly firstOffset: number; count: number } | null = null;
 
   /** @param end every record before it is finished, except those that are restored */
-  constructor(end: number, restoring?: Restoring) {
+  constructor(end: number, restoring?: Restoring, blockSize = OFFSETS_PER_SHARE_BLOCK) {
     this.#next = end;
-    this.unreported = new UnreportedChanges(end);
+    this.unreported = new UnreportedChanges(end, blockSize);
     if (restoring) this.#restore(restoring);
   }
 
@@ -115,7 +115,7 @@ export class Deliveries {
   /** Call this when retention or an administrator has moved the start of the log. */
   finishRemovedBelow(start: number): void {
     for (const job of this.jobs.byOffset.values()) if (job.offset < start) this.jobs.apply(job, { kind: "removed" });
-    for (const { offset, length } of this.#backlog.runsIn(0, start)) this.unreported.addRange(offset, offset + length);
+    for (const { offset, length } of this.#backlog.runsIn(0, start)) this.unreported.add(offset, length);
     this.removedCount += this.#backlog.removeBelow(start);
     if (start <= this.#next) return;
     // The log now starts beyond all that the group has seen, so skip to its start. The controllers would then count every earlier record as
@@ -202,14 +202,15 @@ export class Deliveries {
    * has changed, by block number. Every record below `end` counts as finished unless its block lists it.
    * @returns null if nothing has changed
    */
-  takeChanges(blockSize: number): { readonly end: number; readonly blocks: ReadonlyMap<number, ShareRun[]> } | null {
-    const changes = this.unreported.take(blockSize, (from, until) => [
+  takeChanges(): { readonly end: number; readonly blocks: ReadonlyMap<number, ShareRun[]> } | null {
+    const changes = this.unreported.take((from, until) => [
       ...this.#backlog.runsIn(from, until),
       ...[...this.jobs.byOffset.keys()].filter((offset) => offset >= from && offset < until).map((offset) => ({ offset, length: 1 })),
     ]);
     if (changes === null) return null;
     for (const job of this.#blocking.unreported.splice(0)) this.#blocking.reported.push(job);
     const { end } = changes;
+    const { blockSize } = this.unreported;
     const runsIn = (block: number): ShareRun[] => this.#runsIn(block * blockSize, Math.min((block + 1) * blockSize, end));
     return { end, blocks: new Map(Array.from(changes.blocks, (block) => [block, runsIn(block)])) };
   }

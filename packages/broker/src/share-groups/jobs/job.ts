@@ -1,5 +1,9 @@
 // What can happen to a job, which is a record of a share group (KIP-932). It is usually available, then locked by a member, then done. It
-// may have to wait before any delivery. A job that is rejected or fails too often awaits its dead letter, and is done after that.
+// may have to wait before any delivery. A job that is rejected or fails too often is dead. If the group has a dead-letter topic, the job
+// then awaits its dead letter, and otherwise it is done at once.
+//
+// A leader change or a restart takes every job back to what the controllers have stored (see `stored-runs.ts`). They store no locks, and a
+// job stays done only if they have committed that. A reset of the group's offsets discards all jobs.
 import { MAX_SHARE_DELIVERIES, RECLAIMING_MEMBER_PREFIX, type ShareRun } from "@ottla/protocol";
 
 /** A record that a share group has read from the log. */
@@ -17,13 +21,19 @@ export type JobState =
   | (Counts & { readonly kind: "waiting" } & Wait)
   /** The job is dead: it is never delivered again, and the broker has yet to write it to the group's dead-letter topic. */
   | (Counts & { readonly kind: "awaiting dead letter"; readonly reason: DeadReason })
-  /** "removed" means that retention or an administrator has deleted the record. After "compacted", the group gets a later one of its key. */
+  /**
+   * A "dropped" job is dead and has no dead letter. Retention or an administrator has deleted the record of a "removed" job, and compaction
+   * that of a "compacted" one. A job that is done holds up the next one of its key until the controllers have committed that it is done.
+   */
   | { readonly kind: "done"; readonly how: "accepted" | "dead-lettered" | "dropped" | "removed" | "compacted" };
 
 interface Counts {
   /** The delivery count. It includes the running delivery of a locked job. */
   readonly deliveries: number;
-  /** How many deliveries in a row to workers of `@ottla/client` have ended without an acknowledgement, if any have. It is not stored. */
+  /**
+   * How many deliveries in a row to workers of `@ottla/client` have ended with a lost lock; undefined for none. The next worker is told, so
+   * that it can dead-letter a job that crashes its workers. The count is not stored.
+   */
   readonly crashes?: number | undefined;
 }
 
@@ -33,7 +43,10 @@ type Wait =
   | ({ readonly for: "retry" } & Pause)
   /** An earlier job of its key is not done, or the controllers have not committed yet that it is. */
   | { readonly for: "key" }
-  /** It was set aside, because its record cannot be read at present, or a member may hold a lock on it from an earlier leader. */
+  /**
+   * The job was set aside for one of two reasons. Its record is in the object store and cannot be read yet, or this broker is a new leader
+   * and still waits for the members to reclaim their locks (see `LockHandover`).
+   */
   | { readonly for: "resumption" };
 
 export interface Pause extends Pick<ShareRun, "pausedUntilMs" | "pauseMs"> {
@@ -63,7 +76,7 @@ export type JobEvent =
   | { readonly kind: "acquired"; readonly lock: Lock }
   /**
    * A member asks for the lock that an earlier leader gave it for this delivery. With `mayDisplace`, a later delivery takes the lock from
-   * another member. That is right during the handover, when the other member can only have reclaimed a lock that had already expired.
+   * another member. That is right while a new leader waits for reclaims, because the other member's lock had expired at the earlier leader.
    */
   | {
       readonly kind: "reclaimed";
@@ -74,8 +87,12 @@ export type JobEvent =
     }
   | { readonly kind: "renewed"; readonly untilMs: number }
   | { readonly kind: "accepted" }
-  /** The member has rejected the job, or its batch is corrupt. `isDeadLettered` says that the member has written a dead letter itself. */
+  /**
+   * The member has rejected the job, or its batch is corrupt. `isDeadLettered` says that the member has written a dead letter itself, so the
+   * job does not count as dropped. If the group has a dead-letter topic, the broker still writes one there.
+   */
   | { readonly kind: "rejected"; readonly isDeadLettered: boolean; readonly rules: JobRules }
+  /** The member has failed to process the job, and gives it back for another attempt. That ends a row of `crashes`. */
   | { readonly kind: "released"; readonly pause: Pause | null; readonly rules: JobRules }
   /** The member has not begun to process the job, so this delivery does not count. */
   | { readonly kind: "released untouched"; readonly pause: Pause | null }
@@ -83,7 +100,7 @@ export type JobEvent =
   | { readonly kind: "lock lost"; readonly rules: JobRules }
   /** The broker has written the dead letter, or has given up on writing it. */
   | { readonly kind: "dead letter ended"; readonly isWritten: boolean }
-  /** The start of the log has passed the job. */
+  /** The start of the log has passed the job. This ends neither a lock nor the wait for a dead letter. */
   | { readonly kind: "removed" }
   /** The fetch that has locked the job did not find its record in the log. */
   | { readonly kind: "not found"; readonly how: "removed" | "compacted" }
@@ -144,6 +161,7 @@ export function transition(state: JobState, event: JobEvent): JobState | null {
     case "due":
       return awaited === "delivery time" || awaited === "retry" ? deliverable(state) : null;
     case "key blocked":
+      // A job that waits for a time gets this event again when it is due.
       return awaited === null || awaited === "resumption" ? { kind: "waiting", for: "key", deliveries, crashes } : null;
     case "key freed":
       return awaited === "key" ? deliverable(state) : null;

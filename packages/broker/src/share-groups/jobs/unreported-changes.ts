@@ -9,21 +9,21 @@ const MAX_VISITED_BLOCKS = 1_000;
  * offsets, and lists the records in that range that the group has not finished.
  */
 export class UnreportedChanges {
-  /** The offsets of the records whose state has changed. */
-  #offsets: number[] = [];
-  /** An offset of each block that is to be written again. */
-  #blockOffsets: number[] = [];
-  readonly #ranges: [from: number, until: number][] = [];
+  readonly blockSize: number;
+  #blocks = new Set<number>();
   #mustWriteStart = false;
-  /** The end offset of the stored progress: records below it count as finished unless their block lists them. */
+  /** The end offset of the last report: records below it count as finished unless their block lists them. */
+  #reportedEnd: number;
+  /** The end offset of the next report. */
   #end: number;
 
-  constructor(end: number) {
-    this.#end = end;
+  constructor(end: number, blockSize: number) {
+    this.#reportedEnd = this.#end = end;
+    this.blockSize = blockSize;
   }
 
   get hasAny(): boolean {
-    return this.#offsets.length > 0 || this.#blockOffsets.length > 0 || this.#mustWriteStart;
+    return this.#blocks.size > 0 || this.#mustWriteStart;
   }
 
   /** Notes that the group's start offset has to be written. */
@@ -31,20 +31,15 @@ export class UnreportedChanges {
     this.#mustWriteStart = true;
   }
 
-  /** Notes that the state of a record has changed. */
-  add(offset: number): void {
-    this.#offsets.push(offset);
-  }
-
-  /** Notes that the state of all records from `from` to `until` (exclusive) has changed. */
-  addRange(from: number, until: number): void {
-    this.#ranges.push([from, until]);
-    this.add(until - 1);
+  /** Notes that the state of a record has changed, or of `length` records in a row. */
+  add(offset: number, length = 1): void {
+    this.#addBlocksOf(offset, length);
+    this.#end = Math.max(this.#end, offset + length);
   }
 
   /** Notes that the block of an offset is to be written again. The end offset does not move, even if the block is beyond it. */
   addBlockOf(offset: number): void {
-    this.#blockOffsets.push(offset);
+    this.#addBlocksOf(offset, 1);
   }
 
   /**
@@ -52,31 +47,28 @@ export class UnreportedChanges {
    * in them.
    */
   skipTo(end: number): void {
-    this.#end = Math.max(this.#end, end);
-    this.addBlockOf(end - 1);
+    this.#reportedEnd = Math.max(this.#reportedEnd, end);
+    this.add(end - 1);
   }
 
   /** Returns the new end offset and the numbers of the changed blocks, and counts both as reported.
    * @returns null if nothing has changed */
   take(
-    blockSize: number,
     unfinishedIn: (from: number, until: number) => Iterable<{ offset: number; length: number }>,
   ): { readonly end: number; readonly blocks: ReadonlySet<number> } | null {
     if (!this.hasAny) return null;
-    const before = this.#end;
-    for (const offset of this.#offsets) this.#end = Math.max(this.#end, offset + 1);
-    const blocks = new Set([...this.#offsets, ...this.#blockOffsets].map((offset) => Math.floor(offset / blockSize)));
+    const [from, end, blocks] = [this.#reportedEnd, this.#end, this.#blocks];
     // Unfinished records between the previous end and the new one must be reported too, or they would count as finished.
-    const length = this.#end - before;
-    const whole = length > 0 ? [{ offset: before, length }] : [];
-    for (const run of length > MAX_VISITED_BLOCKS * blockSize ? unfinishedIn(before, this.#end) : whole)
-      for (let block = Math.floor(run.offset / blockSize); block * blockSize < run.offset + run.length; block++) blocks.add(block);
-    if (this.#end > before) blocks.add(Math.floor((this.#end - 1) / blockSize));
-    for (const [from, until] of this.#ranges.splice(0))
-      for (let at = from; at < until; at += blockSize) blocks.add(Math.floor(at / blockSize));
-    this.#offsets = [];
-    this.#blockOffsets = [];
+    if (end - from > MAX_VISITED_BLOCKS * this.blockSize)
+      for (const run of unfinishedIn(from, end)) this.#addBlocksOf(run.offset, run.length);
+    else if (end > from) this.#addBlocksOf(from, end - from);
+    this.#reportedEnd = end;
+    this.#blocks = new Set();
     this.#mustWriteStart = false;
-    return { end: this.#end, blocks };
+    return { end, blocks };
+  }
+
+  #addBlocksOf(offset: number, length: number): void {
+    for (let block = Math.floor(offset / this.blockSize); block * this.blockSize < offset + length; block++) this.#blocks.add(block);
   }
 }

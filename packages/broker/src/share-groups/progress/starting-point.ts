@@ -77,31 +77,17 @@ function reportLostEpoch({ logger }: ShareComponents, partition: Partition, prog
   );
 }
 
-/** Creates the state of a group that has no progress in this partition.
+/** Where a group starts that has no progress in this partition.
  * @param reset the group's share.auto.offset.reset */
-export async function initialDeliveries(components: ShareComponents, source: ShareSource, reset: string): Promise<Deliveries> {
-  const deliveries = new Deliveries(await firstOffset(components, source, reset));
-  // The start offset must be stored. Otherwise a group that starts at the end of the log would start at a later end after a change of the
-  // leader, and miss records.
-  deliveries.unreported.addStartOffset();
-  return deliveries;
-}
-
-async function firstOffset(components: ShareComponents, { partition, isolation }: ShareSource, reset: string): Promise<number> {
+export async function firstOffset(components: ShareComponents, { partition, isolation }: ShareSource, reset: string): Promise<number> {
   // How long ago the group starts: null for `earliest`, 0 for `latest`, else the duration of `by_duration`.
   const agoMs = shareGroupStartMs(reset);
   if (agoMs === null) return partition.startOffset;
   // -1 in place of a client's leader epoch: no epoch is checked.
   const end = (await listOffset(partition, LATEST, -1, isolation, components)).offset;
   if (agoMs === 0) return end;
-  const { offset } = await listOffset(
-    partition,
-    components.clock.wallMs() - agoMs,
-    -1,
-    isolation,
-    components,
-    components.clock.monotonicMs() + DOWNLOAD_WAIT_MS,
-  );
+  const { clock } = components;
+  const { offset } = await listOffset(partition, clock.wallMs() - agoMs, -1, isolation, components, clock.monotonicMs() + DOWNLOAD_WAIT_MS);
   // The offset is negative if no record is that recent.
   return offset < 0 ? end : offset;
 }

@@ -1,9 +1,9 @@
 import { encodeShareBlock, OFFSETS_PER_SHARE_BLOCK, type pb, shareMembersFromLevel16, uuidToBytes } from "@ottla/protocol";
 import { groupConfig } from "@ottla/settings";
 import type { Partition } from "../../partition/partition.ts";
-import type { Deliveries } from "../jobs/deliveries.ts";
+import { Deliveries } from "../jobs/deliveries.ts";
 import type { ShareComponents, ShareSource } from "../share-components.ts";
-import { initialDeliveries, restoreDeliveries } from "./starting-point.ts";
+import { firstOffset, restoreDeliveries } from "./starting-point.ts";
 
 const RESET_CHECK_TIMEOUT_MS = 5_000;
 
@@ -31,12 +31,13 @@ export async function loadState(components: ShareComponents, group: string, part
   const source = { partition, isolation, keepsOrder: shareOrder === "key" };
   // An end of -1 means that the group's offsets were deleted, so it starts like a new group.
   const hasBegun = progress !== undefined && progress.end >= 0;
-  const deliveries = await (hasBegun
-    ? restoreDeliveries(components, source, progress, blocks)
-    : initialDeliveries(components, source, shareAutoOffsetReset));
+  const deliveries = hasBegun
+    ? await restoreDeliveries(components, source, progress, blocks)
+    : new Deliveries(await firstOffset(components, source, shareAutoOffsetReset));
   const { reset = 0, write = 0 } = progress ?? {};
-  // No leader has written the group's progress in this partition yet, so the first write must include its start offset.
-  if (write === 0) deliveries.unreported.addStartOffset();
+  // The first write must include the start offset. Otherwise a group that starts at the end of the log would start at a later end after a
+  // change of the leader, and miss records.
+  if (!hasBegun || write === 0) deliveries.unreported.addStartOffset();
   const isOwnEpoch = progress?.leaderEpoch === leaderEpoch;
   // In a new epoch, the next write gets the number 1 if the group has no write yet, and otherwise 2 (see `WriteFence.write`).
   const stored = new StoredProgress(components, place, { leaderEpoch, reset, write: isOwnEpoch ? write : Math.min(write, 1) }, deliveries);
@@ -85,7 +86,7 @@ export class StoredProgress {
 
   /** Returns the changes since the last call; null if there are none. */
   takeChange(): pb.ShareProgressChange | null {
-    const changes = this.#deliveries.takeChanges(OFFSETS_PER_SHARE_BLOCK);
+    const changes = this.#deliveries.takeChanges();
     if (changes === null) return null;
     this.#isWriting = true;
     this.fence.write++;

@@ -39,17 +39,8 @@ export async function acknowledge(
   const valid = requested.flatMap(({ topicId, partition, outcomes }) =>
     outcomes instanceof ProtocolError ? [] : [{ topicId: uuidToBytes(topicId), partition, outcomes }],
   );
-  // `leaves` (release all records of the member) and `keepsAll` (renew all its locks) have no field in Kafka's request.
-  const call = {
-    group: groupId ?? "",
-    memberId: memberId ?? "",
-    partitions: valid,
-    leaves: false,
-    keepsAll: false,
-    releasesUnstarted: false,
-    started: [],
-    ignoresFinishedStart: true,
-  };
+  const member = pb.ShareAcknowledgeCall.create({ group: groupId ?? "", memberId: memberId ?? "" });
+  const call = { ...member, partitions: valid, ignoresFinishedStart: true };
   const { partitions: failed } =
     valid.length === 0 ? { partitions: [] } : await operations.call("shareAcknowledge", withTimeout(components, context, TIMEOUT_MS), call);
   const errors = new Map(
@@ -93,19 +84,8 @@ function outcomesOf(batches: readonly Batch[], mayRenew: boolean): pb.ShareOutco
       const first = firstOffset + at;
       const previous = outcomes.at(-1);
       // Consecutive offsets of a batch with the same outcome are merged into one range.
-      // `pauseMs` (delay the redelivery) and `untouched` (do not count this delivery) have no field in Kafka's request.
       if (at > 0 && previous?.kind === kind) previous.lastOffset = first;
-      else
-        outcomes.push({
-          firstOffset: first,
-          lastOffset: hasSingleType ? lastOffset : first,
-          kind,
-          pauseMs: 0,
-          untouched: false,
-          deliveries: undefined,
-          lockId: undefined,
-          deadLettered: undefined,
-        });
+      else outcomes.push(pb.ShareOutcome.create({ firstOffset: first, lastOffset: hasSingleType ? lastOffset : first, kind }));
     }
   }
   return outcomes;

@@ -1,12 +1,11 @@
-import { delay } from "@ottla/host";
-import { errorName, kafka, type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { delay, getOrCreate } from "@ottla/host";
+import { errorName, kafka, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import type { KafkaComponents, KafkaRequest } from "../../api.ts";
 import { checkItemCount } from "../limits.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 import { CurrentLeaders } from "../topic-names.ts";
 import { acknowledge, type AcknowledgementResult } from "./acknowledgements.ts";
-import { FetchRows } from "./fetch-rows.ts";
 import { pacedFetch } from "./paced-fetch.ts";
 import { shareError } from "./share-errors.ts";
 import { checkMember, endSession, lockDurationMs } from "./share-members.ts";
@@ -14,6 +13,9 @@ import { INITIAL_EPOCH, FINAL_EPOCH, type SharedPartition, type ShareSession, ty
 
 /** The longest delay of a response with SHARE_SESSION_LIMIT_REACHED. Such a response is delayed because clients retry at once. */
 const REFUSED_WAIT_MAX_MS = 5_000;
+const NO_RECORDS = new Uint8Array(0);
+
+type Row = kafka.ShareFetchResponse["responses"][number]["partitions"][number];
 
 /** Handles ShareFetch: applies the acknowledgements in the request, then acquires further records for the member. */
 export async function handleShareFetch(
@@ -71,9 +73,21 @@ function responsesOf(
   errors: ResponseErrors,
   leaders: CurrentLeaders,
 ): kafka.ShareFetchResponse["responses"] {
-  const rows = new FetchRows();
+  const topics = new Map<Uuid, Map<number, Row>>();
+  const empty = {
+    ...noError,
+    acknowledgeErrorCode: 0,
+    acknowledgeErrorMessage: null,
+    currentLeader: {},
+    records: NO_RECORDS,
+    acquiredRecords: [],
+  };
+  const rowOf = (topicId: Uuid, partitionIndex: number): { -readonly [Field in keyof Row]: Row[Field] } => {
+    const rows = getOrCreate(topics, topicId, () => new Map<number, Row>());
+    return getOrCreate(rows, partitionIndex, () => ({ partitionIndex, ...empty }));
+  };
   for (const { topicId, partition, error } of acknowledged) {
-    const row = rows.getOrCreate(topicId, partition);
+    const row = rowOf(topicId, partition);
     if (error === null) continue;
     const { errorCode, errorMessage } = errors.fromError(shareError(error));
     row.acknowledgeErrorCode = errorCode;
@@ -82,7 +96,7 @@ function responsesOf(
   }
   for (const { topicId, partition, errorCode, errorMessage, records, taken: acquired } of partitions) {
     const id = uuidFromBytes(topicId);
-    const row = rows.getOrCreate(id, partition);
+    const row = rowOf(id, partition);
     row.records = records;
     row.acquiredRecords = acquired.map(({ firstOffset, lastOffset, deliveries }) => ({
       firstOffset,
@@ -94,7 +108,7 @@ function responsesOf(
     Object.assign(row, errors.fromError(shareError(error)));
     row.currentLeader = leaders.currentLeader(error, id, partition) ?? row.currentLeader;
   }
-  return rows.topics();
+  return Array.from(topics, ([topicId, rows]) => ({ topicId, partitions: [...rows.values()] }));
 }
 
 /**

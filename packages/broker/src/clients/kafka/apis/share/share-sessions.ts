@@ -1,4 +1,5 @@
 import { ProtocolError, type Uuid } from "@ottla/protocol";
+import { memberKey } from "../../../../share-groups/share-groups.ts";
 import { epochAfter } from "../records/fetch-session.ts";
 import { topicPartitionKey } from "./topic-partition-key.ts";
 
@@ -79,7 +80,7 @@ export class ShareSessions {
       );
     const session = new ShareSession(group, member);
     this.#change(session, partitions, []);
-    this.#sessions.set(sessionKey(group, member), session);
+    this.#sessions.set(memberKey(group, member), session);
     this.#bindToConnection(session, connection);
     return session;
   }
@@ -106,7 +107,7 @@ export class ShareSessions {
 
   /** @throws ProtocolError SHARE_SESSION_NOT_FOUND */
   get(group: string, member: string): ShareSession {
-    const session = this.#sessions.get(sessionKey(group, member));
+    const session = this.#sessions.get(memberKey(group, member));
     if (session) return session;
     throw new ProtocolError(
       "SHARE_SESSION_NOT_FOUND",
@@ -115,7 +116,7 @@ export class ShareSessions {
   }
 
   close(group: string, member: string): void {
-    const key = sessionKey(group, member);
+    const key = memberKey(group, member);
     const session = this.#sessions.get(key);
     if (!session) return;
     session.unbind();
@@ -147,9 +148,4 @@ export class ShareSessions {
     connection.addEventListener("abort", onEnd, { once: true });
     session.unbind = () => connection.removeEventListener("abort", onEnd);
   }
-}
-
-/** The length keeps the key unique even if a group id contains spaces. */
-function sessionKey(group: string, member: string): string {
-  return `${group.length} ${group} ${member}`;
 }
