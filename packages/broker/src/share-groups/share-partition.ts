@@ -209,7 +209,7 @@ export class SharePartition implements WaitingFetch {
       for (const record of taken.slice(0, kept).filter(isHeld)) {
         const { offset } = record;
         if (!read.gone.has(offset)) given.push(record);
-        else if (read.corrupt.has(offset)) jobs.applyAt(offset, offset, { kind: "rejected", isDeadLettered: false, rules: this.#limits });
+        else if (read.corrupt.has(offset)) jobs.applyAt(offset, offset, { kind: "corrupt", rules: this.#limits });
         else jobs.applyAt(offset, offset, { kind: "not found", how: offset < partition.startOffset ? "removed" : "compacted" });
       }
       if (given.length === 0) return null;

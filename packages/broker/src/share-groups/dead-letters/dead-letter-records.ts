@@ -2,15 +2,18 @@ import { type Header, limits, ProtocolError, type RecordCursor, type RecordToEnc
 import { type BatchHost, walkRecords, withOpenedBatch } from "../../partition/reading/walk-batch.ts";
 import type { SharePartition } from "../share-partition.ts";
 import type { DeadRecord } from "../jobs/deliveries.ts";
+import type { DeadReason } from "../jobs/job.ts";
 import type { ShareRecordReader } from "../reading/record-reading.ts";
 
 /** Limit on the bytes read from the log for one batch of dead letters. */
 const READ_BYTES = 1024 * 1024;
 
 /** The texts for the header that says why a record was dead-lettered. The first two are the same as in Kafka. */
-const REJECTED = "Offset rejected by client.";
-const FAILED_TOO_OFTEN = "Offset delivery count exceeded the threshold.";
-const CORRUPT = "The record batch is corrupt.";
+const MESSAGES: Readonly<Record<DeadReason, string>> = {
+  rejected: "Offset rejected by client.",
+  "failed too often": "Offset delivery count exceeded the threshold.",
+  corrupt: "The record batch is corrupt.",
+};
 
 /**
  * If the original has more headers than this, none of them is copied. A dead letter adds six headers of its own, and must stay within the
@@ -68,7 +71,7 @@ function originalAt(cursor: RecordCursor): Original {
  * @param original key, value and headers of the failed record, if the group copies them */
 export function buildDeadLetter(
   { group, partition }: SharePartition,
-  { offset, deliveries, isRejected, isCorrupt }: DeadRecord & { readonly isCorrupt: boolean },
+  { offset, deliveries, reason }: DeadRecord,
   wallMs: number,
   { key, value, headers }: Original = NO_CONTENT,
 ): RecordToEncode {
@@ -78,7 +81,7 @@ export function buildDeadLetter(
     "__dlq.errors.offset": String(offset),
     "__dlq.errors.group": group,
     "__dlq.errors.delivery.count": String(deliveries),
-    "__dlq.errors.message": isCorrupt ? CORRUPT : isRejected ? REJECTED : FAILED_TOO_OFTEN,
+    "__dlq.errors.message": MESSAGES[reason],
   };
   const originHeaders = Object.entries(origin).map(([name, text]) => ({ key: name, value: Buffer.from(text) }));
   return { key, value, timestamp: wallMs, headers: [...headers.filter((each) => !(each.key in origin)), ...originHeaders] };

@@ -112,10 +112,7 @@ export class DeadLetters {
     const { originals, count } = copiesContent
       ? await readOriginals(recordReader, this.#components, from, dead)
       : { originals: null, count: dead.length };
-    const letters = dead.slice(0, count).map((one) => {
-      const isCorrupt = recordReader.isKnownCorrupt(from.partition, one.offset);
-      return buildDeadLetter(from, { ...one, isCorrupt }, clock.wallMs(), originals?.get(one.offset));
-    });
+    const letters = dead.slice(0, count).map((one) => buildDeadLetter(from, one, clock.wallMs(), originals?.get(one.offset)));
     // Halves the number of dead letters until their batch fits the topic's max.message.bytes. If even a single dead letter is too large, it
     // is sent with only the headers that say where the original record is.
     for (let fitting = letters.length; ; fitting = Math.ceil(fitting / 2)) {

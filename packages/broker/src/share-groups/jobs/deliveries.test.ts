@@ -247,8 +247,8 @@ describe("the progress that the controllers store", () => {
 
 describe("with a dead-letter topic", () => {
   const withDeadLetters = { ...limits, deliveryLimit: 2, hasDeadLetterTopic: true };
-  const rejected = { offset: 0, deliveries: 1, isRejected: true };
-  const failed = { offset: 1, deliveries: 2, isRejected: false };
+  const rejected = { offset: 0, deliveries: 1, reason: "rejected" };
+  const failed = { offset: 1, deliveries: 2, reason: "failed too often" };
 
   test("a dead record is not delivered again, and is finished only once it is dead-lettered", () => {
     const group = new Deliveries(0);

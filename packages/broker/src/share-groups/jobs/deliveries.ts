@@ -1,7 +1,7 @@
 import { OFFSETS_PER_SHARE_BLOCK, type pb, RECLAIMED_LOCK_ID, type ShareRun } from "@ottla/protocol";
 import { Backlog } from "./backlog.ts";
 import { fetchLimit } from "./fetch-limit.ts";
-import { initialState, type Job, type JobRules, type JobState } from "./job.ts";
+import { type DeadReason, initialState, type Job, type JobRules, type JobState } from "./job.ts";
 import { Jobs } from "./jobs.ts";
 import { type Moment, mustBeStored, restoredState, storedRuns } from "./stored-runs.ts";
 import { UnreportedChanges } from "./unreported-changes.ts";
@@ -33,7 +33,7 @@ export interface AcquiredRecord {
 
 /** A record whose job awaits its dead letter. */
 export interface DeadRecord extends AcquiredRecord {
-  readonly isRejected: boolean;
+  readonly reason: DeadReason;
 }
 
 /**
@@ -191,8 +191,7 @@ export class Deliveries {
     const dead: DeadRecord[] = [];
     for (const { offset, state } of this.jobs.dead) {
       if (dead.length >= max) break;
-      if (state.kind === "awaiting dead letter")
-        dead.push({ offset, deliveries: state.deliveries, isRejected: state.reason === "rejected" });
+      if (state.kind === "awaiting dead letter") dead.push({ offset, deliveries: state.deliveries, reason: state.reason });
     }
     return dead.sort((one, other) => one.offset - other.offset);
   }

@@ -64,7 +64,7 @@ export interface Lock {
   readonly untilMs: number;
 }
 
-export type DeadReason = "failed too often" | "rejected";
+export type DeadReason = "failed too often" | "rejected" | "corrupt";
 
 /** The settings of a group that decide when a job is dead, and what becomes of it then. */
 export interface JobRules {
@@ -88,8 +88,8 @@ export type JobEvent =
   | { readonly kind: "renewed"; readonly untilMs: number }
   | { readonly kind: "accepted" }
   /**
-   * The member has rejected the job, or its batch is corrupt. `isDeadLettered` says that the member has written a dead letter itself, so the
-   * job does not count as dropped. If the group has a dead-letter topic, the broker still writes one there.
+   * The member has rejected the job. `isDeadLettered` says that it has written a dead letter itself, so the job does not count as
+   * dropped. If the group has a dead-letter topic, the broker still writes one there.
    */
   | { readonly kind: "rejected"; readonly isDeadLettered: boolean; readonly rules: JobRules }
   /** The member has failed to process the job, and gives it back for another attempt. That ends a row of `crashes`. */
@@ -104,6 +104,8 @@ export type JobEvent =
   | { readonly kind: "removed" }
   /** The fetch that has locked the job did not find its record in the log. */
   | { readonly kind: "not found"; readonly how: "removed" | "compacted" }
+  /** The fetch that has locked the job found that nobody can read its batch. */
+  | { readonly kind: "corrupt"; readonly rules: JobRules }
   /** "due" says that the delivery time has come, or that the pause before the retry is over. */
   | { readonly kind: "due" | "key blocked" | "key freed" | "set aside" | "resumed" };
 
@@ -138,6 +140,8 @@ export function transition(state: JobState, event: JobEvent): JobState | null {
         return ACCEPTED;
       case "rejected":
         return dead(deliveries, "rejected", event.rules, event.isDeadLettered);
+      case "corrupt":
+        return dead(deliveries, "corrupt", event.rules);
       case "released":
         return afterFailure(lock, { deliveries }, event.rules, event.pause);
       case "released untouched":

@@ -29,7 +29,8 @@ export function storedRuns(jobs: ReadonlyMap<number, Job>, from: number, until: 
   for (let offset = from; offset < until; offset++) {
     const current = jobs.get(offset)?.state;
     if (current === undefined || current.kind === "done") continue;
-    const state = current.kind === "awaiting dead letter" ? current.reason : "available";
+    const reason = current.kind === "awaiting dead letter" ? current.reason : "available";
+    const state = reason === "corrupt" ? "rejected" : reason;
     // The stored count includes only deliveries that have ended. So a leader change uses up no delivery attempt, and the next leader can
     // tell that a member which reclaims a lock with a higher count is still processing the job.
     const deliveries = current.deliveries - (current.kind === "locked" ? 1 : 0);

@@ -16,8 +16,6 @@ const LOOK_AHEAD_BYTES = 256 * 1024;
 /** A scan stops early at this many records, or once its batches take this much memory when they are decompressed. */
 const SCAN_RECORDS_MAX = 10_000;
 const SCAN_EXPANDED_BYTES_MAX = 8 * 1024 * 1024;
-/** How many corrupt batches are remembered for each partition. */
-const CORRUPT_BATCHES_MAX = 500;
 
 interface ScanResult {
   /** The offset and key hash of each record, and the earliest time at which it may be delivered. */
@@ -49,8 +47,6 @@ interface ReadResult {
 export class ShareRecordReader {
   readonly #host: BatchHost;
   readonly #cache: BatchCache;
-  /** The headers of each partition's most recently found corrupt batches. */
-  readonly #corrupt = new WeakMap<Partition, BatchHeader[]>();
 
   constructor(host: BatchHost, cacheBytes: number) {
     this.#cache = new BatchCache(cacheBytes);
@@ -130,11 +126,6 @@ export class ShareRecordReader {
     return { parts, bytes, expandedBytes, count: at, gone, corrupt };
   }
 
-  /** Whether the offset lies in one of the corrupt batches that this broker has found most recently. */
-  isKnownCorrupt(partition: Partition, offset: number): boolean {
-    return (this.#corrupt.get(partition) ?? []).some(({ baseOffset, lastOffset }) => offset >= baseOffset && offset <= lastOffset);
-  }
-
   /** Reads, opens and caches the first batch at or after `offset`. A read with a limit of 1 byte still returns one whole batch. */
   async readAt(partition: Partition, offset: number): Promise<ShareBatch | null> {
     const { parts } = await readRecords(partition, offset, partition.log.endOffset, 1);
@@ -151,9 +142,7 @@ export class ShareRecordReader {
       batch = await withOpenedBatch(this.#host, stored, (cursor) => DecompressedBatch.index(this.#host.clock, header, stored, cursor));
     } catch (error) {
       // The log has verified the CRC, so the batch was not damaged on this broker's disk. If it is corrupt, it is corrupt on every replica.
-      const isCorrupt = provesCorruption(error);
-      if (isCorrupt) this.#corrupt.set(partition, [...(this.#corrupt.get(partition) ?? []), header].slice(-CORRUPT_BATCHES_MAX));
-      batch = new UnopenedBatch(header, stored, { isCorrupt, reason: messageOf(error) });
+      batch = new UnopenedBatch(header, stored, { isCorrupt: provesCorruption(error), reason: messageOf(error) });
     }
     this.#cache.add({ partition, leaderEpoch, batch });
     return batch;
