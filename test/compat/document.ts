@@ -159,6 +159,7 @@ A replica that replays its log or catches up judges by the records' timestamps w
 - The topics \`__consumer_offsets\`, \`__transaction_state\` and \`__share_group_state\` do not exist and are never created, because the controllers store that data. Tools that read offsets from the topic wait forever.
 - A commit of offset -1, as by kafkajs's \`resetOffsets\`, removes the committed offset. So a request for all offsets of the group lacks that partition.
 - Committed offsets [outlast \`offsets.retention.minutes\`](groups.md#how-long-offsets-are-kept).
+- A pattern that the cluster evaluates, such as Java's \`SubscriptionPattern\`, leaves out the topics that begin with \`ottla-dead-letters-\`, unless it contains \`dead-letter\`. Clients that evaluate a pattern themselves read those topics too.
 - A group id has at most 249 characters.
 - A group's session timeout only has to exceed its heartbeat interval, and the limits of a share group can be any number. Kafka's broker-side bounds, such as \`group.share.max.delivery.count.limit\`, do not apply.
 
