@@ -1,7 +1,8 @@
 // The library's own decoders would slow the start of the command, and those of Node.js follow the same standard.
-import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
+import { getBOMEncoding as encodingOfMark } from "@exodus/bytes/encoding-lite.js";
 
-export { getBOMEncoding };
+/** The type is spelled out, because the library is copied into this package without its types. */
+export const getBOMEncoding: (bytes: Uint8Array) => "utf-8" | "utf-16le" | "utf-16be" | null = encodingOfMark;
 
 /**
  * Turns the bytes of a file into text. They are UTF-8, unless a byte-order mark says UTF-16, as editors and shells on Windows write it.

@@ -117,7 +117,8 @@ export interface TransactionRunner {
 
 /** @internal */
 export interface OffsetTarget {
-  commitOffsets(source: Pick<OffsetSource, "commitWithin">): Promise<void>;
+  // The published types leave out the internal members of `OffsetSource`, so this cannot refer to one.
+  commitOffsets(source: { commitWithin(transaction: ProducerTransaction): Promise<boolean> }): Promise<void>;
 }
 
 /** An open transaction, with the producer that runs it.
