@@ -14,7 +14,7 @@ export function ownerOf({ user, key }: Pick<Caller, "user" | "key">): string {
  * limit, and users who compete for more end up with equal shares.
  */
 export class FairShares {
-  /** The most that one user can have. */
+  /** The most requests, or bytes, that one user can hold at a time. */
   readonly limit: number;
   readonly #byOwner = new Map<string, number>();
   #total = 0;
@@ -23,7 +23,7 @@ export class FairShares {
     this.limit = limit;
   }
 
-  /** How many users have some now. */
+  /** How many users hold a part of the limit now. */
   get owners(): number {
     return this.#byOwner.size;
   }

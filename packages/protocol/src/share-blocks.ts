@@ -83,7 +83,7 @@ export function shareBlockForMirror(stored: StoredBlock): ShareBlock {
   return stored.states.length === 0 ? stored : encodeShareBlock(stored.block, decodeShareBlock(stored), 16);
 }
 
-// Up to metadata.version 16 a block has no states. A run's delivery time marks it as backlog, and its delivery count as dead.
+// Up to metadata.version 16 a block has no field for states. A special delivery time means backlog, and a huge delivery count means dead.
 
 const BACKLOG_MARK_MS = 1;
 const FAILED_TOO_OFTEN = MAX_SHARE_DELIVERIES + 1;

@@ -57,7 +57,7 @@ export class NumberColumns {
   readonly #givenMark: DecimalMark | undefined;
   /** For each mark, the numeric columns that can be read only with it. */
   readonly #shownBy = { ".": new Set<ColumnContent>(), ",": new Set<ColumnContent>() };
-  /** The marks that more than a possible list has shown. */
+  /** The marks that were seen in cells that cannot be lists. */
   readonly #sureMarks = new Set<DecimalMark>();
   #hasCommas = true;
   /** Spreadsheets put semicolons between the columns where the comma is the decimal mark. */

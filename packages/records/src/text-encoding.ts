@@ -30,7 +30,7 @@ export async function* toUtf8(
   { format, encoding: named }: Pick<InputFormat, "format" | "encoding">,
   sourceName: string,
 ): AsyncIterable<Buffer> {
-  // No mark contains ASCII, so a short line that somebody types does not wait for more input.
+  // No byte-order mark contains ASCII, so a short line that somebody types does not wait for more input.
   const [beginning, all] = await peek(input, (bytes) => bytes.length < UTF8_MARK_BYTES && bytes.every((byte) => byte > 0x7f));
   const marked = getBOMEncoding(beginning);
   const encoding = marked ?? named ?? "utf-8";

@@ -42,7 +42,7 @@ export async function authenticate(
   };
   const limit = stallDeadline(clock, STEP_MAX_MS, "The authentication");
   onAbort(limit.signal, () => refuse(`its authentication made no progress for ${STEP_MAX_MS} ms`));
-  // When many clients log in at once, a password waits for its turn to be hashed. That is not the client's silence.
+  // When many clients log in at once, a password waits for its turn to be hashed. That wait must not count against the client's timeout.
   const silence = { silentMs: Infinity, roundTripMs: 0 };
   limit.watch(silence);
   connection.limitFrames(Math.max(REQUEST_BYTES_MAX, config.saslServerMaxReceiveSize));

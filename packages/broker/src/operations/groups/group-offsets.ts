@@ -70,7 +70,7 @@ async function relayCommit(
   offsets: readonly pb.OffsetCommit[],
 ): Promise<pb.OffsetOutcome[]> {
   const { group, retentionMs, transaction, member, lease } = call;
-  // The command that groups the offsets by topic has no `copy`.
+  // A mirror's commit needs the field `copy`, which the more compact command commitTopicOffsets lacks.
   if (call.copy !== undefined)
     return (await relay(components, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
   const send = (id: number | undefined): Promise<pb.CommitTopicOffsetsReply> =>

@@ -1,6 +1,6 @@
 import { BoundedMap } from "@ottla/host";
 
-/** The least that the limit falls to. */
+/** The limit of a connection never falls below this size. */
 const FETCH_MIN_BYTES = 64 << 10;
 /** The limit rises to at most this multiple of the last response, because buffers on the way make a short write look quick. */
 const GROWTH_MAX = 2;
@@ -28,7 +28,7 @@ export function newSlowClients(): SlowClients {
 export class FetchSize {
   readonly #slowClients: SlowClients;
   readonly #clientKey: () => string;
-  /** Null until a fetch has asked for it. */
+  /** Null until the connection's first fetch, when the client's id is known. */
   #limitBytes: number | null = null;
 
   /** @param clientKey returns what identifies the client across connections. A Kafka client names itself only with its requests */

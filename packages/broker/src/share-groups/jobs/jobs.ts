@@ -2,7 +2,7 @@ import { type Job, type JobEvent, type JobState, type Lock, transition } from ".
 import { KeyOrder } from "./key-order.ts";
 import { Schedule } from "./schedule.ts";
 
-/** An index as other classes may use it. */
+/** The part of an index of jobs that other classes may use. */
 type Listed = Pick<ReadonlySet<Job>, "size" | typeof Symbol.iterator>;
 
 /** The unfinished jobs of a share group in one partition, with the indexes that find them by state. Every change goes through {@link apply}. */
@@ -57,7 +57,7 @@ export class Jobs {
     const before = job.state;
     const after = transition(before, event);
     if (after === null || (event.kind === "reclaimed" && !this.#takeTurnOfKey(job))) return false;
-    // A schedule has removed the jobs that it reports as due.
+    // A schedule has already removed the jobs that it reports as due.
     if (event.kind !== "due") this.#indexOf(before)?.delete(job);
     this.#enter(job, after);
     this.#onChanged(job, before);

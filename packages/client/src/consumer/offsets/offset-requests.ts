@@ -13,7 +13,7 @@ import type { Partition } from "../partitions/partition.ts";
 export interface OffsetToSend {
   readonly partition: Partition;
   readonly offset: number;
-  /** That of the record before the offset; -1 if unknown. */
+  /** The leader epoch of the record before the offset; -1 if unknown. */
   readonly leaderEpoch: number;
   readonly metadata: string;
 }

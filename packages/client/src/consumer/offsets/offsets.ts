@@ -80,7 +80,7 @@ type ReadEvent =
 /** What happens between the consumer and its group. */
 type GroupEvent =
   | { readonly kind: "lookedUp"; readonly found: GroupOffset; readonly askedAt: number; readonly nowMs: number }
-  /** A check with {@link hasOtherReader} has found none. */
+  /** A check with {@link hasOtherReader} has found no other reader. */
   | { readonly kind: "confirmed"; readonly askedAt: number }
   /** The group's offset has gone back, as after a restore from a backup. */
   | { readonly kind: "rolledBack"; readonly offset: number }

@@ -10,7 +10,7 @@ export class TransactionOffsets implements StoredOffsets {
   readonly group: string;
   readonly #requests: OffsetRequests;
   readonly #store: Store;
-  /** Each with the consumer's committed offset when it was added. */
+  /** Each entry also has the offset that the consumer had committed when the entry was added. */
   readonly #offsets = new Map<Partition, OffsetToSend & { readonly committedBefore: number }>();
   #lost: readonly OffsetToSend[] = [];
 

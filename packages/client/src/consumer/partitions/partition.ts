@@ -260,7 +260,7 @@ export class Partition {
     return this.#continueAt({ kind: "rewind", offset });
   }
 
-  /** The epoch of the record before `offset` is known only at the committed offset, with which the group has stored it. */
+  /** The group stores a leader epoch with its committed offset. At any other offset, the previous record's epoch is unknown. */
   #resetEpochs(offset: number): void {
     const { committed } = this.#offsets;
     this.#epochs.reset(offset, offset === committed.offset ? committed.leaderEpoch : -1);

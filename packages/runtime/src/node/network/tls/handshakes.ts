@@ -120,7 +120,7 @@ export class Handshakes {
     return setTimeout(() => this.#refuse(peer, `it did not finish the TLS handshake within ${timeoutMs} ms`), timeoutMs);
   }
 
-  /** The wait is not the client's fault, so its timeout is suspended meanwhile. */
+  /** Queues a handshake behind the others. The node causes this wait, so the client's timeout is suspended meanwhile. */
   #waitForTurn(peer: string, socket: net.Socket): void {
     const pending = this.#pending.get(peer);
     if (pending?.socket !== socket) return;
