@@ -5017,9 +5017,11 @@ export interface DescribeLogDirsAnswer {
   segments?: SegmentListing | undefined;
   /** As of the last retention check of the partitions that this broker leads; at most 100. */
   shareGroupHolds: ShareGroupHold[];
+  /** When the broker last finished checking all its logs for damage. Absent if it never has. */
+  lastScrubMs: number | undefined;
 }
 export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = messageType<DescribeLogDirsAnswer>({
-  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [], segments: undefined, shareGroupHolds: [] }),
+  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [], segments: undefined, shareGroupHolds: [], lastScrubMs: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeLogDirsAnswer");
@@ -5048,12 +5050,16 @@ export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = message
         case 66:
           r.push(m.shareGroupHolds, r.message(ShareGroupHold, "DescribeLogDirsAnswer.shareGroupHolds"), "DescribeLogDirsAnswer.shareGroupHolds");
           break;
+        case 160:
+          m.lastScrubMs = r.uint64("DescribeLogDirsAnswer.lastScrubMs");
+          break;
         default:
           r.skip(tag, "DescribeLogDirsAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.lastScrubMs !== undefined) w.uint64(m.lastScrubMs, "DescribeLogDirsAnswer.lastScrubMs").tag(160);
     w.messages(m.shareGroupHolds, ShareGroupHold, 66, "DescribeLogDirsAnswer.shareGroupHolds");
     if (m.segments !== undefined) w.message(m.segments, SegmentListing, "DescribeLogDirsAnswer.segments").tag(58);
     w.messages(m.nearLimits, NearLimit, 50, "DescribeLogDirsAnswer.nearLimits");

@@ -330,9 +330,11 @@ export interface AttachedPartition {
   outOfSync: boolean;
   /** With start_anew: the value of the leader's log, which from now on is that of the follower's. */
   tombstonesRemovedTo: number;
+  /** The follower may send ReplicationRepairRequest. */
+  answersRepairs: boolean;
 }
 export const AttachedPartition: MessageType<AttachedPartition> = messageType<AttachedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, offset: 0, startAnew: false, highWatermark: 0, logStartOffset: 0, outOfSync: false, tombstonesRemovedTo: 0 }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, offset: 0, startAnew: false, highWatermark: 0, logStartOffset: 0, outOfSync: false, tombstonesRemovedTo: 0, answersRepairs: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AttachedPartition");
@@ -364,12 +366,16 @@ export const AttachedPartition: MessageType<AttachedPartition> = messageType<Att
         case 72:
           m.tombstonesRemovedTo = r.uint64("AttachedPartition.tombstonesRemovedTo");
           break;
+        case 160:
+          m.answersRepairs = r.bool("AttachedPartition.answersRepairs");
+          break;
         default:
           r.skip(tag, "AttachedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.answersRepairs) w.bool(m.answersRepairs).tag(160);
     if (m.tombstonesRemovedTo !== 0) w.uint64(m.tombstonesRemovedTo, "AttachedPartition.tombstonesRemovedTo").tag(72);
     if (m.outOfSync) w.bool(m.outOfSync).tag(64);
     if (m.logStartOffset !== 0) w.uint64(m.logStartOffset, "AttachedPartition.logStartOffset").tag(56);
@@ -768,7 +774,7 @@ export const ReplicationGap: MessageType<ReplicationGap> = messageType<Replicati
 });
 
 /** The leader's log is damaged at these offsets, and the follower, whose log is damaged too, may have them. The leader asks for them before the follower truncates its
- * log at its own damage. */
+ * log at its own damage. A follower asks its leader in the same way, and truncates its log only if that does not repair it. */
 export interface ReplicationRepairRequest {
   topicId: Uint8Array;
   partition: number;
