@@ -69,7 +69,7 @@ class Dialled {
       { sequence, timeoutMs: 5000, mayWait: undefined, allowEmptyGroup: false, member: undefined, requester: undefined, command },
     ];
     await this.#session.send([
-      pb.SessionRequest.encode({ brokerEpoch, lowestUnanswered: 0, appliedIndex: 0, commands, lowSpace: undefined }),
+      pb.SessionRequest.encode({ brokerEpoch, lowestUnanswered: 0, appliedIndex: 0, commands, lowSpace: undefined, health: undefined }),
     ]);
     for (;;) {
       const { done, value } = await this.#frames.next();

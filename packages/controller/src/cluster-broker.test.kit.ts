@@ -72,7 +72,13 @@ export class ClusterBroker {
     for (;;) {
       const session = await this.#connect();
       const answered = new Promise<pb.CommandReply>((resolve) => this.#waiting.set(sequence, resolve));
-      const request = { brokerEpoch: this.#brokerEpoch, lowestUnanswered: sequence, appliedIndex: this.#appliedIndex, lowSpace: undefined };
+      const request = {
+        brokerEpoch: this.#brokerEpoch,
+        lowestUnanswered: sequence,
+        appliedIndex: this.#appliedIndex,
+        lowSpace: undefined,
+        health: undefined,
+      };
       session
         ?.send([
           pb.SessionRequest.encode({

@@ -128,6 +128,7 @@ export class TestBroker {
       appliedIndex: this.silent ? 0 : this.image.index,
       commands,
       lowSpace: this.lowSpace,
+      health: undefined,
     });
     this.#session.send([frame]).catch(() => {});
   }

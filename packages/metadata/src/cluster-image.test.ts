@@ -50,6 +50,8 @@ const broker = (nodeId: number, fenced: boolean): Of => ({
     metadataVersionMax: 1,
     draining: false,
     drainingRate: 0,
+    demotion: undefined,
+    recovery: undefined,
   },
 });
 

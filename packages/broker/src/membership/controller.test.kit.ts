@@ -156,6 +156,7 @@ export class StandInController {
               leader: undefined,
               leaderless: false,
               quorumRoundTripMs: 0,
+              wantsProbes: false,
               ready: [],
               endedProducers: [],
             }),
@@ -197,6 +198,8 @@ export class StandInController {
           shuttingDown: false,
           draining: false,
           drainingRate: 0,
+          demotion: undefined,
+          recovery: undefined,
         };
         return { case: "register", value: { brokerEpoch: this.commit({ case: "broker", value: this.#broker }) } };
       }

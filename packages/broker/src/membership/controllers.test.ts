@@ -55,6 +55,8 @@ test("a joining node tries its bootstrap servers until it knows the voters, and 
         metadataVersionMax: 1,
         draining: false,
         drainingRate: 0,
+        demotion: undefined,
+        recovery: undefined,
       },
     },
   );

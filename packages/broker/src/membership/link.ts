@@ -315,6 +315,7 @@ export class ControllerLink {
       appliedIndex: this.#reportedApplied,
       commands,
       lowSpace: this.#options.lowSpace(),
+      health: undefined,
     });
     if (frame.length > MESSAGE_SPLIT_BYTES && commands.length > 1) {
       const perMessage = Math.ceil(commands.length / Math.ceil(frame.length / MESSAGE_SPLIT_BYTES));

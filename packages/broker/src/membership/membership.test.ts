@@ -16,7 +16,17 @@ function broker(nodeId: number, changes: Partial<pb.BrokerRecord> = {}): pb.Brok
   const none = new Uint8Array(16);
   const endpoints = [{ listener: "NODE", host: `node-${nodeId}`, port: 9095 }];
   const record = { nodeId, brokerEpoch: 1, incarnation: none, directoryId: none, endpoints, rack: "", fenced: false, shuttingDown: false };
-  return { ...record, version: "", metadataVersionMin: 1, metadataVersionMax: 1, draining: false, drainingRate: 0, ...changes };
+  return {
+    ...record,
+    version: "",
+    metadataVersionMin: 1,
+    metadataVersionMax: 1,
+    draining: false,
+    drainingRate: 0,
+    demotion: undefined,
+    recovery: undefined,
+    ...changes,
+  };
 }
 
 function imageOf(...records: pb.MetadataRecord["record"][]): ClusterImage {

@@ -61,6 +61,9 @@ export function registerBroker(context: Context, command: pb.RegisterCommand, fo
     // A draining broker is one whose replicas are being moved away. That continues after a restart.
     draining: former?.draining ?? false,
     drainingRate: former?.drainingRate ?? 0,
+    // A restart is how an operator repairs a sick broker. If that has not helped, the broker is demoted again within seconds.
+    demotion: undefined,
+    recovery: undefined,
   };
   // The controller keeps its replies to a broker's commands, to answer retries. Those of the former incarnation are all removed.
   if (entry.state.replies.count(nodeId) > 0)

@@ -255,6 +255,8 @@ export class RestoredState {
       metadataVersionMax: metadataVersions.max,
       draining: false,
       drainingRate: 0,
+      demotion: undefined,
+      recovery: undefined,
     };
     this.#entry.write({ case: "broker", value });
   }

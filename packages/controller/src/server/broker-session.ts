@@ -149,6 +149,7 @@ export class BrokerSession {
       leader: undefined,
       ready: [],
       endedProducers: [],
+      wantsProbes: false,
       ...this.#controllerReport(),
       ...content,
     });

@@ -1,6 +1,7 @@
 import { dialAbortedError } from "../aborted.ts";
 import { acceptSession } from "../accept-session.ts";
 import { getOrCreate } from "../collections.ts";
+import { delay } from "../deadline.ts";
 import { invalidLength, unlimitedBudget } from "../frame-assembler.ts";
 import {
   dialFailureTexts,
@@ -44,6 +45,7 @@ export class MemoryNetwork implements Network {
   readonly #wires = new Set<MemoryWire>();
   /** A link is a session with its two ends. These are the links that have an end on this machine. */
   readonly #links = new Set<MemoryLink>();
+  readonly #blockedPorts = new Set<number>();
   /** Why this network is closed; null while it is open. */
   #closedReason: string | null = null;
 
@@ -71,6 +73,24 @@ export class MemoryNetwork implements Network {
     // Delivers the messages that were held back, on the wires that are no longer stalled.
     for (const wire of this.#wires) wire.release();
     for (const { bottleneck } of this.#routes.values()) bottleneck.transmit();
+  }
+
+  /**
+   * Drops the traffic of the connections that other machines open to a port of this one, as a wrong firewall rule does. Those connections
+   * time out, and so do new attempts. The connections that this machine opens still work.
+   */
+  block(port: number): void {
+    this.#blockedPorts.add(port);
+    for (const link of this.registry.listeners.get(`${this.hostName}:${port}`)?.links ?? []) {
+      if (link.dialling.machine === this) continue;
+      link.dialling.wire.cut();
+      link.accepting.wire.cut();
+      link.dialling.machine.#clock.after(CRASH_DETECTION_MS, () => link.breakOff(`${this.hostName} went silent`, "ETIMEDOUT"));
+    }
+  }
+
+  unblock(port: number): void {
+    this.#blockedPorts.delete(port);
   }
 
   /** Breaks the sessions with one machine, or with all. Both sides see a reset, and messages in flight are lost. */
@@ -266,7 +286,10 @@ export class MemoryNetwork implements Network {
     if (listener === undefined || this.#faultTo(host).refused === true) {
       throw new NetworkError({ kind: "refused", ...dialFailureTexts(addressText(peer), "refuses connections: nothing listens there") });
     }
-    return listener;
+    if (listener.machine === this || !listener.machine.#blockedPorts.has(peer.port)) return listener;
+    await delay(this.#clock, CRASH_DETECTION_MS, signal).catch(() => {});
+    if (signal.aborted) throw dialAbortedError(addressText(peer), signal);
+    throw new NetworkError({ kind: "unreachable", code: "ETIMEDOUT", ...dialFailureTexts(addressText(peer), "does not answer") });
   }
 
   /** Waits for as long as a message from this machine to `host` takes, with any injected fault.

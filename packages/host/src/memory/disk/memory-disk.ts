@@ -49,6 +49,7 @@ export class MemoryDisk implements Disk {
   readonly #content: DiskContent;
   readonly #log = new OperationLog();
   #injectedFailures: { readonly operation: DiskOperation; readonly code: string }[] = [];
+  #hang: { readonly affects: (operation: DiskOperation) => boolean; readonly waiting: (() => void)[] } | null = null;
   #dead = false;
 
   constructor(options: MemoryDiskOptions = {}, content?: DiskContent) {
@@ -90,6 +91,19 @@ export class MemoryDisk implements Disk {
     this.#content.otherProgramsBytes = 0;
   }
 
+  /**
+   * Keeps operations from finishing until {@link resume}, a crash or a kill, as a stalled cloud volume does.
+   * @param affects which operations hang; by default the syncs, because the page cache serves the others
+   */
+  hang(affects = (operation: DiskOperation): boolean => operation.startsWith("sync")): void {
+    this.#hang = { affects, waiting: this.#hang?.waiting ?? [] };
+  }
+
+  resume(): void {
+    for (const finish of this.#hang?.waiting ?? []) finish();
+    this.#hang = null;
+  }
+
   /** Copies the present content of the disk, for {@link restoreSnapshot}. */
   takeSnapshot(): DiskSnapshot {
     return { content: this.#content.copy(new SeededRandom(1)) };
@@ -105,6 +119,7 @@ export class MemoryDisk implements Disk {
     if (this.#dead) return;
     this.#dead = true;
     this.#content.crash(options.keep ?? "none");
+    this.resume();
   }
 
   /** Simulates a killed process. This disk and its files fail every call from now on; unsynced data stay in the page cache. */
@@ -112,6 +127,7 @@ export class MemoryDisk implements Disk {
     if (this.#dead) return;
     this.#dead = true;
     this.#content.killed();
+    this.resume();
   }
 
   /** Returns the disk for the next start of the machine. */
@@ -217,6 +233,8 @@ export class MemoryDisk implements Disk {
     const latencyMs = typeof this.latencyMs === "number" ? this.latencyMs : this.latencyMs(operation, path);
     if (latencyMs > 0 && !this.#dead) await delay(this.#clock, latencyMs);
     else await Promise.resolve();
+    const hang = this.#hang;
+    if (hang?.affects(operation) === true) await new Promise<void>((resolve) => hang.waiting.push(resolve));
     if (this.#dead) throw new DiskError(operation, path, POWER_LOST_CODE);
     finish();
     return result;

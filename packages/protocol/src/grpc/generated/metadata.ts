@@ -589,9 +589,13 @@ export interface BrokerRecord {
   draining: boolean;
   /** Limits the draining: bytes per second that a leader sends to each added replica, 0 for no limit. */
   drainingRate: number;
+  /** Present while the broker is sick. Since metadata.version 17, as is the next field. A new incarnation has neither. */
+  demotion: Demotion | undefined;
+  /** How its last demotion ended, so that a relapse gets a longer probation. */
+  recovery: Recovery | undefined;
 }
 export const BrokerRecord: MessageType<BrokerRecord> = messageType<BrokerRecord>({
-  empty: () => ({ nodeId: 0, brokerEpoch: 0, incarnation: NO_BYTES, directoryId: NO_BYTES, endpoints: [], rack: "", fenced: false, shuttingDown: false, version: "", metadataVersionMin: 0, metadataVersionMax: 0, draining: false, drainingRate: 0 }),
+  empty: () => ({ nodeId: 0, brokerEpoch: 0, incarnation: NO_BYTES, directoryId: NO_BYTES, endpoints: [], rack: "", fenced: false, shuttingDown: false, version: "", metadataVersionMin: 0, metadataVersionMax: 0, draining: false, drainingRate: 0, demotion: undefined, recovery: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("BrokerRecord");
@@ -635,12 +639,20 @@ export const BrokerRecord: MessageType<BrokerRecord> = messageType<BrokerRecord>
         case 104:
           m.drainingRate = r.uint64("BrokerRecord.drainingRate");
           break;
+        case 114:
+          m.demotion = r.message(Demotion, "BrokerRecord.demotion");
+          break;
+        case 122:
+          m.recovery = r.message(Recovery, "BrokerRecord.recovery");
+          break;
         default:
           r.skip(tag, "BrokerRecord");
       }
     }
   },
   write: (w, m) => {
+    if (m.recovery !== undefined) w.message(m.recovery, Recovery, "BrokerRecord.recovery").tag(122);
+    if (m.demotion !== undefined) w.message(m.demotion, Demotion, "BrokerRecord.demotion").tag(114);
     if (m.drainingRate !== 0) w.uint64(m.drainingRate, "BrokerRecord.drainingRate").tag(104);
     if (m.draining) w.bool(m.draining).tag(96);
     if (m.metadataVersionMax !== 0) w.uint32(m.metadataVersionMax, "BrokerRecord.metadataVersionMax").tag(88);
@@ -654,6 +666,84 @@ export const BrokerRecord: MessageType<BrokerRecord> = messageType<BrokerRecord>
     if (m.incarnation.length !== 0) w.bytes(m.incarnation).tag(26);
     if (m.brokerEpoch !== 0) w.uint64(m.brokerEpoch, "BrokerRecord.brokerEpoch").tag(16);
     if (m.nodeId !== 0) w.int32(m.nodeId, "BrokerRecord.nodeId").tag(8);
+  },
+});
+
+export type Demotion_Cause = number;
+export const Demotion_Cause = {
+  /** Its disk is slow or hangs. */
+  DISK: 0,
+  /** The other brokers cannot connect to it. */
+  UNREACHABLE: 1,
+  /** It cannot connect to the other brokers. */
+  CUT_OFF: 2,
+} as const;
+
+/** The broker is live, but leads and is in sync only where no other replica can take its place (ADR 0034). */
+export interface Demotion {
+  cause: Demotion_Cause;
+  /** Completes the sentence "Broker 1 is demoted: ...". */
+  evidence: string;
+  sinceMs: number;
+  /** The demotion ends when the broker has been well for this long. */
+  probationMs: number;
+}
+export const Demotion: MessageType<Demotion> = messageType<Demotion>({
+  empty: () => ({ cause: 0, evidence: "", sinceMs: 0, probationMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("Demotion");
+      switch (tag) {
+        case 8:
+          m.cause = r.int32("Demotion.cause");
+          break;
+        case 18:
+          m.evidence = r.string("Demotion.evidence");
+          break;
+        case 24:
+          m.sinceMs = r.uint64("Demotion.sinceMs");
+          break;
+        case 32:
+          m.probationMs = r.uint32("Demotion.probationMs");
+          break;
+        default:
+          r.skip(tag, "Demotion");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.probationMs !== 0) w.uint32(m.probationMs, "Demotion.probationMs").tag(32);
+    if (m.sinceMs !== 0) w.uint64(m.sinceMs, "Demotion.sinceMs").tag(24);
+    if (m.evidence !== "") w.string(m.evidence).tag(18);
+    if (m.cause !== 0) w.int32(m.cause, "Demotion.cause").tag(8);
+  },
+});
+
+export interface Recovery {
+  atMs: number;
+  /** That of the demotion which ended. */
+  probationMs: number;
+}
+export const Recovery: MessageType<Recovery> = messageType<Recovery>({
+  empty: () => ({ atMs: 0, probationMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("Recovery");
+      switch (tag) {
+        case 8:
+          m.atMs = r.uint64("Recovery.atMs");
+          break;
+        case 16:
+          m.probationMs = r.uint32("Recovery.probationMs");
+          break;
+        default:
+          r.skip(tag, "Recovery");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.probationMs !== 0) w.uint32(m.probationMs, "Recovery.probationMs").tag(16);
+    if (m.atMs !== 0) w.uint64(m.atMs, "Recovery.atMs").tag(8);
   },
 });
 

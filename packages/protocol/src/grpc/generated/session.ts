@@ -13,9 +13,11 @@ export interface SessionRequest {
   commands: Command[];
   /** Present while the disk has less free space than log.min.free.bytes, so that other brokers should lead. */
   lowSpace: LowSpace | undefined;
+  /** Present in the one message of each heartbeat interval that a timer sends. */
+  health: HealthReport | undefined;
 }
 export const SessionRequest: MessageType<SessionRequest> = messageType<SessionRequest>({
-  empty: () => ({ brokerEpoch: 0, lowestUnanswered: 0, appliedIndex: 0, commands: [], lowSpace: undefined }),
+  empty: () => ({ brokerEpoch: 0, lowestUnanswered: 0, appliedIndex: 0, commands: [], lowSpace: undefined, health: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("SessionRequest");
@@ -35,17 +37,65 @@ export const SessionRequest: MessageType<SessionRequest> = messageType<SessionRe
         case 42:
           m.lowSpace = r.message(LowSpace, "SessionRequest.lowSpace");
           break;
+        case 50:
+          m.health = r.message(HealthReport, "SessionRequest.health");
+          break;
         default:
           r.skip(tag, "SessionRequest");
       }
     }
   },
   write: (w, m) => {
+    if (m.health !== undefined) w.message(m.health, HealthReport, "SessionRequest.health").tag(50);
     if (m.lowSpace !== undefined) w.message(m.lowSpace, LowSpace, "SessionRequest.lowSpace").tag(42);
     w.messages(m.commands, Command, 34, "SessionRequest.commands");
     if (m.appliedIndex !== 0) w.uint64(m.appliedIndex, "SessionRequest.appliedIndex").tag(24);
     if (m.lowestUnanswered !== 0) w.uint64(m.lowestUnanswered, "SessionRequest.lowestUnanswered").tag(16);
     if (m.brokerEpoch !== 0) w.uint64(m.brokerEpoch, "SessionRequest.brokerEpoch").tag(8);
+  },
+});
+
+/** What a broker has seen since its previous report. The active controller compares the reports of all brokers (ADR 0034). */
+export interface HealthReport {
+  /** The mean time of its syncs, or how long it has been waiting for one if that is longer. Absent if its disk was idle. */
+  syncMs: number | undefined;
+  writtenBytes: number;
+  /** How long a turn of its event loop took. A busy process notices late that a sync has finished. */
+  turnMs: number;
+  /** The brokers to which its last attempt to connect has failed. */
+  unreached: number[];
+}
+export const HealthReport: MessageType<HealthReport> = messageType<HealthReport>({
+  empty: () => ({ syncMs: undefined, writtenBytes: 0, turnMs: 0, unreached: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("HealthReport");
+      switch (tag) {
+        case 8:
+          m.syncMs = r.uint32("HealthReport.syncMs");
+          break;
+        case 16:
+          m.writtenBytes = r.uint64("HealthReport.writtenBytes");
+          break;
+        case 24:
+          m.turnMs = r.uint32("HealthReport.turnMs");
+          break;
+        case 32:
+          r.push(m.unreached, r.int32("HealthReport.unreached"), "HealthReport.unreached");
+          break;
+        case 34:
+          r.packed(m.unreached, "HealthReport.unreached", (packed, item) => packed.int32(item));
+          break;
+        default:
+          r.skip(tag, "HealthReport");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.packed(m.unreached, (packed, value, item) => packed.int32(value, item), 34, "HealthReport.unreached");
+    if (m.turnMs !== 0) w.uint32(m.turnMs, "HealthReport.turnMs").tag(24);
+    if (m.writtenBytes !== 0) w.uint64(m.writtenBytes, "HealthReport.writtenBytes").tag(16);
+    if (m.syncMs !== undefined) w.uint32(m.syncMs, "HealthReport.syncMs").tag(8);
   },
 });
 
@@ -796,9 +846,11 @@ export interface SessionReply {
   endedProducers: number[];
   /** The longest round trip between this controller and another voter, which the broker allows for in its timeouts. */
   quorumRoundTripMs: number;
+  /** Some broker may be sick. While this is set, each broker syncs a small file and connects to all others, so that their reports can be compared. */
+  wantsProbes: boolean;
 }
 export const SessionReply: MessageType<SessionReply> = messageType<SessionReply>({
-  empty: () => ({ replies: [], committedIndex: 0, leader: undefined, leaderless: false, ready: [], endedProducers: [], quorumRoundTripMs: 0 }),
+  empty: () => ({ replies: [], committedIndex: 0, leader: undefined, leaderless: false, ready: [], endedProducers: [], quorumRoundTripMs: 0, wantsProbes: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("SessionReply");
@@ -830,12 +882,16 @@ export const SessionReply: MessageType<SessionReply> = messageType<SessionReply>
         case 56:
           m.quorumRoundTripMs = r.uint32("SessionReply.quorumRoundTripMs");
           break;
+        case 64:
+          m.wantsProbes = r.bool("SessionReply.wantsProbes");
+          break;
         default:
           r.skip(tag, "SessionReply");
       }
     }
   },
   write: (w, m) => {
+    if (m.wantsProbes) w.bool(m.wantsProbes).tag(64);
     if (m.quorumRoundTripMs !== 0) w.uint32(m.quorumRoundTripMs, "SessionReply.quorumRoundTripMs").tag(56);
     w.packed(m.endedProducers, (packed, value, item) => packed.uint64(value, item), 50, "SessionReply.endedProducers");
     w.packed(m.ready, (packed, value, item) => packed.uint64(value, item), 42, "SessionReply.ready");

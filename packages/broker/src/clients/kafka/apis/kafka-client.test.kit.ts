@@ -115,6 +115,8 @@ export const brokerTwo = {
   shuttingDown: false,
   draining: false,
   drainingRate: 0,
+  demotion: undefined,
+  recovery: undefined,
   metadataVersionMin: 1,
   metadataVersionMax: 1,
   version: "0.0.0-test",

@@ -174,6 +174,8 @@ test("a broker without a listener of that name is left out, and its partitions a
     metadataVersionMax: 1,
     draining: false,
     drainingRate: 0,
+    demotion: undefined,
+    recovery: undefined,
   };
   const led = rig.controller.partition(rig.topicId, 0, { leader: 2, leaderEpoch: 9, replicas: [2], isr: [2] });
   rig.controller.commit({ case: "broker", value: other }, { case: "partition", value: led });
