@@ -18,6 +18,7 @@ async function threeBrokers(): Promise<FakeCluster> {
           totalBytes: 2,
           freeBytes: 1,
           certificateEndsMs: undefined,
+          lastScrubMs: undefined,
           nearLimits: [],
           shareGroupHolds: [],
           partitions,

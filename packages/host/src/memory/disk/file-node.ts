@@ -7,6 +7,9 @@ export type KeepUnsynced = "none" | "all" | "random";
 /** A disk writes each sector entirely or not at all. */
 const SECTOR_BYTES = 512;
 
+/** Reads fail in units of this size. */
+const PAGE_BYTES = 4096;
+
 /** Shared by all writes of zeros. Each node reserves megabytes of space at its start, and copies of them cause full garbage collections. */
 const ZEROS = new Uint8Array(1 << 20);
 
@@ -22,6 +25,8 @@ export class FileNode {
   #pending: Change[] = [];
   /** The number of changes that have left `#pending`, whether they became durable or were lost. */
   #settledCount = 0;
+  /** The positions of the pages that cannot be read. */
+  #unreadable: readonly number[] = [];
 
   /** The number of changes made so far, to pass to {@link commit}. */
   get changeCount(): number {
@@ -30,12 +35,31 @@ export class FileNode {
 
   write(data: Uint8Array, at: number): void {
     this.cached.write(data, at);
+    // A disk replaces a bad sector when all of it is written.
+    const end = at + data.byteLength;
+    if (this.#unreadable.length > 0)
+      this.#unreadable = this.#unreadable.filter((page) => page < at || Math.min(page + PAGE_BYTES, this.cached.size) > end);
     this.#pending.push({ kind: "write", at, data: copyOf(data) });
   }
 
   resize(size: number): void {
     this.cached.resize(size);
+    this.#unreadable = this.#unreadable.filter((page) => page < size);
     this.#pending.push({ kind: "resize", size });
+  }
+
+  makeUnreadable(at: number, bytes: number): void {
+    const first = at - (at % PAGE_BYTES);
+    const count = Math.ceil((Math.min(at + bytes, this.cached.size) - first) / PAGE_BYTES);
+    this.#unreadable = [...this.#unreadable, ...Array.from({ length: count }, (_, index) => first + index * PAGE_BYTES)];
+  }
+
+  makeReadable(): void {
+    this.#unreadable = [];
+  }
+
+  isUnreadable(at: number, bytes: number): boolean {
+    return this.#unreadable.some((page) => page < at + bytes && at < Math.min(page + PAGE_BYTES, this.cached.size));
   }
 
   /** Makes the changes durable that had been made when {@link changeCount} was `changes`. */
@@ -60,6 +84,7 @@ export class FileNode {
     copy.#durable.copyFrom(this.#durable);
     copy.#pending = [...this.#pending];
     copy.#settledCount = this.#settledCount;
+    copy.#unreadable = this.#unreadable;
     return copy;
   }
 

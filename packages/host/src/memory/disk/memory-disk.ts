@@ -81,6 +81,23 @@ export class MemoryDisk implements Disk {
     node.flipBit(offset, bit);
   }
 
+  /**
+   * Makes the pages of 4 KiB with these bytes fail every read with EIO, as bad sectors do. A page recovers when all of it is overwritten or
+   * truncated away.
+   */
+  makeUnreadable(path: string, offset: number, bytes = 1): void {
+    const node = this.#content.find(path);
+    assert(node?.kind === "file", `there is no file ${path} to damage`);
+    assert(offset < node.cached.size, `cannot make byte ${offset} of ${path} unreadable, which has ${node.cached.size}`);
+    node.makeUnreadable(offset, bytes);
+  }
+
+  /** Undoes {@link makeUnreadable} for all files. */
+  makeReadable(): void {
+    const visit = ({ cached }: DirectoryNode): void => cached.forEach((node) => (node.kind === "file" ? node.makeReadable() : visit(node)));
+    visit(this.#content.root);
+  }
+
   /** Simulates another program that uses up all free space. Files that are removed afterwards free their space. */
   fill(): void {
     this.#content.otherProgramsBytes += this.#content.freeBytes;

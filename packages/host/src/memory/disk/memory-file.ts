@@ -36,14 +36,11 @@ export class MemoryFile implements DiskFile {
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
-    return this.#disk.perform("read", this.path, () => {
-      this.#checkHandle("read");
-      return this.#node.cached.read(into, position);
-    });
+    return this.#disk.perform("read", this.path, () => this.readSync(into, position));
   }
 
   readSync(into: Uint8Array, position: number): number {
-    if (this.#disk.dead) throw new DiskError("read", this.path, "EIO");
+    if (this.#disk.dead || this.#node.isUnreadable(position, into.byteLength)) throw new DiskError("read", this.path, "EIO");
     this.#checkHandle("read");
     return this.#node.cached.read(into, position);
   }

@@ -153,6 +153,7 @@ export async function describeLogDirs(attempt: KafkaAttempt): Promise<pb.Describ
     totalBytes,
     freeBytes: usableBytes,
     certificateEndsMs: undefined,
+    lastScrubMs: undefined,
     shareGroupHolds: [],
     nearLimits: [],
     partitions: topics.flatMap(({ name, partitions }) => {
