@@ -255,7 +255,8 @@ export class Quorum {
     for (const peer of effects.snapshots) this.#snapshots.send(peer);
     this.#transfers.afterStep(effects);
     this.#discovery.afterStep();
-    if (input.kind === "tick") this.#transfers.transferIfSlower();
+    // An answer shows exactly when another voter has stored an entry. Ticks are too far apart for that.
+    if (input.kind === "tick" || input.kind === "message") this.#transfers.transferIfSlower();
     if (effects.suspended !== null) this.#suspended(effects.suspended);
   }
 
