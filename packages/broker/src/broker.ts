@@ -11,6 +11,7 @@ import { AnonymousWatch } from "./access/anonymous-watch.ts";
 import { lockoutWarning } from "./access/explain.ts";
 import { firstUserWarning } from "./authentication/first-user.ts";
 import { Membership } from "./membership/membership.ts";
+import { TimedDisk } from "./membership/timed-disk.ts";
 import type { BrokerOptions } from "./broker-options.ts";
 import { CatchingUp } from "./catching-up.ts";
 import { Authentication } from "./authentication/authentication.ts";
@@ -111,9 +112,9 @@ export class Broker implements AsyncDisposable {
   #failed: Error | null = null;
   #shuttingDown: Promise<void> | null = null;
 
-  private constructor(options: BrokerOptions, directory: LogDirectory, store: ObjectStore | null) {
+  private constructor(options: BrokerOptions, disk: TimedDisk, directory: LogDirectory, store: ObjectStore | null) {
     const { host, config, nodeId, logger } = options;
-    const { clock, disk, codecs } = host;
+    const { clock, codecs } = host;
     const timeouts = new Timeouts(clock);
     const image = this.#image;
     this.#options = options;
@@ -171,6 +172,8 @@ export class Broker implements AsyncDisposable {
       timeouts,
       image,
       directory,
+      disk,
+      peers: this.#replication,
       partitions: this.#partitions,
       onRolesTaken: () => {
         this.#remoteStorage?.onImageChanged();
@@ -257,8 +260,9 @@ export class Broker implements AsyncDisposable {
     const store = openObjectStore(host, config.remoteStorageUrl);
     // The directory is opened before the broker exists. Until then its fatal errors go straight to `onFatal`.
     let fail: (error: Error) => void = options.onFatal;
-    const directory = await openLogDirectory(options, (error) => fail(error));
-    const broker = new Broker(options, directory, store);
+    const disk = new TimedDisk(host.disk, host.clock);
+    const directory = await openLogDirectory(options, disk, (error) => fail(error));
+    const broker = new Broker(options, disk, directory, store);
     fail = (error) => broker.fail(error);
     try {
       await broker.#membership.join(await broker.#partitions.openExisting());
@@ -340,6 +344,7 @@ export class Broker implements AsyncDisposable {
       ...this.#clients.samples(),
       ...this.authentication.samples(),
       ...this.#tiering.samples(),
+      ...this.#membership.healthReporter.samples(),
       ...shareSamples(this.#shareGroups.all(), this.#shareGroups.lostRecords.all()),
       ...brokerSamples({
         nodeId: this.#options.nodeId,

@@ -1,4 +1,4 @@
-import type { Host, Logger } from "@ottla/host";
+import type { Disk, Host, Logger } from "@ottla/host";
 import { LogDirectory } from "@ottla/log";
 import { memoryBudget, type NodeConfig } from "@ottla/settings";
 
@@ -10,9 +10,13 @@ interface Options {
 }
 
 /** Opens a broker's log directory with the node's settings. */
-export function openLogDirectory({ host, config, logger, directory }: Options, onFatal: (error: Error) => void): Promise<LogDirectory> {
+export function openLogDirectory(
+  { host, config, logger, directory }: Options,
+  disk: Disk,
+  onFatal: (error: Error) => void,
+): Promise<LogDirectory> {
   return LogDirectory.open({
-    disk: host.disk,
+    disk,
     clock: host.clock,
     random: host.random,
     directory,

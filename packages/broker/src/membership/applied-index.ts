@@ -34,6 +34,12 @@ export class AppliedIndex {
     });
   }
 
+  /** Counts the changes so far as applied without waiting for their partitions to open, which takes forever on a disk that hangs. */
+  stopWaiting(): void {
+    for (const step of this.#running) step.done = true;
+    this.#advance();
+  }
+
   /** Resolves once `index` is applied, or after `timeoutMs` at the latest. */
   whenApplied(index: number, timeoutMs: number): Promise<void> {
     if (index <= this.#value) return Promise.resolve();

@@ -37,6 +37,7 @@ function setUp(controllerIds: readonly number[]) {
     attributes: () => ({}),
     addressOf: () => "",
     lowSpace: () => undefined,
+    health: { takeReport: () => pb.HealthReport.create({}), setWantsProbes: () => {} },
     registration: () => pb.RegisterCommand.create({}),
     onRegistered: ignore,
     onCommitted: ignore,

@@ -5,6 +5,7 @@ import type { AppliedIndex } from "./applied-index.ts";
 import { type CommandKind, type CommandOf, type CommandOptions, CommandQueue, type ReplyOf } from "./commands.ts";
 import { ControllerContact } from "./contact.ts";
 import { ControllerConnector, type ControllerConnectorOptions } from "./controller-connector.ts";
+import type { HealthReporter } from "./health-reporter.ts";
 import { duplicateNodeIdDebouncer, Registration, type RegistrationOptions } from "./registration.ts";
 import { ResponseWatchdog } from "./response-watchdog.ts";
 
@@ -31,6 +32,7 @@ export interface ControllerLinkOptions
   addressOf(nodeId: number): string;
   /** The free space to report to the controllers while the disk is nearly full; undefined while there is enough space. */
   lowSpace(): pb.LowSpace | undefined;
+  readonly health: Pick<HealthReporter, "takeReport" | "setWantsProbes">;
   /** Called with the commit index that the controller reports. */
   onCommitted(index: number): void;
   /**
@@ -220,6 +222,7 @@ export class ControllerLink {
           if (this.#hasLoggedNoLeader) logger.info({ controller: nodeId }, "This broker has contact with an active controller again");
           this.#hasLoggedNoLeader = false;
           this.contact.recordMessage(session.traffic);
+          this.#options.health.setWantsProbes(message.wantsProbes);
           this.#roundTripMs = Math.max(session.traffic.roundTripMs, message.quorumRoundTripMs);
         }
         this.#sendSoon();
@@ -285,7 +288,7 @@ export class ControllerLink {
         return session.close({ code: "SILENT", message: "The controller does not respond" });
       this.#registration.begin();
       this.#watchdog.requestSent();
-      this.#send(this.#takeQueued());
+      this.#send(this.#takeQueued(), this.#options.health.takeReport());
       this.#scheduleHeartbeat(session);
     });
   }
@@ -305,7 +308,7 @@ export class ControllerLink {
     return this.brokerEpoch === null ? this.#commands.takeQueued("register") : this.#commands.takeQueued();
   }
 
-  #send(commands: pb.Command[]): void {
+  #send(commands: pb.Command[], health?: pb.HealthReport): void {
     const session = this.#session;
     if (session === null) return;
     this.#reportedApplied = this.#options.applied.value;
@@ -315,11 +318,12 @@ export class ControllerLink {
       appliedIndex: this.#reportedApplied,
       commands,
       lowSpace: this.#options.lowSpace(),
-      health: undefined,
+      health,
     });
     if (frame.length > MESSAGE_SPLIT_BYTES && commands.length > 1) {
       const perMessage = Math.ceil(commands.length / Math.ceil(frame.length / MESSAGE_SPLIT_BYTES));
-      for (let at = 0; at < commands.length; at += perMessage) this.#send(commands.slice(at, at + perMessage));
+      for (let at = 0; at < commands.length; at += perMessage)
+        this.#send(commands.slice(at, at + perMessage), at === 0 ? health : undefined);
       return;
     }
     // A failed send is ignored: the read loop notices that the session has ended, and unanswered commands are then resent.

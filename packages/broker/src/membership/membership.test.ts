@@ -49,6 +49,7 @@ test("the broker follows another controller when the metadata from one are more 
     },
   });
   const follower = new MetadataFollower({
+    nodeId: 1,
     clock,
     logger: silentLogger,
     image,

@@ -11,6 +11,7 @@ import { LostMarkers } from "../transactions/lost-markers.ts";
 import { MarkerWriter } from "../transactions/marker-writer.ts";
 import { TopicDeletions } from "./topic-deletions.ts";
 import { LostBrokers } from "./lost-brokers.ts";
+import { HealthReporter, type HealthReporterOptions } from "./health-reporter.ts";
 import { Identity } from "./identity.ts";
 import { ControllerLink } from "./link.ts";
 import { MetadataFollower } from "./metadata-follower.ts";
@@ -33,6 +34,9 @@ export interface MembershipOptions extends ControllerDirectoryOptions {
   readonly logger: Logger;
   readonly timeouts: Timeouts;
   readonly directory: LogDirectory;
+  /** The disk of `directory`. */
+  readonly disk: HealthReporterOptions["disk"];
+  readonly peers: HealthReporterOptions["peers"];
   readonly partitions: Partitions;
   /** The addresses at which this broker can be reached, for its registration. */
   endpoints(): pb.Endpoint[];
@@ -50,6 +54,7 @@ export interface MembershipOptions extends ControllerDirectoryOptions {
 export class Membership {
   /** The connection to the active controller, for the registration, heartbeats and commands. */
   readonly controllerLink: ControllerLink;
+  readonly healthReporter: HealthReporter;
   /** Tracks brokers that have just died, so that metadata requests can wait for the new leaders. */
   readonly lostBrokers: LostBrokers;
   /** Writes the commit and abort markers of transactions to this broker's partitions. */
@@ -93,6 +98,7 @@ export class Membership {
     };
     this.#identity = identity;
     this.#applied = applied;
+    this.healthReporter = new HealthReporter({ ...options, clock, path: directory.path });
     this.controllerLink = new ControllerLink({
       ...commonOptions,
       nodeId,
@@ -105,6 +111,7 @@ export class Membership {
         const { low, freeBytes, limitBytes } = directory.freeSpace;
         return low ? { freeBytes, limitBytes } : undefined;
       },
+      health: this.healthReporter,
       onRegistered: (epoch) => this.#onRegistered(epoch),
       // If the image does not reach the committed index in time, the follower switches to another controller.
       onCommitted: (index) => this.#metadataFollower.onCommitted(index),
@@ -112,6 +119,7 @@ export class Membership {
     });
     this.#metadataFollower = new MetadataFollower({
       ...commonOptions,
+      nodeId,
       image,
       roundTripMs: () => this.controllerLink.roundTripMs,
       applyToPartitions: (change) => this.#applyChange(change),
@@ -221,7 +229,7 @@ export class Membership {
     this.#reportTimer?.cancel();
     this.markers.close();
     this.lostMarkers.close();
-    await Promise.all([this.#metadataFollower.close(), this.#deletions.close(), this.#reachabilityCheck]);
+    await Promise.all([this.#metadataFollower.close(), this.#deletions.close(), this.healthReporter.close(), this.#reachabilityCheck]);
   }
 
   async #applyChange(change: ImageChange): Promise<void> {
@@ -229,6 +237,10 @@ export class Membership {
     if (config.logJournalBytes > 0) void directory.useJournal(config.logJournalBytes);
     if (!hasOnlyMarkers(change)) this.#urgentIndex = image.index;
     const partitionsOpen = partitions.applyChange(change);
+    // Idle partitions are not reviewed, so their next write would wait for the demoted broker.
+    if ([...change.brokers].some((nodeId) => image.brokers.get(nodeId)?.demotion !== undefined))
+      for (const { leader } of partitions.all()) leader?.checkLagAndDisk();
+    this.healthReporter.logDemotion(this.#self?.demotion);
     this.#options.onRolesTaken();
     this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();

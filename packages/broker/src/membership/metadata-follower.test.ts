@@ -13,6 +13,7 @@ test("an image that arrives in parts counts as applied only with the last part",
   const [dialled, source] = createSessionPair(services.metadata, {}, {}, { dialling: "broker", accepting: "controller" });
   const fatal: Error[] = [];
   const follower = new MetadataFollower({
+    nodeId: 1,
     clock,
     logger: silentLogger,
     image,
@@ -47,6 +48,7 @@ test("metadata of an old level are not applied, and the broker asks again until 
   const levelsToSend = [9, 15, 16];
   const appliedLevels: number[] = [];
   const follower = new MetadataFollower({
+    nodeId: 1,
     clock,
     logger: silentLogger,
     image,
@@ -77,6 +79,7 @@ test("a stopped broker no longer checks whether its metadata are behind", async 
   const logged: string[] = [];
   const logger: Logger = { ...silentLogger, info: (_, text) => void logged.push(text) };
   const follower = new MetadataFollower({
+    nodeId: 1,
     clock,
     logger,
     image: new ClusterImage(),

@@ -11,6 +11,7 @@ import { ControllerConnector, type ControllerConnectorOptions } from "./controll
 const BEHIND_MAX_MS = 1000;
 
 export interface MetadataFollowerOptions extends Omit<ControllerConnectorOptions, "service" | "serve"> {
+  readonly nodeId: number;
   readonly image: ClusterImage;
   /** The index up to which changes are in the image and also applied to the partitions. It can be behind `image.index`. */
   readonly applied: AppliedIndex;
@@ -36,11 +37,16 @@ export class MetadataFollower {
   #linkFreeSinceMs = 0;
   /** The bytes that the session had received when its last message was handled. Further bytes belong to a message that is arriving. */
   #handledBytes = 0;
+  #switchedInTerm = 0;
   #closed = false;
 
   constructor(options: MetadataFollowerOptions) {
     this.#options = options;
-    this.#connector = new ControllerConnector({ ...options, service: services.metadata, serve: (session) => this.#serve(session) });
+    this.#connector = new ControllerConnector({
+      ...options,
+      service: services.metadata,
+      serve: (session, nodeId) => this.#serve(session, nodeId),
+    });
   }
 
   start(): void {
@@ -98,8 +104,8 @@ export class MetadataFollower {
 
   /** Applies the metadata deltas from one controller until the session ends.
    * @returns whether the controller sent any metadata; false if its metadata are older than the image, or of too low a level */
-  async #serve(session: Session): Promise<boolean> {
-    const { clock, image, applied, logger, onLeader } = this.#options;
+  async #serve(session: Session, controllerId: number): Promise<boolean> {
+    const { nodeId, clock, image, applied, logger, onLeader } = this.#options;
     this.#session = session;
     this.#linkFreeSinceMs = clock.monotonicMs();
     this.#handledBytes = 0;
@@ -125,12 +131,25 @@ export class MetadataFollower {
         const work = this.#apply(delta);
         // A large image arrives in parts with the same index, and is applied only with the last one.
         if (delta.complete) applied.track(delta.index, work);
+        // The clients of a demoted broker wait for the applied index too.
+        if (image.brokers.get(nodeId)?.demotion) applied.stopWaiting();
         onLeader(delta.controllerId, delta.term);
+        if (image.brokers.get(controllerId)?.demotion) this.#switchToLeader(delta);
       }
       return served;
     } finally {
       this.#session = null;
     }
+  }
+
+  /**
+   * Leaves the controller of a demoted node, which passes a change on only when its own disk has it. This is tried once in each term,
+   * because the leader may be out of reach.
+   */
+  #switchToLeader({ controllerId, term }: pb.MetadataDelta): void {
+    if (controllerId === -1 || term <= this.#switchedInTerm) return;
+    this.#switchedInTerm = term;
+    this.#connector.prefer(controllerId);
   }
 
   async #apply(delta: pb.MetadataDelta): Promise<void> {

@@ -101,6 +101,8 @@ export interface PartitionPeers {
    * docs/internals/invariants.md).
    */
   mayJoin(nodeId: number, brokerEpoch: number): boolean;
+  /** Whether the controllers have found a broker to be sick (ADR 0034). */
+  isDemoted(nodeId: number): boolean;
   /** Sends a leader's proposal of a new ISR to the controllers, and settles the proposal with their reply. */
   propose(proposal: InSyncProposal): void;
   /**

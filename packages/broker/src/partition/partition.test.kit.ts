@@ -44,6 +44,7 @@ export const nobody: PartitionPeers = {
   controllersLost: false,
   brokerEpoch: () => 7,
   mayJoin: () => false,
+  isDemoted: () => false,
   propose: () => {},
   follow: () => {},
   stopFollowing: () => {},

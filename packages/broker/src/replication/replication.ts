@@ -91,6 +91,18 @@ export class Replication implements PartitionPeers {
     return broker !== undefined && broker.brokerEpoch === brokerEpoch && !broker.fenced && !broker.shuttingDown;
   }
 
+  isDemoted(nodeId: number): boolean {
+    return this.#image.brokers.get(nodeId)?.demotion !== undefined;
+  }
+
+  unreachedBrokers(): number[] {
+    return this.#followerSide.unreachedBrokers();
+  }
+
+  connectToAll(isWanted: boolean): void {
+    this.#followerSide.connectToAll(isWanted);
+  }
+
   /** Sends a leader's proposal of a new ISR to the controllers. */
   propose(proposal: InSyncProposal): void {
     this.#isrChanges.propose(proposal);

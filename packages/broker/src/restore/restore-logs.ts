@@ -41,7 +41,7 @@ export async function restoreLogs(options: LogsRestoreOptions): Promise<{ direct
   options.signal.throwIfAborted();
   // The first error stops all logs.
   const stop = new AbortController();
-  const directory = await openLogDirectory(options, (error) => stop.abort(error));
+  const directory = await openLogDirectory(options, options.host.disk, (error) => stop.abort(error));
   const stopListening = onAbort(options.signal, () => stop.abort(options.signal.reason));
   try {
     options.signal.throwIfAborted();

@@ -32,7 +32,12 @@ test("a broker that comes back while the controllers are too busy to fence it st
   };
   const session = (order: number): BrokerSession => {
     const [, accepting] = createSessionPair(services.session, {}, {}, { dialling: "broker 1", accepting: "controller 1" });
-    return new BrokerSession(accepting, 1, host.clock, order, () => ({ committedIndex: 0, leaderless: false, quorumRoundTripMs: 0 }));
+    return new BrokerSession(accepting, 1, host.clock, order, () => ({
+      committedIndex: 0,
+      leaderless: false,
+      quorumRoundTripMs: 0,
+      wantsProbes: false,
+    }));
   };
   const catchUp = (): void => {
     for (const run of waiting.splice(0)) decisions.entry(run);
@@ -61,7 +66,12 @@ test("a killed broker whose listener outlives its session by a moment is fenced 
   const timing = { sessionTimeoutMs: 2_500, tickMs: 100, roundTrips: new RoundTrips() };
   const watch = new BrokerWatch({ host, state, proposer, environment, ...timing, onUnfenced: () => {} });
   const [, accepting] = createSessionPair(services.session, {}, {}, { dialling: "broker 1", accepting: "controller 1" }, host.clock);
-  const session = new BrokerSession(accepting, 1, host.clock, 1, () => ({ committedIndex: 0, leaderless: false, quorumRoundTripMs: 0 }));
+  const session = new BrokerSession(accepting, 1, host.clock, 1, () => ({
+    committedIndex: 0,
+    leaderless: false,
+    quorumRoundTripMs: 0,
+    wantsProbes: false,
+  }));
   watch.onHeartbeat(session, brokerEpoch, 0);
   session.close();
   watch.onSessionClosed(session);

@@ -289,9 +289,10 @@ test(
     const entry = fenceNode(decisions, 1);
     expect(entry.records.filter(({ record }) => record.case === "partition").length).toBe(6000);
     expect(decisions.state.partitions.leaderless.size).toBe(0);
-    expect([...decisions.state.events.after(before)].map(({ kind }) => kind)).toEqual(["fenced", "elected"]);
-    expect(events(decisions, "elected")).toEqual([
-      expect.stringMatching(/^Broker 2 now also leads 2000 partitions \((?:t-\d+, ){5}…\): broker 1 is fenced$/),
+    expect([...decisions.state.events.after(before)].map(({ kind }) => kind)).toEqual(["fenced", "elected", "elected"]);
+    expect(events(decisions, "elected").toSorted()).toEqual([
+      expect.stringMatching(/^Broker 2 now also leads 1000 partitions \((?:t-\d+, ){5}…\): broker 1 is fenced$/),
+      expect.stringMatching(/^Broker 3 now also leads 1000 partitions \((?:t-\d+, ){5}…\): broker 1 is fenced$/),
     ]);
   },
 );

@@ -8,6 +8,7 @@ import type { Context } from "../commands/context.ts";
 type EventKind =
   | "backup" // an object store was claimed, or cannot be used
   | "controller" // another node leads the controllers
+  | "demoted" // a broker is sick
   | "draining" // replicas are moved off a broker
   | "elected" // the leader of a partition has changed
   | "feature" // metadata.version was raised
@@ -16,6 +17,7 @@ type EventKind =
   | "founded" // the cluster was created
   | "isr"
   | "reassigned"
+  | "recovered" // a demotion has ended
   | "registered"
   | "removed"
   | "shutdown"
@@ -126,7 +128,7 @@ export function describeEvents({ entry }: Context, { afterNumber, limit }: pb.De
 
 /** Kinds of events that {@link logEvents} leaves out, because the code that causes them logs them. */
 const LOGGED_ELSEWHERE: ReadonlySet<string> = new Set(["backup", "controller", "voters"]);
-const LOGGED_AS_WARNING: ReadonlySet<string> = new Set(["fenced", "forgotten", "unclean"]);
+const LOGGED_AS_WARNING: ReadonlySet<string> = new Set(["demoted", "fenced", "forgotten", "unclean"]);
 
 /**
  * Passes the events among the records to the logger, with the text that `ottla cluster events` shows. An operator can then also read in the

@@ -15,7 +15,7 @@ export interface Environment {
   readonly config: NodeConfig;
   /** The levels of metadata.version that this node supports. */
   readonly metadataVersions: MetadataVersions;
-  /** Brokers that are elected leader only if no other replica can lead, because their metadata lags or their disk is nearly full. */
+  /** Brokers that are elected leader only if no other replica can lead, because they are demoted, or have old metadata or a full disk. */
   readonly lastResortLeaders: { has(nodeId: number): boolean };
   /** Whether this controller has started from a stored log. It cannot tell that from a backup, after which more was decided. */
   readonly mayBeRestored: boolean;

@@ -52,6 +52,12 @@ function electPreferred(context: Context, before: pb.PartitionRecord): Partition
   const [preferred = -1] = before.replicas;
   const name = partitionName(entry, before);
   if (before.leader === preferred) throw new ProtocolError("ELECTION_NOT_NEEDED", `Broker ${preferred} leads ${name} already`);
+  const demotion = entry.state.brokers.get(preferred)?.demotion;
+  if (demotion)
+    throw new ProtocolError(
+      "PREFERRED_LEADER_NOT_AVAILABLE",
+      `Broker ${preferred}, the preferred leader of ${name}, is demoted: ${demotion.evidence}; it becomes leader again automatically once it has recovered`,
+    );
   if (!before.isr.includes(preferred))
     throw new ProtocolError(
       "PREFERRED_LEADER_NOT_AVAILABLE",

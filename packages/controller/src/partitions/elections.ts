@@ -1,8 +1,9 @@
-import type { pb } from "@ottla/protocol";
+import { isActive } from "@ottla/metadata";
+import { pb } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Environment } from "../commands/context.ts";
-import { changePartition, type PartitionChange, sameReport } from "./partition-change.ts";
+import { bestSuccessor, changePartition, type PartitionChange, sameReport } from "./partition-change.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
 import { electLongestLog } from "./unclean-election.ts";
 
@@ -77,13 +78,15 @@ export function electPreferredLeaders(
   return changes.length;
 }
 
-/** Moves leadership from a broker to other in-sync replicas, except to brokers whose metadata lags or whose disk is nearly full.
+/** Moves leadership from a broker to other replicas that have all committed records, except to those that lead only as a last resort.
  * @param why the reason given in the cluster event */
 export function moveLeadersAway(entry: PendingEntry, environment: Environment, nodeId: number, why: string): PartitionChange[] {
   const changes: PartitionChange[] = [];
   for (const partition of [...entry.state.partitions.onBroker(nodeId)]) {
-    const leader = partition.leader === nodeId ? successorOf(partition, environment) : undefined;
-    const change = leader === undefined ? null : changePartition(entry, environment, partition, { leader });
+    const leader = partition.leader === nodeId ? successorOf(entry.state, environment, partition) : undefined;
+    if (leader === undefined) continue;
+    // An eligible replica can be elected only when none is in sync.
+    const change = changePartition(entry, environment, partition, partition.isr.includes(leader) ? { leader } : { leader, isr: [] });
     if (change) changes.push(change);
   }
   writeLeaderEvents(entry, changes, why);
@@ -91,9 +94,9 @@ export function moveLeadersAway(entry: PendingEntry, environment: Environment, n
 }
 
 /** Whether {@link moveLeadersAway} has anything to do. */
-export function canMoveLeaders({ partitions }: State, environment: Environment, nodeId: number): boolean {
-  for (const partition of partitions.onBroker(nodeId))
-    if (partition.leader === nodeId && successorOf(partition, environment) !== undefined) return true;
+export function canMoveLeaders(state: State, environment: Environment, nodeId: number): boolean {
+  for (const partition of state.partitions.onBroker(nodeId))
+    if (partition.leader === nodeId && successorOf(state, environment, partition) !== undefined) return true;
   return false;
 }
 
@@ -106,6 +109,13 @@ export function updateEligibleReplicas(entry: PendingEntry, environment: Environ
 }
 
 /** The replica that can take over from the current leader, if there is one. */
-function successorOf({ replicas, removing, isr, leader }: pb.PartitionRecord, { lastResortLeaders }: Environment): number | undefined {
-  return replicas.find((each) => each !== leader && isr.includes(each) && !removing.includes(each) && !lastResortLeaders.has(each));
+function successorOf(state: State, { lastResortLeaders }: Environment, partition: pb.PartitionRecord): number | undefined {
+  const { replicas, removing, isr, elr, leader } = partition;
+  // A leader that its followers cannot reach may have removed them all from the ISR. They still have every committed record.
+  const isAloneAndUnreachable = isr.length === 1 && state.brokers.get(leader)?.demotion?.cause === pb.Demotion_Cause.UNREACHABLE;
+  const complete = isAloneAndUnreachable ? elr : isr;
+  const candidates = replicas
+    .filter((nodeId) => nodeId !== leader && complete.includes(nodeId) && !removing.includes(nodeId) && !lastResortLeaders.has(nodeId))
+    .flatMap((nodeId) => state.brokers.get(nodeId) ?? []);
+  return bestSuccessor(state, partition, candidates.filter(isActive))?.nodeId;
 }

@@ -129,14 +129,15 @@ function derive(state: State, environment: Environment, before: pb.PartitionReco
 
 /**
  * Chooses the leader from the live in-sync replicas, or from the eligible ones when none is in sync: the requested one, else the present
- * leader, else the first that has neither lagging metadata nor a nearly full disk, else any.
+ * leader, else the best that is no last resort, else any.
  */
 function chooseLeader(
   state: State,
   { lastResortLeaders }: Environment,
-  { replicas, isr, elr, leader, leaderBrokerEpoch }: pb.PartitionRecord,
+  partition: pb.PartitionRecord,
   requested: number | undefined,
 ): pb.BrokerRecord | undefined {
+  const { replicas, isr, elr, leader, leaderBrokerEpoch } = partition;
   const candidates = replicas.flatMap((nodeId) => {
     const broker = state.brokers.get(nodeId);
     return broker && isActive(broker) && (isr.length > 0 ? isr : elr).includes(nodeId) ? [broker] : [];
@@ -144,9 +145,30 @@ function chooseLeader(
   return (
     candidates.find(({ nodeId }) => nodeId === requested) ??
     candidates.find(({ nodeId, brokerEpoch }) => nodeId === leader && brokerEpoch === leaderBrokerEpoch) ??
-    candidates.find(({ nodeId }) => !lastResortLeaders.has(nodeId)) ??
+    bestSuccessor(
+      state,
+      partition,
+      candidates.filter(({ nodeId }) => !lastResortLeaders.has(nodeId)),
+    ) ??
     candidates[0]
   );
+}
+
+/**
+ * The preferred replica if it is among the candidates, or else the one that leads the fewest partitions. Each election changes that count,
+ * so the partitions of a failed broker are spread over the others.
+ * @param candidates in the order of the replicas, which breaks ties
+ */
+export function bestSuccessor(
+  { partitions }: State,
+  { replicas, removing }: pb.PartitionRecord,
+  candidates: readonly pb.BrokerRecord[],
+): pb.BrokerRecord | undefined {
+  const cost = ({ nodeId }: pb.BrokerRecord): number => {
+    if (removing.includes(nodeId)) return Number.MAX_SAFE_INTEGER;
+    return nodeId === replicas[0] ? -1 : partitions.load(nodeId).leaders;
+  };
+  return candidates.toSorted((a, b) => cost(a) - cost(b))[0];
 }
 
 /**

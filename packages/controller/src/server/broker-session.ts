@@ -15,6 +15,7 @@ interface ControllerReport {
   /** Whether this controller knows no Raft leader. */
   readonly leaderless: boolean;
   readonly quorumRoundTripMs: number;
+  readonly wantsProbes: boolean;
 }
 
 /** The controller's end of a broker's session. It reads requests, and sends the replies that are ready at the same time in one message. */
@@ -149,7 +150,6 @@ export class BrokerSession {
       leader: undefined,
       ready: [],
       endedProducers: [],
-      wantsProbes: false,
       ...this.#controllerReport(),
       ...content,
     });

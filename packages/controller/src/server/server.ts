@@ -26,6 +26,7 @@ import { Commands } from "../commands/commands.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { LowSpaceWatch } from "../brokers/low-space.ts";
 import { MetadataLag } from "../brokers/metadata-lag.ts";
+import { SicknessWatch } from "../brokers/sickness-watch.ts";
 import { MetadataPublisher } from "./metadata-publisher.ts";
 import { quorumViewOf } from "../commands/quorum-view.ts";
 import { RoundTrips } from "./round-trips.ts";
@@ -66,6 +67,7 @@ export class Server {
   readonly #metadataLag: MetadataLag;
   readonly #controllerLag = new MetadataLag(CONTROLLER_LAG_MAX_MS);
   readonly #lowSpace: LowSpaceWatch;
+  readonly #sickness: SicknessWatch;
   /** Enforces the timeouts of groups, and reassigns partitions when subscribed topics change. */
   readonly #groupWatch: GroupWatch;
   /** The members of share groups, which only the leader keeps, in memory. */
@@ -104,9 +106,12 @@ export class Server {
       config,
       metadataVersions,
       mayBeRestored: !replica.isEmpty,
-      // Brokers with lagging metadata or a nearly full disk are elected partition leader only as a last resort.
-      lastResortLeaders: { has: (nodeId) => this.#metadataLag.lagging.has(nodeId) || this.#lowSpace.isLowOnSpace(nodeId) },
+      lastResortLeaders: {
+        has: (nodeId) =>
+          this.#metadataLag.lagging.has(nodeId) || this.#lowSpace.isLowOnSpace(nodeId) || state.brokers.get(nodeId)?.demotion !== undefined,
+      },
     };
+    this.#sickness = new SicknessWatch({ state, proposer, environment });
     this.#lowSpace = new LowSpaceWatch({ state, proposer, environment: () => environment });
     this.#brokerWatch = new BrokerWatch({
       host,
@@ -231,6 +236,7 @@ export class Server {
     this.#metadataLag.clear();
     this.#controllerLag.clear();
     this.#lowSpace.clear();
+    this.#sickness.clear();
     this.#appliedWaits.clear();
     this.#commands.discardWaiting();
     for (const session of this.#sessions) session.redirect(this.#replica.quorum.status.leader);
@@ -270,6 +276,7 @@ export class Server {
       committedIndex: this.#replica.appliedIndex,
       leaderless: !this.#replica.proposer.leading,
       quorumRoundTripMs: Math.round(this.roundTrips.longestMs(this.#replica.state.voters)),
+      wantsProbes: this.#sickness.wantsProbes,
     }));
     this.#sessions.add(broker);
     await broker.receive((request, bytes) => this.#handleRequest(broker, request, bytes));
@@ -295,11 +302,14 @@ export class Server {
     for (const command of request.commands) this.#commands.enqueue(session, request, command, Math.ceil(bytes / request.commands.length));
   }
 
-  #recordHeartbeat(session: BrokerSession, { brokerEpoch, appliedIndex, lowSpace }: pb.SessionRequest): void {
+  #recordHeartbeat(session: BrokerSession, { brokerEpoch, appliedIndex, lowSpace, health }: pb.SessionRequest): void {
     const { nodeId } = session;
     this.#brokerWatch.onHeartbeat(session, brokerEpoch, appliedIndex);
     const broker = this.#replica.state.brokers.get(nodeId);
-    if (broker?.brokerEpoch === brokerEpoch) this.#lowSpace.onHeartbeat(nodeId, lowSpace, this.#options.host.clock.monotonicMs());
+    if (broker?.brokerEpoch !== brokerEpoch) return;
+    const nowMs = this.#options.host.clock.monotonicMs();
+    this.#lowSpace.onHeartbeat(nodeId, lowSpace, nowMs);
+    if (health !== undefined) this.#sickness.onReport(nodeId, health, nowMs);
   }
 
   #recordAppliedIndex(nodeId: number, index: number): void {
@@ -340,6 +350,7 @@ export class Server {
     this.#brokerWatch.tick(nowMs);
     this.#commands.tick(nowMs);
     this.#lowSpace.tick(nowMs);
+    this.#sickness.tick(nowMs);
     this.#housekeeping.tick(nowMs);
     const { groupConfigs } = this.#replica.state;
     const sessionTimeoutMsOf = (group: string): number => groupConfig(this.#options.config, groupConfigs.of(group)).shareSessionTimeoutMs;

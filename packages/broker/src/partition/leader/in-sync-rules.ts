@@ -15,6 +15,17 @@ export interface LeavingReplica {
   readonly why: string;
 }
 
+/** Whether at least min.insync.replicas members of the ISR meet a condition. Only then does the ISR do without a replica that fails it. */
+export interface EnoughMembers {
+  /**
+   * They accept writes, so a member that refuses writes (its disk is full or has failed) can be removed at once. Otherwise that member
+   * stays until it lags: should its disk recover in time, the waiting batches are still acknowledged.
+   */
+  readonly writable: boolean;
+  /** They accept writes, and their brokers are not demoted. */
+  readonly well: boolean;
+}
+
 /** Decides which replicas may be in sync with a leader, in one leader epoch. */
 export class InSyncRules {
   /** The leader's own replica. */
@@ -43,36 +54,29 @@ export class InSyncRules {
   }
 
   /**
-   * Whether at least min.insync.replicas members of the ISR accept writes. If so, a member that refuses writes (its disk is full or has
-   * failed) can be removed at once. If not, that member stays until it lags, because the ISR would be too small to commit anything without
-   * it. Should its disk recover in time, the waiting batches are still acknowledged.
    * @param record the partition's metadata, as the controllers have committed it
    * @param remotes what the leader knows of each follower, by node id
    */
-  enoughAcceptWrites(record: pb.PartitionRecord, remotes: ReadonlyMap<number, RemoteReplica>): boolean {
+  enoughMembers(record: pb.PartitionRecord, remotes: ReadonlyMap<number, RemoteReplica>): EnoughMembers {
     const { refusesWrites, environment, settings } = this.#replica;
     const writable = record.isr.filter((nodeId) =>
       nodeId === environment.nodeId ? !refusesWrites : remotes.get(nodeId)?.reported.refusesWrites !== true,
     );
-    return writable.length >= minInSync(settings.minInsyncReplicas, record);
+    const well = writable.filter((nodeId) => !environment.peers.isDemoted(nodeId));
+    const needed = minInSync(settings.minInsyncReplicas, record);
+    return { writable: writable.length >= needed, well: well.length >= needed };
   }
 
   /** Why a member must leave the in-sync set; null when it may stay.
-   * @param remote undefined for the leader itself, and for a follower that has not reported in this epoch
-   * @param enoughWritable the result of {@link enoughAcceptWrites} */
-  whyLeaving(
-    record: pb.PartitionRecord,
-    nodeId: number,
-    remote: RemoteReplica | undefined,
-    enoughWritable: boolean,
-  ): LeavingReplica | null {
+   * @param remote undefined for the leader itself, and for a follower that has not reported in this epoch */
+  whyLeaving(record: pb.PartitionRecord, nodeId: number, remote: RemoteReplica | undefined, enough: EnoughMembers): LeavingReplica | null {
     const { log, highWatermark, environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
     if (nodeId === environment.nodeId) {
       // The leader leaves only when another replica can lead.
       if (record.isr.length === 1) return null;
       if (log.isDamaged) return { nodeId, damaged: true, why: damagedLogReason(nodeId) };
-      return this.#replica.refusesWrites && enoughWritable ? { nodeId, damaged: true, why: refusesWritesReason(nodeId) } : null;
+      return this.#replica.refusesWrites && enough.writable ? { nodeId, damaged: true, why: refusesWritesReason(nodeId) } : null;
     }
     if (remote?.reported.damaged === true) return { nodeId, damaged: true, why: damagedLogReason(nodeId) };
     // A follower that has not reported in this epoch counts as lagging since the epoch began.
@@ -83,7 +87,8 @@ export class InSyncRules {
         damaged: true,
         why: `broker ${nodeId} has lost records: its log ends at ${remote.endOffset}, ${highWatermark} was committed`,
       };
-    if (remote?.reported.refusesWrites === true && enoughWritable) return { nodeId, damaged: false, why: refusesWritesReason(nodeId) };
+    if (remote?.reported.refusesWrites === true && enough.writable) return { nodeId, damaged: false, why: refusesWritesReason(nodeId) };
+    if (enough.well && environment.peers.isDemoted(nodeId)) return { nodeId, damaged: false, why: `broker ${nodeId} is demoted` };
     if (lagMs <= environment.lagMaxMs || (remote !== undefined && this.#isLinkToBlame(remote, nowMs))) return null;
     return { nodeId, damaged: false, why: `broker ${nodeId} lags by ${(lagMs / 1000).toFixed(1)} s` };
   }
@@ -105,13 +110,14 @@ export class InSyncRules {
   }
 
   /** Invariant P8 (docs/internals/invariants.md): whether a follower has caught up, so that it may join the ISR. */
-  mayJoin(record: pb.PartitionRecord, remote: RemoteReplica | undefined, nowMs: number): boolean {
+  mayJoin(record: pb.PartitionRecord, remote: RemoteReplica | undefined, enough: EnoughMembers, nowMs: number): boolean {
     const { environment, log, highWatermark, settings } = this.#replica;
     // A follower is `isAttached` while the leader is replicating the partition to it.
     if (remote === undefined || !remote.isAttached || remote.reported.damaged) return false;
     // A follower that refuses writes may join only an ISR that is smaller than min.insync.replicas. Such an ISR needs it: the high
     // watermark cannot rise without it, so no records could be deleted to free its full disk.
     if (remote.reported.refusesWrites && record.isr.length >= minInSync(settings.minInsyncReplicas, record)) return false;
+    if (enough.well && environment.peers.isDemoted(remote.nodeId)) return false;
     if (remote.lag.ms(nowMs) > environment.lagMaxMs) return false;
     // The follower still has records that the leader has deleted. They would reappear if it became the leader.
     if (remote.reported.startOffset < log.startOffset) return false;

@@ -214,16 +214,15 @@ export class InSync {
     const nowMs = environment.clock.monotonicMs();
     if (this.#ended || this.#pending !== null || nowMs < this.#pausedUntilMs || this.#record.replicas.length === 1) return;
     this.#updateLagsBehindFastest(nowMs);
-    // A member whose log refuses writes is removed at once only if at least min.insync.replicas members still accept writes.
-    const enoughWritable = this.#rules.enoughAcceptWrites(this.#record, this.#remotes);
+    const enough = this.#rules.enoughMembers(this.#record, this.#remotes);
     const shouldLeave = this.#record.isr.flatMap(
-      (nodeId) => this.#rules.whyLeaving(this.#record, nodeId, this.#remotes.get(nodeId), enoughWritable) ?? [],
+      (nodeId) => this.#rules.whyLeaving(this.#record, nodeId, this.#remotes.get(nodeId), enough) ?? [],
     );
     // When all members should leave, the leader stays: one replica has to lead.
     const leaving =
       shouldLeave.length < this.#record.isr.length ? shouldLeave : shouldLeave.filter(({ nodeId }) => nodeId !== environment.nodeId);
     const joining = this.#record.replicas.filter(
-      (nodeId) => !this.#record.isr.includes(nodeId) && this.#rules.mayJoin(this.#record, this.#remotes.get(nodeId), nowMs),
+      (nodeId) => !this.#record.isr.includes(nodeId) && this.#rules.mayJoin(this.#record, this.#remotes.get(nodeId), enough, nowMs),
     );
     // An ELR member with a damaged log must be removed from the ELR: only then may it truncate its log at the damage and fetch the rest
     // again.

@@ -22,6 +22,7 @@ export class LeaderLinks {
   readonly #options: LeaderLinksOptions;
   readonly #links = new Map<number, LeaderLink>();
   readonly #closingLinks = new Set<Promise<void>>();
+  #connectsToAll = false;
   #closed = false;
 
   constructor(options: LeaderLinksOptions) {
@@ -44,6 +45,17 @@ export class LeaderLinks {
     return this.#links.get(leader)?.failure ?? null;
   }
 
+  /** The brokers to which the last attempt to connect has failed. */
+  unreachedBrokers(): number[] {
+    return [...this.#links].flatMap(([nodeId, link]) => (link.failure === null ? [] : nodeId));
+  }
+
+  /** While this is wanted, every live broker gets a session, even if it leads nothing here. That shows whether it can be reached. */
+  connectToAll(isWanted: boolean): void {
+    this.#connectsToAll = isWanted;
+    this.onImageChanged(new Set());
+  }
+
   /** Queues a report to the leader of how far the follower has stored the log. */
   reportProgress(follower: Follower): void {
     this.#links.get(follower.leader)?.reportProgress(follower);
@@ -60,13 +72,18 @@ export class LeaderLinks {
    * @param brokers the ids of the brokers whose registration has changed
    */
   onImageChanged(brokers: ReadonlySet<number>): void {
+    const { image, nodeId: ownId } = this.#options;
+    const isProbed = (nodeId: number): boolean =>
+      this.#connectsToAll && !this.#closed && nodeId !== ownId && image.brokers.get(nodeId)?.fenced === false;
     for (const [leader, link] of this.#links) {
-      if (link.isEmpty) {
+      if (link.isEmpty && !isProbed(leader)) {
         this.#links.delete(leader);
         const ended = link.close().finally(() => this.#closingLinks.delete(ended));
         this.#closingLinks.add(ended);
       } else if (brokers.has(leader)) link.redialNow();
     }
+    for (const nodeId of image.brokers.keys())
+      if (isProbed(nodeId) && !this.#links.has(nodeId)) this.#links.set(nodeId, this.#open(nodeId));
   }
 
   async close(): Promise<void> {

@@ -1,0 +1,118 @@
+import type { Clock, Disk, DiskFile, OpenMode, OpenOptions } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
+
+/** The disk of the broker's logs, with a measurement of how long its syncs take. */
+export class TimedDisk implements Disk {
+  readonly #disk: Disk;
+  readonly #clock: Clock;
+  /** What has happened since the last call of {@link takeSample}. */
+  #interval = { syncs: 0, totalSyncMs: 0, writtenBytes: 0 };
+  /** The mean time of the syncs in the last interval that had any. */
+  #meanSyncMs = 0;
+  /** The opens, writes and syncs in progress. A disk that hangs in the first two never gets to a sync. */
+  #running = 0;
+  /** Since when operations have been in progress without a pause, and without the end of a sync. */
+  #waitingSinceMs = 0;
+
+  constructor(disk: Disk, clock: Clock) {
+    this.#disk = disk;
+    this.#clock = clock;
+  }
+
+  /** The mean time of the latest syncs, or how long the broker has been waiting for the disk if that is longer. */
+  get syncMs(): number {
+    return Math.max(this.#meanSyncMs, this.#running === 0 ? 0 : this.#clock.monotonicMs() - this.#waitingSinceMs);
+  }
+
+  /** Ends an interval of the measurement, and begins the next. */
+  takeSample(): Pick<pb.HealthReport, "syncMs" | "writtenBytes"> {
+    const { syncs, totalSyncMs, writtenBytes } = this.#interval;
+    this.#interval = { syncs: 0, totalSyncMs: 0, writtenBytes: 0 };
+    if (syncs > 0) this.#meanSyncMs = totalSyncMs / syncs;
+    return { syncMs: syncs === 0 && this.#running === 0 ? undefined : Math.round(this.syncMs), writtenBytes };
+  }
+
+  async open(path: string, mode: OpenMode, options?: OpenOptions): Promise<DiskFile> {
+    const file = await this.#track(this.#disk.open(path, mode, options));
+    return new TimedFile(file, this);
+  }
+
+  /** For {@link TimedFile}. */
+  trackWrite(write: Promise<void>, parts: readonly Uint8Array[]): Promise<void> {
+    for (const part of parts) this.#interval.writtenBytes += part.length;
+    return this.#track(write);
+  }
+
+  /** For {@link TimedFile}. */
+  trackSync(sync: Promise<void>): Promise<void> {
+    const beganMs = this.#clock.monotonicMs();
+    return this.#track(sync, () => {
+      this.#waitingSinceMs = this.#clock.monotonicMs();
+      this.#interval.syncs++;
+      this.#interval.totalSyncMs += this.#waitingSinceMs - beganMs;
+      this.#running--;
+    });
+  }
+
+  syncDirectory(path: string): Promise<void> {
+    return this.#track(this.#disk.syncDirectory(path));
+  }
+
+  readonly exists: Disk["exists"] = (path) => this.#disk.exists(path);
+  readonly list: Disk["list"] = (directory) => this.#disk.list(directory);
+  readonly makeDirectory: Disk["makeDirectory"] = (path, options) => this.#disk.makeDirectory(path, options);
+  readonly remove: Disk["remove"] = (path) => this.#disk.remove(path);
+  readonly removeDirectory: Disk["removeDirectory"] = (path) => this.#disk.removeDirectory(path);
+  readonly rename: Disk["rename"] = (from, to) => this.#disk.rename(from, to);
+  readonly space: Disk["space"] = (path) => this.#disk.space(path);
+  readonly lock: Disk["lock"] = (directory) => this.#disk.lock(directory);
+
+  readonly #onEnded = (): void => void this.#running--;
+
+  /** Returns the operation's own promise, so that the measurement does not delay its caller. */
+  #track<T>(operation: Promise<T>, onEnded = this.#onEnded): Promise<T> {
+    if (this.#running++ === 0) this.#waitingSinceMs = this.#clock.monotonicMs();
+    operation.then(onEnded, onEnded);
+    return operation;
+  }
+}
+
+class TimedFile implements DiskFile {
+  readonly path: string;
+  readonly #file: DiskFile;
+  readonly #disk: TimedDisk;
+
+  constructor(file: DiskFile, disk: TimedDisk) {
+    this.path = file.path;
+    this.#file = file;
+    this.#disk = disk;
+  }
+
+  write(parts: readonly Uint8Array[], position: number): Promise<void> {
+    return this.#disk.trackWrite(this.#file.write(parts, position), parts);
+  }
+
+  sync(): Promise<void> {
+    return this.#disk.trackSync(this.#file.sync());
+  }
+
+  size(): Promise<number> {
+    return this.#file.size();
+  }
+
+  read(into: Uint8Array, position: number): Promise<number> {
+    return this.#file.read(into, position);
+  }
+
+  readSync(into: Uint8Array, position: number): number {
+    return this.#file.readSync(into, position);
+  }
+
+  truncate(size: number): Promise<void> {
+    return this.#file.truncate(size);
+  }
+
+  close(): Promise<void> {
+    return this.#file.close();
+  }
+}
