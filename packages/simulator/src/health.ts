@@ -26,11 +26,12 @@ export class Health {
     return this.#cluster.machines.every(({ gone }) => !gone) && this.recovered;
   }
 
-  /** Whether all nodes that are not permanently lost serve, and the in-sync replicas are exactly those on these nodes. */
+  /** Whether all nodes that are not permanently lost serve and are not demoted, and the in-sync replicas are exactly those on these nodes. */
   get recovered(): boolean {
     const { partitions } = this.#invariants.metadata;
     return (
       this.#cluster.survivingMachines.every(({ serving }) => serving) &&
+      this.#probationMs === 0 &&
       partitions.size > 0 &&
       [...partitions.values()].every(
         ({ record }) =>
@@ -73,7 +74,7 @@ export class Health {
    * @param fastLimitMs the limit on fast links
    * @param after the event that the wait follows, for the error message
    * @param missing what has not happened, for the error message
-   * @returns how long the wait took
+   * @returns how long the wait took, apart from the probation of a demoted broker
    * @throws Violation after the limit */
   async until(
     invariant: string,
@@ -82,9 +83,12 @@ export class Health {
     reached: () => boolean,
     missing: string | (() => string) = "the cluster has not recovered",
   ): Promise<number> {
-    const limitMs = fastLimitMs + ROUND_TRIPS_PER_WAIT * this.#cluster.roundTripMs;
     const beganMs = this.#clock.monotonicMs();
+    let probationMs = 0;
     while (!reached()) {
+      // A demoted broker is in sync again only after its probation, on purpose.
+      if (invariant === "L9" || invariant === "L11") probationMs = Math.max(probationMs, this.#probationMs);
+      const limitMs = fastLimitMs + probationMs + ROUND_TRIPS_PER_WAIT * this.#cluster.roundTripMs;
       if (this.#clock.monotonicMs() - beganMs > limitMs)
         throw new Violation(
           invariant,
@@ -92,7 +96,7 @@ export class Health {
         );
       await delay(this.#clock, 20);
     }
-    return this.#clock.monotonicMs() - beganMs;
+    return Math.max(0, this.#clock.monotonicMs() - beganMs - probationMs);
   }
 
   /** Like {@link until} after healing, but the limit starts again whenever `progress` has risen. */
@@ -127,6 +131,14 @@ export class Health {
           ({ nodeId, quorum: { directoryId } }) =>
             nodeId === except || voters.some((voter) => voter.nodeId === nodeId && voter.directoryId === directoryId),
         ),
+    );
+  }
+
+  /** That of the demoted broker; 0 if there is none, or it is permanently lost. */
+  get #probationMs(): number {
+    const { brokers } = this.#invariants.metadata;
+    return (
+      [...brokers.values()].find(({ nodeId, demotion }) => demotion && !this.#cluster.machine(nodeId).gone)?.demotion?.probationMs ?? 0
     );
   }
 

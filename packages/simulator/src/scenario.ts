@@ -1,9 +1,10 @@
 import { SeededRandom } from "@ottla/host";
 import type { ImitatedCluster } from "@ottla/testbed";
 import { drawLinks, type LinkChoice, type LinkScenario } from "./cluster/link-scenario.ts";
-import { type Fault, type FaultKind, journalKinds } from "./faults/fault.ts";
+import { type Fault, type FaultKind, journalKinds, sicknessKinds } from "./faults/fault.ts";
 import { drawNodeLoss, type NodeLoss } from "./faults/node-loss.ts";
 import { planFaults } from "./faults/plan.ts";
+import { drawSickNode, type SickNode } from "./faults/sick-node.ts";
 import { drawSlowDisks, type SlowDisks } from "./faults/slow-disks.ts";
 import { drawRemote, type RemoteScenario } from "./remote/remote-scenario.ts";
 
@@ -66,6 +67,7 @@ export interface Scenario {
   readonly damage: { readonly partition: number; readonly seed: number } | null;
   /** Follows the other faults. */
   readonly slowDisks: SlowDisks | null;
+  readonly sickNode: SickNode | null;
 }
 
 export interface ScenarioOptions {
@@ -182,11 +184,18 @@ export function drawScenario({
   const journalBytes = chosenJournalBytes ?? drawnJournalBytes;
   const maxOpenFiles = ofJournal.below(2) === 0 && journalBytes > 0 ? 16 : 1000;
   const journalPlan = { seed: ofJournal.below(2 ** 32), nodes, durationMs: faultsMs - 2_000, everyMs: 10_000, only: journalKinds };
-  const faults = [...scenario.faults, ...(journalBytes > 0 && only === undefined ? planFaults(journalPlan) : [])];
+  // A sickness is drawn long enough for a demotion in about half of the cases.
+  const sicknessPlan = { seed: seed ^ 0x51c5, nodes, durationMs: faultsMs - 2_000, everyMs: 2 * faultsMs, only: sicknessKinds };
+  const faults = [
+    ...scenario.faults,
+    ...(journalBytes > 0 && only === undefined ? planFaults(journalPlan) : []),
+    ...(only === undefined ? planFaults(sicknessPlan).map((fault) => ({ ...fault, forMs: fault.forMs + 5_000 })) : []),
+  ];
   const slowDisks = loss === null && only === undefined ? drawSlowDisks(seed, nodes) : null;
   return {
     ...scenario,
     slowDisks,
+    sickNode: loss === null && only === undefined ? drawSickNode(seed, nodes) : null,
     faults,
     journalBytes,
     maxOpenFiles,

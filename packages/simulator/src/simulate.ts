@@ -6,6 +6,8 @@ import { hasSlowLinks, limitOnLinksMs } from "./cluster/link-scenario.ts";
 import { FaultSchedule } from "./faults/fault-schedule.ts";
 import { LateMarkers } from "./faults/late-markers.ts";
 import { Operator } from "./faults/operator.ts";
+import { checkSickNode } from "./faults/sick-node.ts";
+import { Demotions } from "./invariants/demotions.ts";
 import { checkSlowDisks } from "./faults/slow-disks.ts";
 import { HEALED_WITHIN_MS, Healing } from "./healing.ts";
 import { Health } from "./health.ts";
@@ -114,6 +116,7 @@ class Simulation {
   readonly #metadataLag: MetadataLag;
   /** Tells whether the cluster has recovered. */
   readonly #health: Health;
+  readonly #demotions: Demotions;
   /** Ends all faults, and checks that the cluster recovers in time. */
   readonly #healing: Healing;
   readonly #faultSchedule: FaultSchedule;
@@ -140,6 +143,7 @@ class Simulation {
     const clocksAgree = scenario.faults.every(({ kind }) => kind !== "clock jump");
     const supervisor = new Supervisor(() => this.#cluster, clock, trace);
     const lateMarkers = new LateMarkers(() => this.#cluster);
+    const demotions = (this.#demotions = new Demotions(clock, invariants.metadata));
     const cluster = (this.#cluster = new Cluster({
       driver: this.#driver,
       seed: random.below(2 ** 32),
@@ -162,6 +166,7 @@ class Simulation {
         };
       },
       onReplayed(nodeId, index, term, records) {
+        demotions.beforeEntry(index, records);
         invariants.onReplayed(nodeId, index, term, records);
         lateMarkers.onReplayed(index, records);
       },
@@ -205,7 +210,7 @@ class Simulation {
       registrars === 0 ? null : new SchemaLoad({ cluster, clock, registrars, random: new SeededRandom(seed ^ 0x5c4e).fork() });
     const { remote } = scenario;
     this.#remote = remote && new RemoteLoad({ ...context, driver: this.#driver, health, remote });
-    this.#faultSchedule = new FaultSchedule({ cluster, clock, random, trace, scenario, operator, health, liveness, without });
+    this.#faultSchedule = new FaultSchedule({ cluster, clock, random, trace, scenario, operator, health, liveness, demotions, without });
   }
 
   async run(): Promise<SimulationReport> {
@@ -282,7 +287,7 @@ class Simulation {
    */
   async #runScenario(): Promise<void> {
     const { clock } = this.#driver;
-    const { programs, partitions, loss, damage, kafka, links, slowDisks } = this.#scenario;
+    const { programs, partitions, loss, damage, kafka, links, slowDisks, sickNode } = this.#scenario;
     if (kafka !== null) this.#trace.note(`the programs speak Kafka's protocol: ${JSON.stringify(kafka)}`);
     if (hasSlowLinks(links)) this.#trace.note(`the links are slow: ${JSON.stringify(links)}`);
     for (const { nodeId } of this.#cluster.machines) await this.#cluster.start(nodeId);
@@ -315,6 +320,11 @@ class Simulation {
     }
     if (slowDisks !== null) {
       await checkSlowDisks(slowDisks, { cluster: this.#cluster, clock, trace: this.#trace, health: this.#health });
+      await this.#healing.heal();
+    }
+    if (sickNode !== null) {
+      const context = { cluster: this.#cluster, clock, trace: this.#trace, health: this.#health, demotions: this.#demotions };
+      this.#healing.timings.push(await checkSickNode(sickNode, { ...context, metadata: this.#invariants.metadata }));
       await this.#healing.heal();
     }
     const remoteRecovery = this.#remote?.checkRecovery();

@@ -1,6 +1,7 @@
 import { type Clock, delay, SeededRandom } from "@ottla/host";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Health } from "../health.ts";
+import type { Demotions } from "../invariants/demotions.ts";
 import type { Liveness } from "../measurements/liveness.ts";
 import type { Scenario } from "../scenario.ts";
 import type { Trace } from "../trace.ts";
@@ -21,6 +22,7 @@ export interface FaultScheduleContext {
   readonly health: Health;
   /** Measures how soon the cluster works again after a fault, and throws if that takes too long. */
   readonly liveness: Liveness;
+  readonly demotions: Demotions;
   /** The indexes in `scenario.faults` of the faults to skip. */
   readonly without: ReadonlySet<number>;
 }
@@ -72,7 +74,7 @@ export class FaultSchedule {
   }
 
   async #inject(fault: Fault, number: number, beginMs: number): Promise<void> {
-    const { clock, cluster, trace, liveness, health, operator, without } = this.#context;
+    const { clock, cluster, trace, liveness, health, operator, demotions, without } = this.#context;
     await delay(clock, Math.max(0, beginMs + fault.atMs - clock.monotonicMs()));
     if (without.has(number)) return;
     trace.note(
@@ -90,7 +92,7 @@ export class FaultSchedule {
       // then refuse the removal.
       mayLoseData: (nodeId) => !operator.removingVoter && health.mayLoseData(nodeId),
     });
-    await Promise.all([recoveryMeasured, injected.finally(() => liveness.faultEnds())]);
+    await Promise.all([recoveryMeasured, demotions.during(fault, injected).finally(() => liveness.faultEnds())]);
     trace.note(`fault ${number} is over`);
   }
 

@@ -36,9 +36,13 @@ export type JournalFaultKind = keyof typeof journalFaultWeights;
 /** These faults come on top of the others, in runs with a write journal. */
 const journalFaultWeights = { "power loss at the journal": 6, "failing journal": 2, "damaged journal": 1 };
 
+/** These come on top of the others too. With "unreachable" no other node can connect to the node, but its own connections work. */
+const sicknessWeights = { "hung disk": 1, unreachable: 1 };
+
 /** How often each kind of fault is drawn, relative to the others. */
 export const faultWeights = {
   ...journalFaultWeights,
+  ...sicknessWeights,
   kill: 14,
   "power loss": 8,
   "kill all": 2,
@@ -68,7 +72,10 @@ export const faultWeights = {
 };
 
 export const journalKinds = Object.keys(journalFaultWeights) as FaultKind[];
-export const kinds = (Object.keys(faultWeights) as FaultKind[]).filter((kind) => !journalKinds.includes(kind));
+export const sicknessKinds = Object.keys(sicknessWeights) as FaultKind[];
+export const kinds = (Object.keys(faultWeights) as FaultKind[]).filter(
+  (kind) => !journalKinds.includes(kind) && !sicknessKinds.includes(kind),
+);
 
 /** Draws how much of its unsynced data a disk keeps after a power failure. */
 export function drawKeepUnsynced(random: Random): KeepUnsynced {

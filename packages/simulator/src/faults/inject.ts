@@ -3,6 +3,7 @@ import { normalLatency } from "../cluster/cluster.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
 import { flipBits } from "./flip-bits.ts";
 import { journalFaults } from "./journal.ts";
+import { sicknesses } from "./sick-node.ts";
 import { restoreStaleDisk } from "./stale-disk.ts";
 import { networkFaults } from "./network.ts";
 import { type Fault, type FaultKind, type FaultContext, drawKeepUnsynced } from "./fault.ts";
@@ -64,6 +65,8 @@ const injections: Record<FaultKind, Injection> = {
     // Operations in flight keep their high latency, and later ones may queue behind them, so the fault lasts until they complete.
     await delay(clock, Math.max(0, busyUntilMs - clock.monotonicMs()));
   },
+  "hung disk": sicken("hung disk"),
+  unreachable: sicken("unreachable"),
   async "full disk"({ node, forMs }, { cluster, clock }) {
     const machine = cluster.machine(node);
     machine.full = true;
@@ -143,6 +146,14 @@ const injections: Record<FaultKind, Injection> = {
   "change voters": ({ node, forMs }, { operator }) => operator.changeVoters(node, forMs),
   "join and drain": ({ forMs }, { operator }) => operator.joinAndDrain(forMs),
 };
+
+function sicken(kind: keyof typeof sicknesses): Injection {
+  return async ({ node, forMs }, { cluster, clock, random }) => {
+    const cure = sicknesses[kind](cluster.machine(node), random);
+    await delay(clock, forMs);
+    cure();
+  };
+}
 
 /** Removes the node's data directory, as if the disk were replaced by an empty one. */
 export async function emptyDisk({ disk }: MemoryHost): Promise<void> {
