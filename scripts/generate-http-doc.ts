@@ -48,6 +48,8 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
   reassignPartitions: ["moves replicas to other brokers", { partitions: [{ ...partition, replicas: [1, 2, 3] }] }],
   electLeaders: ["gives partitions back to their preferred leaders", { partitions: [partition] }],
   drainBroker: ["moves all replicas away from a broker", { nodeId: 3 }],
+  describeBalance: ["the progress of a balance, and the moves that one would make", { plan: true }],
+  alterBalance: ["starts or cancels a balance", { rate: 20971520 }],
   removeBroker: ["unregisters a broker that holds no replica", { nodeId: 3 }],
   alterReplicationFactor: ["changes how many replicas a topic has", { topicId, factor: 3 }],
   changeVoters: ["adds or removes a controller that votes", { change: "ADD", nodeId: 4 }],

@@ -124,6 +124,8 @@ const calls = {
     answer: relayOperation("alterReplicationFactor", checkReplicationFactor),
   },
   electLeaders: { needs: requiredRights.electLeaders, answer: relayOperation("electLeaders") },
+  describeBalance: { needs: requiredRights.describeBalance, answer: relayOperation("describeBalance") },
+  alterBalance: { needs: requiredRights.alterBalance, answer: relayOperation("alterBalance") },
   drainBroker: { needs: requiredRights.drainBroker, answer: relayOperation("drainBroker") },
   removeBroker: { needs: requiredRights.removeBroker, answer: relayOperation("removeBroker") },
   changeVoters: { needs: requiredRights.changeVoters, answer: relayOperation("changeVoters") },

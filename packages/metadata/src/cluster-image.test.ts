@@ -27,6 +27,7 @@ const partition = (number: number, at: number, leaderEpoch = 0): Of => ({
     addingRate: 0,
     reports: [],
     completeSinceEpoch: undefined,
+    placedBy: 0,
   },
 });
 const voter = (nodeId: number): pb.Voter => ({ nodeId, directoryId: id(90 + nodeId), host: "h", port: 9095 });

@@ -104,6 +104,11 @@ export class ClusterImage {
     return this.#content.backup;
   }
 
+  /** The latest balance; null if there has been none. */
+  get balance(): pb.Balance | null {
+    return this.#content.balance;
+  }
+
   /** The pointer to a partition's copy in the object store; undefined if it has none. */
   remoteLog(topicId: Uuid, partition: number): pb.RemoteLogRecord | undefined {
     return this.#content.remoteLogs.get(topicId, partition);

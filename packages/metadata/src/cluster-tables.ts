@@ -3,6 +3,7 @@ import { Acls } from "./access/acls.ts";
 import { Credentials } from "./access/credentials.ts";
 import { Quotas } from "./access/quotas.ts";
 import { accessFacts } from "./facts/access.ts";
+import { balanceFacts } from "./facts/balance.ts";
 import { brokerFacts, Brokers } from "./facts/brokers.ts";
 import { wholeClusterFacts } from "./facts/cluster.ts";
 import { configFacts, ResourceConfigs } from "./facts/configs.ts";
@@ -25,6 +26,8 @@ export class ClusterTables {
   readonly features = new Map<string, number>();
   readonly brokers = new Brokers();
   readonly topics = new Topics();
+  /** The latest balance; null if there has been none. */
+  balance: pb.Balance | null = null;
   /** Deleted topics whose logs may still exist on the named brokers. */
   readonly deletedTopics = new Map<Uuid, pb.DeletedTopicRecord>();
   /** Dynamic broker settings by node id. The key "" holds the cluster-wide defaults for topics. */
@@ -57,6 +60,7 @@ export const clusterFacts = {
   ...wholeClusterFacts,
   ...brokerFacts,
   ...topicFacts,
+  ...balanceFacts,
   ...configFacts,
   ...initialSettingsFacts,
   ...markerFacts,

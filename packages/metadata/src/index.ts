@@ -36,3 +36,4 @@ export { type SchemaChange, SchemaChangeRefused, type SchemaChangeResult, type S
 export { catalogLimits } from "./schemas/limits.ts";
 export { contentBytes, type SchemaTables } from "./schemas/schema-tables.ts";
 export { requireTopicDeletion } from "./topic-deletion.ts";
+export { isBalanceMove } from "./facts/balance.ts";

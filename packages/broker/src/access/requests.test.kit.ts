@@ -419,6 +419,8 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     describeLogDirs: [{ partitions: [partition] }],
     reassignPartitions: [{ partitions: [{ ...partition, replicas: [1], cancel: false }], rate: 0 }],
     electLeaders: [{ partitions: [partition], unclean: false }],
+    describeBalance: [{ plan: true }],
+    alterBalance: [{ rate: 0, cancel: true }],
     drainBroker: [{ nodeId: 1, rate: 0, cancel: false }],
     removeBroker: [{ nodeId: 1 }],
     alterReplicationFactor: [{ topicId, factor: 1, rate: 0, validateOnly: true }],

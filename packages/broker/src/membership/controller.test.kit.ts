@@ -110,6 +110,7 @@ export class StandInController {
       addingRate: 0,
       reports: [],
       completeSinceEpoch: undefined,
+      placedBy: 0,
       ...changes,
     };
   }

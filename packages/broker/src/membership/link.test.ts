@@ -38,6 +38,7 @@ function setUp(controllerIds: readonly number[]) {
     addressOf: () => "",
     lowSpace: () => undefined,
     health: { takeReport: () => pb.HealthReport.create({}), setWantsProbes: () => {} },
+    diskUse: () => undefined,
     registration: () => pb.RegisterCommand.create({}),
     onRegistered: ignore,
     onCommitted: ignore,

@@ -33,6 +33,7 @@ export interface ControllerLinkOptions
   /** The free space to report to the controllers while the disk is nearly full; undefined while there is enough space. */
   lowSpace(): pb.LowSpace | undefined;
   readonly health: Pick<HealthReporter, "takeReport" | "setWantsProbes">;
+  diskUse(): pb.DiskUse | undefined;
   /** Called with the commit index that the controller reports. */
   onCommitted(index: number): void;
   /**
@@ -319,6 +320,7 @@ export class ControllerLink {
       commands,
       lowSpace: this.#options.lowSpace(),
       health,
+      diskUse: this.#options.diskUse(),
     });
     if (frame.length > MESSAGE_SPLIT_BYTES && commands.length > 1) {
       const perMessage = Math.ceil(commands.length / Math.ceil(frame.length / MESSAGE_SPLIT_BYTES));

@@ -12,6 +12,7 @@ import { MarkerWriter } from "../transactions/marker-writer.ts";
 import { TopicDeletions } from "./topic-deletions.ts";
 import { LostBrokers } from "./lost-brokers.ts";
 import { HealthReporter, type HealthReporterOptions } from "./health-reporter.ts";
+import { diskUseReporter } from "./disk-use.ts";
 import { Identity } from "./identity.ts";
 import { ControllerLink } from "./link.ts";
 import { MetadataFollower } from "./metadata-follower.ts";
@@ -112,6 +113,7 @@ export class Membership {
         return low ? { freeBytes, limitBytes } : undefined;
       },
       health: this.healthReporter,
+      diskUse: diskUseReporter(clock, options),
       onRegistered: (epoch) => this.#onRegistered(epoch),
       // If the image does not reach the committed index in time, the follower switches to another controller.
       onCommitted: (index) => this.#metadataFollower.onCommitted(index),

@@ -156,6 +156,7 @@ export function recordOf(partial: Partial<pb.PartitionRecord> = {}): pb.Partitio
     addingRate: 0,
     reports: [],
     completeSinceEpoch: undefined,
+    placedBy: 0,
     ...partial,
   };
 }

@@ -35,6 +35,7 @@ import type {
   QuorumMember,
   Reassignment,
 } from "./cluster/api.ts";
+import { alterBalance, type BalanceMove, type BalanceProgress, describeBalance, planBalance } from "./cluster/balance.ts";
 import { alterBackup, describeBackup } from "./cluster/backup.ts";
 import { describeCluster, describeEvents, updateFeature } from "./cluster/cluster.ts";
 import { drainUntilDone } from "./cluster/drain.ts";
@@ -421,6 +422,27 @@ export class Admin {
     checkNode(nodeId);
     await requireExtensions(this.#cluster, "cancelDrain", callLimits(options));
     return await drain(this.#cluster, { nodeId, rate: 0, cancel: true }, callLimits(options));
+  }
+
+  /** The moves that {@link startBalance} would make, after those in progress; at most 50,000. Changes nothing. */
+  async planBalance(options: CallOptions = {}): Promise<BalanceMove[]> {
+    return await planBalance(this.#cluster, callLimits(options));
+  }
+
+  /** Starts to spread replicas and leaders evenly over the racks and brokers, or changes the rate of the running balance. The default
+   * `rate` is 10 MiB. Partitions that were assigned by hand stay. The balance continues without this client. */
+  async startBalance(options: MoveOptions = {}): Promise<void> {
+    await alterBalance(this.#cluster, "startBalance", { rate: rateOf(options), cancel: false }, callLimits(options));
+  }
+
+  /** The progress of the latest balance; null if there has been none. */
+  async describeBalance(options: CallOptions = {}): Promise<BalanceProgress | null> {
+    return await describeBalance(this.#cluster, callLimits(options));
+  }
+
+  /** Ends the running balance and its moves in progress. Replicas that have moved stay where they are. */
+  async cancelBalance(options: CallOptions = {}): Promise<void> {
+    await alterBalance(this.#cluster, "cancelBalance", { rate: 0, cancel: true }, callLimits(options));
   }
 
   /** Removes the registration of a broker that is stopped and holds no replicas.

@@ -19,11 +19,13 @@ const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
   feature: "essential",
   voters: "omitted",
   broker: "incidental",
+  balance: "omitted",
   topic: "essential",
-  partition: ({ topicId, partition, replicas }) => ({
+  partition: ({ topicId, partition, replicas, placedBy }) => ({
     topicId,
     partition,
     replicas,
+    placedBy,
     isr: [],
     elr: [],
     leader: 0,

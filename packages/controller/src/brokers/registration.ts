@@ -3,6 +3,7 @@ import { assert, pb, ProtocolError, UUID_BYTES, type Uuid, uuidFromBytes } from 
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Environment, Context } from "../commands/context.ts";
+import { onNewBroker } from "../balance/progress.ts";
 import { removeFromIsr } from "../partitions/elections.ts";
 import { partitionsText, writeLeaderEvents } from "../partitions/leader-events.ts";
 import { writeEvent } from "../cluster/events.ts";
@@ -73,6 +74,7 @@ export function registerBroker(context: Context, command: pb.RegisterCommand, fo
   const why = `Broker ${nodeId} registered with epoch ${entry.index}, version ${version}, ${describeStart(command, former)}`;
   writeEvent(entry, "registered", { nodeId }, why + partitionsText(changes, nodeId));
   writeLeaderEvents(entry, changes, `broker ${nodeId} was started again`);
+  if (!former) onNewBroker(entry, context.config, nodeId);
   return { brokerEpoch: entry.index };
 }
 

@@ -7,6 +7,7 @@ import type { Context } from "../commands/context.ts";
 
 type EventKind =
   | "backup" // an object store was claimed, or cannot be used
+  | "balance" // a balance has started or ended
   | "controller" // another node leads the controllers
   | "demoted" // a broker is sick
   | "draining" // replicas are moved off a broker

@@ -4,6 +4,7 @@ import { alterUsers } from "../access/alter-users.ts";
 import { createAcls } from "../access/create-acls.ts";
 import { deleteAcls } from "../access/delete-acls.ts";
 import { requireClusterPermission } from "../access/require-right.ts";
+import { alterBalance, describeBalance } from "../balance/commands.ts";
 import { shutDownBroker } from "../brokers/fencing.ts";
 import { removeBroker } from "../brokers/remove-broker.ts";
 import { alterConfigs } from "../configs/alter-configs.ts";
@@ -81,6 +82,8 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   reassignPartitions,
   electLeaders,
   drainBroker, // moves every replica off a broker
+  alterBalance,
+  describeBalance,
   removeBroker,
   alterReplicationFactor,
   changeVoters,

@@ -53,6 +53,7 @@ const TREATMENTS: Readonly<Record<Fact["case"], "unchanged" | "adapted" | "dropp
   transaction: "dropped",
   pendingOffset: "dropped",
   markers: "dropped",
+  balance: "dropped",
 };
 const UNCHANGED: ReadonlySet<string | undefined> = new Set(
   Object.entries(TREATMENTS).flatMap(([kind, treatment]) => (treatment === "unchanged" ? kind : [])),

@@ -1,5 +1,7 @@
 import { uuidFromBytes } from "@ottla/protocol";
 import type { Environment } from "../commands/context.ts";
+import { Balancer } from "../balance/balancer.ts";
+import { runningBalance } from "../balance/progress.ts";
 import { continueDrains, isDraining } from "../brokers/drain-broker.ts";
 import { electPreferredLeaders } from "../partitions/elections.ts";
 import { electAfterWait, canElectUnclean } from "../partitions/unclean-election.ts";
@@ -18,12 +20,13 @@ const MAX_PREFERRED_ELECTIONS = 500;
 const RECOVERY_WAIT_MS = 10_000;
 
 /**
- * The periodic work of the leading controller: it elects preferred leaders, continues broker drains, and runs unclean elections for
+ * The periodic work of the leading controller: it elects preferred leaders, continues drains and balances, and runs unclean elections for
  * partitions that have no live replica with all acknowledged records.
  *
  * `proposer.decide` queues a decision: a function that writes records to the pending entry.
  */
 export class Housekeeping {
+  readonly balancer: Balancer;
   readonly #state: State;
   readonly #proposer: Proposer;
   readonly #environment: Environment;
@@ -37,6 +40,7 @@ export class Housekeeping {
     this.#proposer = o.proposer;
     this.#environment = o.environment;
     this.#liveSinceMs = o.liveSinceMs;
+    this.balancer = new Balancer(o.environment, o.liveSinceMs);
   }
 
   tick(nowMs: number): void {
@@ -45,10 +49,13 @@ export class Housekeeping {
     this.#nextMs = nowMs + EVERY_MS;
     this.#electPreferredLeaders(nowMs);
     if (isDraining(this.#state.brokers.values())) this.#proposer.decide((entry) => continueDrains(entry, this.#environment));
+    if (runningBalance(this.#state)) this.#proposer.decide((entry) => this.balancer.step(entry, nowMs));
+    else this.balancer.clear();
   }
 
   onLeadershipLost(): void {
     this.#waitingSinceMs.clear();
+    this.balancer.clear();
   }
 
   #electPreferredLeaders(nowMs: number): void {

@@ -297,6 +297,7 @@ export class Server {
     if (tooOld !== null) return session.reject("UNSUPPORTED_VERSION", `Cannot serve broker ${session.nodeId}: ${tooOld}`);
     this.#recordAppliedIndex(session.nodeId, request.appliedIndex);
     if (this.#replica.proposer.leading) this.#recordHeartbeat(session, request);
+    if (this.#replica.proposer.leading) this.#housekeeping.balancer.onDiskUse(session.nodeId, request.diskUse);
     // A plain heartbeat is answered too, so that the broker sees that the controller is alive.
     if (request.commands.length === 0) session.acknowledge();
     for (const command of request.commands) this.#commands.enqueue(session, request, command, Math.ceil(bytes / request.commands.length));

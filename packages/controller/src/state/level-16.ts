@@ -18,6 +18,8 @@ export function storedForm(state: State, record: AnyRecord): AnyRecord {
       return { case: "config", value: initialSettingsAtLevel16(state, record.value.group, record.value.changedMs) };
     case "removeInitialSettings":
       return { case: "config", value: initialSettingsAtLevel16(state, record.value.group, undefined) };
+    case "partition":
+      return { case: "partition", value: { ...record.value, placedBy: pb.PlacedBy.UNKNOWN_PLACER } };
     case "group":
       return { case: "group", value: groupAtLevel16(record.value) };
     case "shareProgress":

@@ -6,6 +6,7 @@ export const READ_ONLY_CONSOLE = "this console is read-only; start ottla console
 const readingMethods: ReadonlySet<string> = new Set<keyof Admin>([
   "describeAcls",
   "describeBackup",
+  "describeBalance",
   "describeCluster",
   "describeConfigs",
   "describeEvents",
@@ -29,6 +30,7 @@ const readingMethods: ReadonlySet<string> = new Set<keyof Admin>([
   "listTopics",
   "listTransactions",
   "listUsers",
+  "planBalance",
   "planGroupReset",
   "shareProgress",
 ]);
@@ -36,6 +38,7 @@ const readingMethods: ReadonlySet<string> = new Set<keyof Admin>([
 const readingCalls: ReadonlySet<string> = new Set([
   "describeAcls",
   "describeBackup",
+  "describeBalance",
   "describeCluster",
   "describeConfigs",
   "describeEvents",

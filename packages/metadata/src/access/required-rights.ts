@@ -94,6 +94,8 @@ export const requiredRights = {
   alterReplicationFactor: { cluster: "alter" },
   electLeaders: { cluster: "alter", apis: ["ElectLeaders"] },
   drainBroker: { cluster: "alter" },
+  describeBalance: { cluster: "describe" },
+  alterBalance: { cluster: "alter" },
   removeBroker: { cluster: "alter", apis: ["UnregisterBroker"] },
   changeVoters: { cluster: "alter", apis: ["AddRaftVoter", "RemoveRaftVoter", "UnregisterController"] },
   updateFeatures: { cluster: "alter", apis: ["UpdateFeatures"] },

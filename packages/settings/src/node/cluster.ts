@@ -1,5 +1,5 @@
 import { addresses, voters } from "../addresses.ts";
-import { int, list, long, string } from "../setting-types.ts";
+import { bool, int, list, long, string } from "../setting-types.ts";
 import { InvalidValue } from "../setting.ts";
 
 function checkRoles(items: readonly string[]): void {
@@ -78,5 +78,9 @@ export const clusterSettings = {
     min: 50,
     max: 600_000,
     doc: "A broker is fenced when it has sent no heartbeat for this time, in milliseconds. At least twice broker.heartbeat.interval.ms.",
+  }),
+  autoBalanceEnable: bool({
+    default: true,
+    doc: "Whether a broker that joins the cluster for the first time gets its share of the existing partitions, as with `ottla cluster balance`. Set it on the controllers.",
   }),
 } as const;

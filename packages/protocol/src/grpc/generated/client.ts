@@ -934,6 +934,8 @@ export interface CallRequest {
     | { case: "importBatches"; value: ImportBatchesCall }
     | { case: "resolveTransaction"; value: ResolveTransactionCall }
     | { case: "shareReclaim"; value: ShareReclaimCall }
+    | { case: "describeBalance"; value: DescribeBalanceCall }
+    | { case: "alterBalance"; value: AlterBalanceCall }
     | { case: undefined };
 }
 export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
@@ -1101,6 +1103,12 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
         case 482:
           m.call = { case: "shareReclaim", value: r.message(ShareReclaimCall, "CallRequest.shareReclaim") };
           break;
+        case 562:
+          m.call = { case: "describeBalance", value: r.message(DescribeBalanceCall, "CallRequest.describeBalance") };
+          break;
+        case 570:
+          m.call = { case: "alterBalance", value: r.message(AlterBalanceCall, "CallRequest.alterBalance") };
+          break;
         default:
           r.skip(tag, "CallRequest");
       }
@@ -1261,6 +1269,12 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "shareReclaim":
         w.message(m.call.value, ShareReclaimCall, "CallRequest.shareReclaim").tag(482);
         break;
+      case "describeBalance":
+        w.message(m.call.value, DescribeBalanceCall, "CallRequest.describeBalance").tag(562);
+        break;
+      case "alterBalance":
+        w.message(m.call.value, AlterBalanceCall, "CallRequest.alterBalance").tag(570);
+        break;
       case undefined:
     }
     if (m.timeoutMs !== 0) w.uint32(m.timeoutMs, "CallRequest.timeoutMs").tag(16);
@@ -1326,6 +1340,8 @@ export interface CallResponse {
     | { case: "importBatches"; value: ImportBatchesAnswer }
     | { case: "resolveTransaction"; value: ResolveTransactionAnswer }
     | { case: "shareReclaim"; value: ShareReclaimAnswer }
+    | { case: "describeBalance"; value: DescribeBalanceAnswer }
+    | { case: "alterBalance"; value: AlterBalanceAnswer }
     | { case: undefined };
 }
 export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>({
@@ -1499,6 +1515,12 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         case 482:
           m.answer = { case: "shareReclaim", value: r.message(ShareReclaimAnswer, "CallResponse.shareReclaim") };
           break;
+        case 562:
+          m.answer = { case: "describeBalance", value: r.message(DescribeBalanceAnswer, "CallResponse.describeBalance") };
+          break;
+        case 570:
+          m.answer = { case: "alterBalance", value: r.message(AlterBalanceAnswer, "CallResponse.alterBalance") };
+          break;
         default:
           r.skip(tag, "CallResponse");
       }
@@ -1658,6 +1680,12 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "shareReclaim":
         w.message(m.answer.value, ShareReclaimAnswer, "CallResponse.shareReclaim").tag(482);
+        break;
+      case "describeBalance":
+        w.message(m.answer.value, DescribeBalanceAnswer, "CallResponse.describeBalance").tag(562);
+        break;
+      case "alterBalance":
+        w.message(m.answer.value, AlterBalanceAnswer, "CallResponse.alterBalance").tag(570);
         break;
       case undefined:
     }
@@ -5712,6 +5740,207 @@ export const DrainBrokerAnswer: MessageType<DrainBrokerAnswer> = messageType<Dra
   write: (w, m) => {
     w.messages(m.stuck, PartitionOutcome, 18, "DrainBrokerAnswer.stuck");
     if (m.replicasLeft !== 0) w.uint32(m.replicasLeft, "DrainBrokerAnswer.replicasLeft").tag(8);
+  },
+});
+
+/** Starts to spread replicas and leaders evenly over the brokers. While a balance runs, the call changes its rate. */
+export interface AlterBalanceCall {
+  /** 0: the rate of the running balance, or else the default. */
+  rate: number;
+  /** Ends the balance; what has moved stays where it is. */
+  cancel: boolean;
+}
+export const AlterBalanceCall: MessageType<AlterBalanceCall> = messageType<AlterBalanceCall>({
+  empty: () => ({ rate: 0, cancel: false }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("AlterBalanceCall");
+      switch (tag) {
+        case 8:
+          m.rate = r.uint64("AlterBalanceCall.rate");
+          break;
+        case 16:
+          m.cancel = r.bool("AlterBalanceCall.cancel");
+          break;
+        default:
+          r.skip(tag, "AlterBalanceCall");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.cancel) w.bool(m.cancel).tag(16);
+    if (m.rate !== 0) w.uint64(m.rate, "AlterBalanceCall.rate").tag(8);
+  },
+});
+
+export type AlterBalanceAnswer = Record<never, never>;
+export const AlterBalanceAnswer: MessageType<AlterBalanceAnswer> = messageType<AlterBalanceAnswer>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("AlterBalanceAnswer");
+      r.skip(tag, "AlterBalanceAnswer");
+    }
+  },
+  write: () => {},
+});
+
+export interface DescribeBalanceCall {
+  /** Also asks for the moves that a balance would start. */
+  plan: boolean;
+}
+export const DescribeBalanceCall: MessageType<DescribeBalanceCall> = messageType<DescribeBalanceCall>({
+  empty: () => ({ plan: false }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeBalanceCall");
+      switch (tag) {
+        case 8:
+          m.plan = r.bool("DescribeBalanceCall.plan");
+          break;
+        default:
+          r.skip(tag, "DescribeBalanceCall");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.plan) w.bool(m.plan).tag(8);
+  },
+});
+
+export interface DescribeBalanceAnswer {
+  /** The latest balance; absent if there has been none. */
+  balance: Balance | undefined;
+  /** The moves in progress, and then the first 50,000 planned ones. */
+  moves: BalanceMove[];
+}
+export const DescribeBalanceAnswer: MessageType<DescribeBalanceAnswer> = messageType<DescribeBalanceAnswer>({
+  empty: () => ({ balance: undefined, moves: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeBalanceAnswer");
+      switch (tag) {
+        case 10:
+          m.balance = r.message(Balance, "DescribeBalanceAnswer.balance");
+          break;
+        case 18:
+          r.push(m.moves, r.message(BalanceMove, "DescribeBalanceAnswer.moves"), "DescribeBalanceAnswer.moves");
+          break;
+        default:
+          r.skip(tag, "DescribeBalanceAnswer");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.moves, BalanceMove, 18, "DescribeBalanceAnswer.moves");
+    if (m.balance !== undefined) w.message(m.balance, Balance, "DescribeBalanceAnswer.balance").tag(10);
+  },
+});
+
+export type Balance_Phase = number;
+export const Balance_Phase = {
+  RUNNING: 0,
+  FINISHED: 1,
+  CANCELLED: 2,
+} as const;
+
+export interface Balance {
+  phase: Balance_Phase;
+  /** A new broker has started it. */
+  automatic: boolean;
+  /** Bytes per second that a leader sends to each broker that gets replicas, on top of what producers write to them. */
+  rate: number;
+  movesDone: number;
+  /** Includes the moves in progress. */
+  movesLeft: number;
+  movesInProgress: number;
+  /** Why it starts no moves at present; empty if nothing hinders it. */
+  waiting: string;
+}
+export const Balance: MessageType<Balance> = messageType<Balance>({
+  empty: () => ({ phase: 0, automatic: false, rate: 0, movesDone: 0, movesLeft: 0, movesInProgress: 0, waiting: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("Balance");
+      switch (tag) {
+        case 8:
+          m.phase = r.int32("Balance.phase");
+          break;
+        case 16:
+          m.automatic = r.bool("Balance.automatic");
+          break;
+        case 24:
+          m.rate = r.uint64("Balance.rate");
+          break;
+        case 32:
+          m.movesDone = r.uint32("Balance.movesDone");
+          break;
+        case 40:
+          m.movesLeft = r.uint32("Balance.movesLeft");
+          break;
+        case 48:
+          m.movesInProgress = r.uint32("Balance.movesInProgress");
+          break;
+        case 58:
+          m.waiting = r.string("Balance.waiting");
+          break;
+        default:
+          r.skip(tag, "Balance");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.waiting !== "") w.string(m.waiting).tag(58);
+    if (m.movesInProgress !== 0) w.uint32(m.movesInProgress, "Balance.movesInProgress").tag(48);
+    if (m.movesLeft !== 0) w.uint32(m.movesLeft, "Balance.movesLeft").tag(40);
+    if (m.movesDone !== 0) w.uint32(m.movesDone, "Balance.movesDone").tag(32);
+    if (m.rate !== 0) w.uint64(m.rate, "Balance.rate").tag(24);
+    if (m.automatic) w.bool(m.automatic).tag(16);
+    if (m.phase !== 0) w.int32(m.phase, "Balance.phase").tag(8);
+  },
+});
+
+export interface BalanceMove {
+  topicId: Uint8Array;
+  partition: number;
+  /** The replicas before and after the move, the preferred leader first. */
+  from: number[];
+  to: number[];
+}
+export const BalanceMove: MessageType<BalanceMove> = messageType<BalanceMove>({
+  empty: () => ({ topicId: NO_BYTES, partition: 0, from: [], to: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("BalanceMove");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("BalanceMove.topicId");
+          break;
+        case 16:
+          m.partition = r.uint32("BalanceMove.partition");
+          break;
+        case 24:
+          r.push(m.from, r.int32("BalanceMove.from"), "BalanceMove.from");
+          break;
+        case 26:
+          r.packed(m.from, "BalanceMove.from", (packed, item) => packed.int32(item));
+          break;
+        case 32:
+          r.push(m.to, r.int32("BalanceMove.to"), "BalanceMove.to");
+          break;
+        case 34:
+          r.packed(m.to, "BalanceMove.to", (packed, item) => packed.int32(item));
+          break;
+        default:
+          r.skip(tag, "BalanceMove");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.packed(m.to, (packed, value, item) => packed.int32(value, item), 34, "BalanceMove.to");
+    w.packed(m.from, (packed, value, item) => packed.int32(value, item), 26, "BalanceMove.from");
+    if (m.partition !== 0) w.uint32(m.partition, "BalanceMove.partition").tag(16);
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
   },
 });
 
