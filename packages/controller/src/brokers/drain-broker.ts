@@ -1,6 +1,7 @@
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { unknownBrokerError } from "./remove-broker.ts";
+import { movesInProgress } from "../balance/progress.ts";
 import type { Environment, Context } from "../commands/context.ts";
 import { partitionName, writeEvent } from "../cluster/events.ts";
 import { failedOutcome } from "../commands/outcome.ts";
@@ -9,7 +10,7 @@ import { placeOneMore } from "../topics/placement.ts";
 import {
   startReassignment,
   reassignmentObstacle,
-  cancelReassignment,
+  cancelMoves,
   targetReplicas,
   writeMoveEvents,
 } from "../partitions/reassign-partitions.ts";
@@ -34,6 +35,9 @@ export function drainBroker(context: Context, { nodeId, rate, cancel }: pb.Drain
   const startsDrain = !broker.draining;
   if (startsDrain || broker.drainingRate !== rate)
     entry.write({ case: "broker", value: { ...broker, draining: true, drainingRate: rate } });
+  // The drain goes first. A move of the balance may fill this very broker, and would hold the drain to the rate of the balance.
+  const balancing = movesInProgress(entry.state).filter(({ replicas }) => replicas.includes(nodeId));
+  cancelMoves(entry, context, balancing, `broker ${nodeId} is being drained`);
   const stuck = moveOff(entry, context, nodeId, rate);
   const replicasLeft = partitions.onBroker(nodeId).size;
   const [first] = stuck;
@@ -132,23 +136,12 @@ function cancelDrain(context: Context, broker: pb.BrokerRecord): void {
   const { entry } = context;
   const { nodeId } = broker;
   entry.write({ case: "broker", value: { ...broker, draining: false, drainingRate: 0 } });
-  const changes: PartitionChange[] = [];
-  for (const before of [...entry.state.partitions.onBroker(nodeId)]) {
-    if (!before.removing.includes(nodeId)) continue;
-    try {
-      const change = cancelReassignment(entry, context, before);
-      if (change) changes.push(change);
-    } catch (error) {
-      // Cancelling is refused if too few replicas would stay in sync without the added one. That move then continues.
-      // `failedOutcome` is called only to rethrow any error that is not a ProtocolError.
-      failedOutcome(error);
-    }
-  }
   writeEvent(
     entry,
     "draining",
     { nodeId },
     `The drain of broker ${nodeId} was cancelled; replicas that have already moved stay where they are`,
   );
-  writeMoveEvents(entry, changes, `the drain of broker ${nodeId} was cancelled`);
+  const leaving = [...entry.state.partitions.onBroker(nodeId)].filter(({ removing }) => removing.includes(nodeId));
+  cancelMoves(entry, context, leaving, `the drain of broker ${nodeId} was cancelled`);
 }

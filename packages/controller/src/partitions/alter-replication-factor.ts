@@ -6,7 +6,7 @@ import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findTopicById } from "../topics/find-topic.ts";
 import type { PartitionChange } from "./partition-change.ts";
-import { isSameMachine, placeOneMore } from "../topics/placement.ts";
+import { crowding, leastOf, placeOneMore, siteOf } from "../topics/placement.ts";
 import { originalReplicas, hasTargetReplicas, startReassignment, writeMoveEvents } from "./reassign-partitions.ts";
 
 /** Adds replicas to every partition of a topic, or removes some. The partitions stay available meanwhile.
@@ -67,30 +67,13 @@ function targetFor(entry: PendingEntry, partition: pb.PartitionRecord, factor: n
  * not the preferred leader; it shares its rack with another replica; it shares its machine; its broker has the most replicas.
  */
 function leastNeeded(state: State, { isr }: pb.PartitionRecord, target: readonly number[]): number {
-  const rackOf = (nodeId: number): string => state.brokers.get(nodeId)?.rack ?? "";
-  // The weights are compared element by element, and the replica with the lowest is removed.
-  const weigh = (nodeId: number, at: number): readonly number[] => {
-    const inSync = isr.includes(nodeId) && state.brokers.isActive(nodeId);
-    const isAloneInRack = target.every((other) => other === nodeId || rackOf(other) !== rackOf(nodeId) || rackOf(nodeId) === "");
-    const sharesMachine = target.some((other) => other !== nodeId && isSameMachine(state.brokers.get(nodeId), state.brokers.get(other)));
-    return [
-      inSync ? 1 : 0,
-      state.brokers.get(nodeId)?.draining ? 0 : 1,
-      at === 0 ? 1 : 0,
-      isAloneInRack ? 1 : 0,
-      sharesMachine ? 0 : 1,
-      -state.partitions.load(nodeId).replicas,
-    ];
-  };
-  const weighed = target.map((nodeId, at) => ({ nodeId, weight: weigh(nodeId, at) }));
-  weighed.sort((a, b) => compare(a.weight, b.weight));
-  return weighed[0]?.nodeId ?? -1;
-}
-
-function compare(a: readonly number[], b: readonly number[]): number {
-  for (const [at, value] of a.entries()) {
-    const other = b[at] ?? 0;
-    if (value !== other) return value - other;
-  }
-  return 0;
+  const sites = target.flatMap((nodeId) => state.brokers.get(nodeId) ?? []).map(siteOf);
+  const least = leastOf(sites, (site) => [
+    isr.includes(site.nodeId) && state.brokers.isActive(site.nodeId) ? 1 : 0,
+    state.brokers.get(site.nodeId)?.draining ? 0 : 1,
+    site.nodeId === target[0] ? 1 : 0,
+    -crowding(site, sites, site),
+    -state.partitions.load(site.nodeId).replicas,
+  ]);
+  return least?.nodeId ?? -1;
 }

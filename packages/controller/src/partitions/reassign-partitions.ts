@@ -1,8 +1,11 @@
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { isBalanceMove } from "@ottla/metadata";
+import { needsLevel16Forms, pb, ProtocolError } from "@ottla/protocol";
+import { endBalance, movesInProgress } from "../balance/progress.ts";
+import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Environment, Context } from "../commands/context.ts";
 import { describePartitions, formatNodeIds, partitionName, writeEvent, writePartitionEvents } from "../cluster/events.ts";
-import { outcomeOf } from "../commands/outcome.ts";
+import { failedOutcome, outcomeOf } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find-topic.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
 import { changePartition, hasLeader, minInSyncOf, sameList, type PartitionChange } from "./partition-change.ts";
@@ -15,19 +18,31 @@ import { checkReplicaCount } from "../topics/placement.ts";
 export function reassignPartitions(context: Context, call: pb.ReassignPartitionsCall): pb.ReassignPartitionsAnswer {
   const { entry } = context;
   const changes: PartitionChange[] = [];
+  let cancelsBalance = false;
   const partitions = call.partitions.map(({ topicId, partition, replicas, cancel }) => ({
     topicId,
     partition,
     ...outcomeOf(() => {
       const before = findPartition(entry.state, topicId, partition);
-      const change = cancel
-        ? checkedCancel(context, before, replicas)
-        : startReassignment(entry, context, before, checkedTarget(context, before, replicas), call.rate);
+      const change = cancel ? checkedCancel(context, before, replicas) : assignByHand(context, before, replicas, call.rate);
       if (change) changes.push(change);
+      cancelsBalance ||= cancel && isBalanceMove(before);
     }),
   }));
   writeMoveEvents(entry, changes, "an operator asked for it");
+  // The balance would only start the move again.
+  if (cancelsBalance) cancelBalance(context, "an operator cancelled one of its moves");
   return { partitions };
+}
+
+function assignByHand(context: Context, before: pb.PartitionRecord, replicas: readonly number[], rate: number): PartitionChange | null {
+  const { entry } = context;
+  const placedBy = pb.PlacedBy.OPERATOR;
+  const change = startReassignment(entry, context, before, checkedTarget(context, before, replicas), rate, placedBy);
+  // An operator who names the replicas that the partition has already wants them to stay.
+  if (!change && before.placedBy !== placedBy && !needsLevel16Forms(metadataVersionOf(entry.state)))
+    entry.write({ case: "partition", value: { ...before, placedBy, partitionEpoch: before.partitionEpoch + 1 } });
+  return change;
 }
 
 /**
@@ -35,6 +50,7 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
  * copied.
  * @param target the replicas that the partition has once the reassignment is complete
  * @param rate bytes per second that the leader sends to each added replica, 0 for no limit
+ * @param placedBy by default the partition's own, except that the move is not one of a balance
  * @returns null if nothing changes
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync
  */
@@ -44,6 +60,7 @@ export function startReassignment(
   before: pb.PartitionRecord,
   target: readonly number[],
   rate: number,
+  placedBy: pb.PartitionRecord["placedBy"] = before.placedBy === pb.PlacedBy.BALANCE ? pb.PlacedBy.CONTROLLER : before.placedBy,
 ): PartitionChange | null {
   const original = originalReplicas(before);
   const adding = target.filter((nodeId) => !original.includes(nodeId));
@@ -51,15 +68,36 @@ export function startReassignment(
   // The replicas in `removing` stay until the reassignment is complete.
   const replicas = [...target, ...removing];
   checkRemoved(entry, environment, before, replicas);
-  return changePartition(entry, environment, before, { replicas, adding, removing, addingRate: adding.length > 0 ? rate : 0 });
+  const addingRate = adding.length > 0 ? rate : 0;
+  return changePartition(entry, environment, { ...before, placedBy }, { replicas, adding, removing, addingRate });
 }
 
 /** Returns to the replicas from before the reassignment and removes those that it had added.
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync */
-export function cancelReassignment(entry: PendingEntry, environment: Environment, before: pb.PartitionRecord): PartitionChange | null {
+function cancelReassignment(entry: PendingEntry, environment: Environment, before: pb.PartitionRecord): PartitionChange | null {
   const replicas = originalReplicas(before);
   checkRemoved(entry, environment, before, replicas);
   return changePartition(entry, environment, before, { replicas, adding: [], removing: [], addingRate: 0 });
+}
+
+/** Cancels the reassignments of the partitions. A move continues if too few replicas would stay in sync without the one that it adds. */
+export function cancelMoves(entry: PendingEntry, environment: Environment, partitions: readonly pb.PartitionRecord[], why: string): void {
+  const changes: PartitionChange[] = [];
+  for (const before of partitions)
+    try {
+      const change = cancelReassignment(entry, environment, before);
+      if (change) changes.push(change);
+    } catch (error) {
+      // `failedOutcome` is called only to rethrow any error that is not a ProtocolError.
+      failedOutcome(error);
+    }
+  writeMoveEvents(entry, changes, why);
+}
+
+export function cancelBalance(context: Context, why: string): void {
+  const { entry } = context;
+  endBalance(entry, pb.Balance_Phase.CANCELLED, `The balance was cancelled: ${why}; replicas that have already moved stay where they are`);
+  cancelMoves(entry, context, movesInProgress(entry.state), "the balance was cancelled");
 }
 
 /** The replicas as they were before the reassignment in progress. */

@@ -1,6 +1,6 @@
 import { metadataLimits } from "@ottla/settings";
 import type { Topic } from "@ottla/metadata";
-import { assert, ProtocolError, type pb } from "@ottla/protocol";
+import { assert, pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { MAX_PARTITIONS_PER_COMMAND } from "./create-topics.ts";
 import { findTopic } from "./find-topic.ts";
@@ -63,7 +63,9 @@ function addPartitions(
   // New partitions get the replication factor that partition 0 will have after any reassignment in progress.
   const factor = targetReplicas(first).length;
   wanted.assignments.forEach(({ nodes }, at) => checkAssignment(state, currentCount + at, nodes, factor));
-  const replicas = wanted.assignments.length > 0 ? wanted.assignments.map(({ nodes }) => nodes) : placeReplicas(state, added, factor);
+  const isAssigned = wanted.assignments.length > 0;
+  const replicas = isAssigned ? wanted.assignments.map(({ nodes }) => nodes) : placeReplicas(state, added, factor, topic.partitions);
+  const placedBy = isAssigned ? pb.PlacedBy.OPERATOR : pb.PlacedBy.CONTROLLER;
   budget.partitions -= added;
   if (validateOnly) return;
   // The topic keeps its id, so only the epoch tells these partitions from ones with the same numbers that a restore has removed. A restore
@@ -71,5 +73,5 @@ function addPartitions(
   // with epoch 0.
   const leaderEpoch = topic.partitions.reduce((highest, each) => Math.max(highest, each.leaderEpoch), 0);
   for (const [at, nodes] of replicas.entries())
-    entry.write({ case: "partition", value: { ...newPartition(state, topic.idBytes, currentCount + at, nodes), leaderEpoch } });
+    entry.write({ case: "partition", value: { ...newPartition(state, topic.idBytes, currentCount + at, nodes), leaderEpoch, placedBy } });
 }

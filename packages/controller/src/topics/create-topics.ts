@@ -157,8 +157,9 @@ function create({ entry, config }: Context, { topic, partitions, factor }: Plan,
   const created = { name: topic.name, topicId, errorCode: 0, errorMessage: "", partitions, replicationFactor: factor };
   if (validateOnly) return { ...created, topicId: new Uint8Array(0) };
   entry.write({ case: "topic", value: { topicId, name: topic.name } });
+  const placedBy = topic.assignments.length > 0 ? pb.PlacedBy.OPERATOR : pb.PlacedBy.CONTROLLER;
   replicas.forEach((nodes, partition) =>
-    entry.write({ case: "partition", value: { ...newPartition(state, topicId, partition, nodes), leaderEpoch } }),
+    entry.write({ case: "partition", value: { ...newPartition(state, topicId, partition, nodes), leaderEpoch, placedBy } }),
   );
   const resource = uuidFromBytes(topicId);
   const ofMirror = sourceId === null ? [] : [{ name: mirrorSettings.firstEpoch, value: String(leaderEpoch) }];

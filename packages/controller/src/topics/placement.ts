@@ -1,95 +1,146 @@
 import { isActive } from "@ottla/metadata";
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { pb, ProtocolError } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
 
-interface Candidate {
-  readonly broker: pb.BrokerRecord;
-  /** How many replicas the broker has. */
+/** Where a broker runs. An empty rack or machine is unknown, and counts as different from all others. */
+export interface Site {
+  readonly nodeId: number;
+  readonly rack: string;
+  /** The host that the broker advertises to gRPC clients. For a listener on all interfaces, that is the name of the machine. */
+  readonly machine: string;
+}
+
+interface Counts {
   replicas: number;
   /** For how many partitions the broker is the preferred leader. */
   preferred: number;
 }
 
+interface Candidate extends Site {
+  readonly isLive: boolean;
+  readonly isDemoted: boolean;
+  readonly inCluster: Counts;
+  readonly inTopic: Counts;
+  /** How often each broker is the second replica where this one is the preferred leader, in the topic. */
+  readonly seconds: Map<number, number>;
+}
+
 /**
- * Chooses `factor` brokers for each of `count` new partitions; {@link nextReplica} has the criteria.
- * @returns the node ids for each partition. The first is its preferred leader: of the chosen brokers, the one that has this role least
- *   often so far.
+ * Chooses `factor` brokers for each of `count` new partitions of a topic. The topic is spread evenly, whatever else the brokers have,
+ * because its traffic is spread over its partitions. The load of the whole cluster only breaks ties.
+ * @param existing the partitions that the topic has already
+ * @returns the node ids for each partition. The first is its preferred leader.
  */
-export function placeReplicas(state: State, count: number, factor: number): number[][] {
+export function placeReplicas(state: State, count: number, factor: number, existing: readonly pb.PartitionRecord[] = []): number[][] {
   const candidates = candidatesOf(state, state.brokers.notDraining());
-  return Array.from({ length: count }, (_, partition) => {
-    const chosen: Candidate[] = [];
-    while (chosen.length < factor) {
-      const next = nextReplica(candidates, chosen, partition);
-      if (!next)
-        throw new ProtocolError(
-          "INVALID_REPLICATION_FACTOR",
-          `Cannot place ${factor} replicas on ${candidates.length} brokers; start more brokers or ask for fewer replicas`,
-        );
-      chosen.push(next);
+  if (factor > candidates.length)
+    throw new ProtocolError(
+      "INVALID_REPLICATION_FACTOR",
+      `Cannot place ${factor} replicas on ${candidates.length} brokers; start more brokers or ask for fewer replicas`,
+    );
+  const byId = new Map(candidates.map((candidate) => [candidate.nodeId, candidate]));
+  const add = (replicas: readonly number[], scope: "inTopic" | "inCluster"): void => {
+    for (const [position, nodeId] of replicas.entries()) {
+      const candidate = byId.get(nodeId);
+      if (!candidate) continue;
+      candidate[scope].replicas++;
+      if (position > 0) continue;
+      candidate[scope].preferred++;
+      const [, second] = replicas;
+      if (scope === "inTopic" && second !== undefined) candidate.seconds.set(second, (candidate.seconds.get(second) ?? 0) + 1);
     }
-    chosen.sort((a, b) => a.preferred - b.preferred);
-    for (const candidate of chosen) candidate.replicas++;
-    const [leader] = chosen;
-    if (leader) leader.preferred++;
-    return chosen.map(({ broker }) => broker.nodeId);
+  };
+  for (const { replicas } of existing) add(replicas, "inTopic");
+  return Array.from({ length: count }, () => {
+    const replicas = placePartition(candidates, factor).map(({ nodeId }) => nodeId);
+    add(replicas, "inTopic");
+    add(replicas, "inCluster");
+    return replicas;
   });
 }
 
-/** Chooses a live broker for one more replica.
+function placePartition(candidates: readonly Candidate[], factor: number): Candidate[] {
+  const chosen: Candidate[] = [];
+  while (chosen.length < factor) {
+    const [first] = chosen;
+    const next = leastOf(
+      candidates.filter((candidate) => !chosen.includes(candidate)),
+      (each) => [
+        each.isLive ? 0 : 1,
+        crowding(each, chosen),
+        each.isDemoted ? 1 : 0,
+        each.inTopic.replicas,
+        // The first choice is meant to lead. The others spare the brokers that have yet to lead, or those would get too many replicas.
+        first ? -each.inTopic.preferred : each.inTopic.preferred,
+        first?.seconds.get(each.nodeId) ?? 0,
+        each.inCluster.replicas,
+        first ? -each.inCluster.preferred : each.inCluster.preferred,
+      ],
+    );
+    if (next) chosen.push(next);
+  }
+  const leader = leastOf(chosen, (each) => [each.isLive ? 0 : 1, each.isDemoted ? 1 : 0, each.inTopic.preferred, each.inCluster.preferred]);
+  if (!leader) return chosen;
+  // The partitions of one leader get different second replicas, which share its work when it fails. In a topic with few partitions there
+  // are no counts to go by, and the followers take turns.
+  const others = candidates.filter((each) => each !== leader && chosen.includes(each));
+  const turn = leader.inCluster.preferred % others.length;
+  const timesSecond = ({ nodeId }: Candidate): number => leader.seconds.get(nodeId) ?? 0;
+  return [leader, ...[...others.slice(turn), ...others.slice(0, turn)].sort((a, b) => timesSecond(a) - timesSecond(b))];
+}
+
+/** Chooses a live broker for one more replica: by racks and machines, and then the broker with the fewest replicas.
  * @param current brokers that keep their replica, live or not
  * @param leaving further brokers that must not be chosen, such as those whose replica is being removed; their racks do not count as taken
  * @returns undefined when no live broker is left that could take the replica */
 export function placeOneMore(state: State, current: readonly number[], leaving: readonly number[] = []): number | undefined {
-  const existing = current.flatMap((nodeId): Candidate[] => {
-    const broker = state.brokers.get(nodeId);
-    return broker ? [{ broker, ...state.partitions.load(nodeId) }] : [];
-  });
+  const existing = current.flatMap((nodeId) => state.brokers.get(nodeId) ?? []).map(siteOf);
   const free = state.brokers
     .notDraining()
     .filter((broker) => isActive(broker) && !current.includes(broker.nodeId) && !leaving.includes(broker.nodeId));
-  return nextReplica(candidatesOf(state, free), existing, 0)?.broker.nodeId;
+  return leastOf(candidatesOf(state, free), (each) => [crowding(each, existing), each.isDemoted ? 1 : 0, each.inCluster.replicas])?.nodeId;
 }
 
-/** Returns the brokers with their load (the counts of replicas and of preferred leaderships), ordered by node id. */
+/** Returns the brokers with their load, ordered by node id. */
 function candidatesOf(state: State, brokers: readonly pb.BrokerRecord[]): Candidate[] {
   return brokers
-    .map((broker): Candidate => ({ broker, ...state.partitions.load(broker.nodeId) }))
-    .sort((a, b) => a.broker.nodeId - b.broker.nodeId);
+    .map((broker): Candidate => ({
+      ...siteOf(broker),
+      isLive: isActive(broker),
+      isDemoted: broker.demotion !== undefined,
+      inCluster: { ...state.partitions.load(broker.nodeId) },
+      inTopic: { replicas: 0, preferred: 0 },
+      seconds: new Map(),
+    }))
+    .sort((a, b) => a.nodeId - b.nodeId);
 }
 
-/**
- * Picks the best candidate that is not chosen yet. The criteria, most important first: it is live; no chosen broker is in its rack; none
- * is on its machine; it has few replicas.
- * @param startIndex where the search begins. The first of equal candidates wins, so varying this keeps the same brokers from always being
- *   chosen together.
- */
-function nextReplica(candidates: readonly Candidate[], chosen: readonly Candidate[], startIndex: number): Candidate | undefined {
-  const rackTaken = ({ broker }: Candidate): boolean => broker.rack !== "" && chosen.some((other) => other.broker.rack === broker.rack);
-  const machineTaken = ({ broker }: Candidate): boolean => chosen.some((other) => isSameMachine(broker, other.broker));
-  const isBetter = (a: Candidate, b: Candidate): boolean => {
-    if (isActive(a.broker) !== isActive(b.broker)) return isActive(a.broker);
-    if (rackTaken(a) !== rackTaken(b)) return rackTaken(b);
-    if (machineTaken(a) !== machineTaken(b)) return machineTaken(b);
-    return a.replicas < b.replicas;
-  };
-  let best: Candidate | undefined;
-  for (let at = 0; at < candidates.length; at++) {
-    const candidate = candidates[(at + startIndex) % candidates.length];
-    if (!candidate || chosen.includes(candidate)) continue;
-    if (!best || isBetter(candidate, best)) best = candidate;
+/** The first of the items with the least weights. Each weight breaks the ties of the one before. */
+export function leastOf<Item>(items: readonly Item[], weigh: (item: Item) => readonly number[]): Item | undefined {
+  let least: { readonly item: Item; readonly weights: readonly number[] } | undefined;
+  for (const item of items) {
+    const weights = weigh(item);
+    const at = weights.findIndex((weight, index) => weight !== least?.weights[index]);
+    if (!least || (weights[at] ?? 0) < (least.weights[at] ?? 0)) least = { item, weights };
   }
-  return best;
+  return least?.item;
 }
 
-/** Whether two brokers advertise the same host to gRPC clients. For a listener on all interfaces, that is the name of the machine. */
-export function isSameMachine(one: pb.BrokerRecord | undefined, other: pb.BrokerRecord | undefined): boolean {
-  const host = grpcHostOf(one);
-  return host !== undefined && host === grpcHostOf(other);
+export function siteOf({ nodeId, rack, endpoints }: pb.BrokerRecord): Site {
+  return { nodeId, rack, machine: endpoints.find(({ listener }) => listener === "GRPC")?.host ?? "" };
 }
 
-function grpcHostOf(broker: pb.BrokerRecord | undefined): string | undefined {
-  return broker?.endpoints.find(({ listener }) => listener === "GRPC")?.host;
+/** How bad a site is for a replica, from 0 to 3. To share a rack with another replica weighs more than to share a machine.
+ * @param except one of `replicas` that does not count */
+export function crowding({ rack, machine }: Site, replicas: readonly Site[], except?: Site): number {
+  let sharesRack = false;
+  let sharesMachine = false;
+  for (const other of replicas) {
+    if (other === except) continue;
+    sharesRack ||= rack !== "" && other.rack === rack;
+    sharesMachine ||= machine !== "" && other.machine === machine;
+  }
+  return (sharesRack ? 2 : 0) + (sharesMachine ? 1 : 0);
 }
 
 /** Checks the replicas that a request assigns to a new partition.
@@ -140,6 +191,7 @@ export function newPartition(state: State, topicId: Uint8Array, partition: numbe
     leaderEpoch: 0,
     partitionEpoch: 0,
     leaderBrokerEpoch: leader.brokerEpoch,
+    placedBy: pb.PlacedBy.CONTROLLER,
     // The remaining fields are used only during a reassignment, or while the partition recovers from the loss of its in-sync replicas.
     adding: [],
     removing: [],

@@ -1,4 +1,5 @@
 import type { Clock } from "@ottla/host";
+import { isBalanceMove } from "@ottla/metadata";
 import type { Leader } from "../../partition/leader/leader.ts";
 import { Throttle, type ThrottledRates } from "./throttled-rates.ts";
 
@@ -16,6 +17,8 @@ export class CatchUpLimits {
   readonly #rates: ThrottledRates;
   readonly #reassignmentThrottle: Throttle;
   readonly #followerThrottle: Throttle;
+  /** For each partition that a balance moves: the size of its log when bytes were last sent, and its growth that has yet to be sent. */
+  readonly #growth = new WeakMap<Leader, { readonly sizeBytes: number; readonly unsentBytes: number }>();
 
   /** @param nodeId the follower's node id */
   constructor(nodeId: number, clock: Clock, rates: ThrottledRates) {
@@ -34,7 +37,20 @@ export class CatchUpLimits {
 
   /** Counts bytes that were sent to the follower against each limit that applies. */
   charge(leader: Leader, bytes: number): void {
-    for (const { throttle } of this.#limitsOf(leader)) throttle.charge(bytes);
+    for (const { throttle } of this.#limitsOf(leader))
+      throttle.charge(throttle === this.#reassignmentThrottle && isBalanceMove(leader.record) ? this.#lessGrowth(leader, bytes) : bytes);
+  }
+
+  /**
+   * The rate of a balance comes on top of what producers write to the partition. Nobody has chosen that rate for this cluster, and a
+   * partition that grows faster would never finish its move.
+   */
+  #lessGrowth(leader: Leader, sentBytes: number): number {
+    const { sizeBytes } = leader.replica.log;
+    const last = this.#growth.get(leader) ?? { sizeBytes, unsentBytes: 0 };
+    const unsentBytes = last.unsentBytes + Math.max(0, sizeBytes - last.sizeBytes);
+    this.#growth.set(leader, { sizeBytes, unsentBytes: Math.max(0, unsentBytes - sentBytes) });
+    return Math.max(0, sentBytes - unsentBytes);
   }
 
   /** The limits that apply to this partition. */

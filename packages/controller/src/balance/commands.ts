@@ -1,0 +1,44 @@
+import { needsLevel16Forms, type pb, ProtocolError } from "@ottla/protocol";
+import { METADATA_VERSION, metadataVersionOf } from "../cluster/metadata-version.ts";
+import type { Context } from "../commands/context.ts";
+import { changePartition } from "../partitions/partition-change.ts";
+import { cancelBalance, originalReplicas, targetReplicas } from "../partitions/reassign-partitions.ts";
+import { plannedMoves } from "./balancer.ts";
+import { movesInProgress, runningBalance, startBalance, updateBalance } from "./progress.ts";
+
+/** The most planned moves in one answer. The limit keeps the answer within a few megabytes. */
+const MAX_LISTED_MOVES = 50_000;
+
+/** Starts a balance, changes the rate of the running one, or cancels it. The `Balancer` starts the moves.
+ * @throws ProtocolError UNSUPPORTED_VERSION */
+export function alterBalance(context: Context, { rate, cancel }: pb.AlterBalanceCall): pb.AlterBalanceAnswer {
+  const { entry } = context;
+  const { state } = entry;
+  if (cancel) {
+    cancelBalance(context, "an operator asked for it");
+    return {};
+  }
+  if (needsLevel16Forms(metadataVersionOf(state)))
+    throw new ProtocolError(
+      "UNSUPPORTED_VERSION",
+      `Cannot balance the cluster: that needs ${METADATA_VERSION} 17, and it runs ${metadataVersionOf(state)}; upgrade all nodes, then run "ottla feature upgrade"`,
+    );
+  const wanted = { automatic: false, ...(rate > 0 && { rate }) };
+  if (runningBalance(state)) updateBalance(entry, wanted);
+  else startBalance(entry, wanted, "an operator asked for it");
+  if (rate > 0) for (const partition of movesInProgress(state)) changePartition(entry, context, partition, { addingRate: rate });
+  updateBalance(entry, { movesLeft: movesInProgress(state).length + plannedMoves(state, wanted).length });
+  return {};
+}
+
+export function describeBalance({ entry: { state } }: Context, { plan }: pb.DescribeBalanceCall): pb.DescribeBalanceAnswer {
+  const inProgress = movesInProgress(state).map((record) => ({ record, from: originalReplicas(record), to: targetReplicas(record) }));
+  const planned = plan ? plannedMoves(state, { automatic: false }) : [];
+  const moves = [...inProgress, ...planned.slice(0, MAX_LISTED_MOVES)].map(({ record: { topicId, partition }, from, to }) => ({
+    topicId,
+    partition,
+    from: [...from],
+    to: [...to],
+  }));
+  return { balance: state.balance ?? undefined, moves };
+}

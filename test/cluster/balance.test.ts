@@ -1,0 +1,97 @@
+import type { Admin, BalanceProgress } from "@ottla/client";
+import { expect, test } from "vitest";
+import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+
+const VOTERS = [1, 2, 3];
+const joining = { "controller.quorum.bootstrap.servers": "node-1:9095,node-2:9095,node-3:9095" };
+const bootstrap = VOTERS.map((id) => `node-${id}:9093`);
+const KB = new Uint8Array(1000);
+
+/** @param eachSecond runs before each look at the progress */
+async function until(
+  nodes: SimulatedNodes,
+  admin: Admin,
+  holds: (progress: BalanceProgress) => boolean,
+  eachSecond: () => Promise<unknown> = async () => {},
+): Promise<BalanceProgress> {
+  for (let second = 0; ; second++) {
+    await nodes.clock.run(eachSecond());
+    const progress = await nodes.clock.run(admin.describeBalance());
+    if (progress !== null && holds(progress)) return progress;
+    if (second === 120) throw new Error(`The balance has stayed at ${JSON.stringify(progress)}`);
+    await nodes.clock.advance(1000);
+  }
+}
+
+const isFinished = ({ phase }: BalanceProgress): boolean => phase === "finished";
+
+async function replicaCounts(admin: Admin, nodeIds: readonly number[]): Promise<number[]> {
+  const replicas = (await admin.describeTopics(["orders"])).flatMap(({ partitions }) => partitions.flatMap((each) => each.replicas));
+  return nodeIds.map((nodeId) => replicas.filter((each) => each === nodeId).length);
+}
+
+/** Three nodes with 4 partitions of `batches` times 10 kB. */
+async function filled(nodes: SimulatedNodes, batches: number) {
+  await nodes.start(VOTERS);
+  const ottla = nodes.client(bootstrap);
+  const admin = ottla.admin();
+  await nodes.clock.run(admin.createTopic({ name: "orders", partitions: 4, replicationFactor: 3 }));
+  const producer = ottla.producer({ compression: "none" });
+  const send = (count: number) =>
+    producer.sendAll(
+      "orders",
+      Array.from({ length: 4 * count }, (_, at) => ({ value: KB, partition: at % 4 })),
+    );
+  for (let batch = 0; batch < batches; batch++) await nodes.clock.run(send(10));
+  return { ottla, admin, send };
+}
+
+test("a cluster that grows from one node to three spreads its partitions by itself", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  await nodes.start([1], []);
+  const admin = nodes.client().admin();
+  await nodes.clock.run(admin.createTopic({ name: "orders", partitions: 6 }));
+  await nodes.start([2, 3], [], joining);
+  expect(await until(nodes, admin, isFinished)).toMatchObject({ automatic: true, movesDone: 4 });
+  expect(await nodes.clock.run(replicaCounts(admin, VOTERS))).toEqual([2, 2, 2]);
+});
+
+test("a balance shows its bytes, survives the death of the active controller, and loses no record", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { ottla, admin } = await filled(nodes, 20);
+  await nodes.start([4], [], joining);
+  const copies = (await nodes.clock.run(admin.planBalance())).filter(({ bytes }) => bytes !== 0);
+  expect(copies.map(({ to, bytes }) => [to.includes(4), Math.round((bytes ?? 0) / 100_000)])).toEqual(
+    Array.from({ length: 3 }, () => [true, 2]),
+  );
+  await nodes.clock.run(admin.startBalance({ rate: 100 }));
+  await until(nodes, admin, ({ moving }) => moving.length > 0);
+  const { controllerId } = await nodes.clock.run(admin.describeCluster());
+  nodes.kill(controllerId ?? 1);
+  await until(nodes, admin, ({ waiting }) => waiting?.includes(`broker ${controllerId} is down`) === true);
+  await nodes.start([controllerId ?? 1], VOTERS);
+  await nodes.clock.run(admin.startBalance({ rate: 1_000_000 }));
+  await until(nodes, admin, isFinished);
+  expect(await nodes.clock.run(replicaCounts(admin, [1, 2, 3, 4]))).toEqual([3, 3, 3, 3]);
+  expect(await nodes.clock.run(admin.planBalance())).toEqual([]);
+  const records = ottla.consumer({ assign: ["orders"], offsetReset: "earliest", until: "end" });
+  expect(await nodes.clock.run(Array.fromAsync(records))).toHaveLength(800);
+});
+
+test("partitions that are written faster than the rate of the balance finish their moves", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { admin, send } = await filled(nodes, 20);
+  await nodes.start([4], [], joining);
+  await nodes.clock.run(admin.startBalance({ rate: 20_000 }));
+  await until(nodes, admin, isFinished, () => send(50));
+  expect(await nodes.clock.run(replicaCounts(admin, [4]))).toEqual([3]);
+});
+
+test("a new broker whose disk is too small for a partition gets none, and the balance says so", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { admin } = await filled(nodes, 1);
+  nodes.host(4, 100 << 20);
+  await nodes.start([4], [], { ...joining, "log.min.free.bytes": 60 << 20 });
+  await until(nodes, admin, ({ waiting }) => waiting?.includes("broker 4 has too little space for orders-") === true);
+  expect(await nodes.clock.run(replicaCounts(admin, [4]))).toEqual([0]);
+});
