@@ -46,13 +46,13 @@ test("right after two of three nodes have died, describeHealth reports the lost 
   expect(await nodes.clock.run(admin.describeHealth())).not.toHaveProperty("controllerOutage");
 });
 
-test("describeHealth reports an outage over Kafka's protocol too, although the voters are then unknown", async () => {
+test("describeHealth reports an outage over Kafka's protocol too", async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start(VOTERS);
   for (const nodeId of [2, 3]) nodes.kill(nodeId);
   await nodes.clock.advance(5_000);
   const { controllerOutage } = await nodes.clock.run(nodes.client("node-1:9092", { protocol: "kafka" }).admin().describeHealth());
-  expect(controllerOutage).toMatchObject({ cause: "unknown", answering: [1], notAnswering: [2, 3] });
+  expect(controllerOutage).toMatchObject({ cause: "no-majority", answering: [1], notAnswering: [2, 3] });
 });
 
 test.each(["node-1:9093", "node-1:9092"])(

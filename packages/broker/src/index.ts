@@ -7,7 +7,7 @@ export { Broker, type BrokerHealth } from "./broker.ts";
 export type { BrokerOptions } from "./broker-options.ts";
 export { Authentication, type AuthenticationResult } from "./authentication/authentication.ts";
 export { AuthenticationFailed } from "./authentication/failure.ts";
-export type { Identity } from "./authentication/identity.ts";
+export { brokerIdentity, type Identity } from "./authentication/identity.ts";
 export type { SentCredentials } from "./authentication/sent-credentials.ts";
 export type { ClientWarnings } from "./client-warnings.ts";
 export { LogLevel } from "./log-level.ts";

@@ -1,16 +1,9 @@
 // @ottla/client/internal: what Ottla's other packages need beyond the public API. It may change in any version.
 export { isDenied } from "./admin/access/is-denied.ts";
 export { missingRight } from "./admin/access/missing-right.ts";
-export { summarizeCluster } from "./admin/cluster/health-summary.ts";
+export { summarizeCluster, verdictLine } from "./admin/cluster/health-summary.ts";
 export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
-export {
-  countTroubles,
-  findUnreplicatedTopics,
-  needsPreferredElection,
-  troubleOf,
-  troubleTexts,
-  withUnreadyLeader,
-} from "./admin/cluster/partition-trouble.ts";
+export { needsPreferredElection, troubleOf, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
 export { describeSegments } from "./admin/cluster/segments.ts";
 export { DATABASE_RESET_MARK, findDatabaseAdvice } from "./admin/groups/reset-rules.ts";
 export {

@@ -25,6 +25,20 @@ export async function callAdmin<M extends AdminMethod>(method: M, ...args: Param
   return ((await response.json()) as { result: AdminResult<M> }).result;
 }
 
+/** Like {@link callAdmin}, but gives up if the server has not answered after `timeoutMs`. */
+export function callAdminWithin<M extends AdminMethod>(
+  timeoutMs: number,
+  method: M,
+  ...args: Parameters<Admin[M]>
+): Promise<AdminResult<M>> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Error(`${serverName()} has not answered within ${timeoutMs / 1000} s`)), timeoutMs);
+    callAdmin(method, ...args)
+      .then(resolve, reject)
+      .finally(() => clearTimeout(timer));
+  });
+}
+
 /** @throws Error with the message of the node */
 export async function post(path: string, body: string): Promise<Response> {
   return request(path, { method: "POST", headers: { "content-type": "application/json" }, body });

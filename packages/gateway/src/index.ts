@@ -3,5 +3,6 @@
 export type { Caller } from "./callers.ts";
 export { Gateway } from "./gateway.ts";
 export type { LoggedIn } from "./http/log-in.ts";
+export { judgeCluster } from "./judge-cluster.ts";
 export { RegistryRequests } from "./registry/registry-requests.ts";
 export { StandaloneConsole } from "./standalone-console.ts";

@@ -17,6 +17,7 @@ import { HttpAdmission } from "./http/http-admission.ts";
 import { HttpApi, type InspectedRegistry, REGISTRY_PATH } from "./http/http-api.ts";
 import { type Health, HttpListener } from "./http/http-listener.ts";
 import { NodeRegistry } from "./http/node-registry.ts";
+import { judgeAsBroker, VerdictMetric } from "./http/verdict-metric.ts";
 import { MemoryWatch } from "./memory-watch.ts";
 import { Certificates } from "./tls/certificates.ts";
 import { ListenerSecurity, securedListeners } from "./tls/listener-security.ts";
@@ -58,6 +59,7 @@ export class NodeComponents {
   /** Null on a node that is not a broker. */
   readonly #sockets: ClientSockets | null;
   readonly #boundWatch: BoundWatch;
+  readonly #verdict: VerdictMetric;
   #http: HttpListener | null = null;
   readonly #registryListeners: HttpListener[] = [];
   #controller: Controller | null = null;
@@ -84,6 +86,7 @@ export class NodeComponents {
       logger: environment.logger,
       usages: () => [...(this.#controller?.boundUsages() ?? []), ...this.#ownBoundUsages()],
     });
+    this.#verdict = new VerdictMetric(clock, (signal) => judgeAsBroker(environment, this.#broker, signal));
     this.#certificates = certificates;
     this.#security = new ListenerSecurity(config, certificates, (kind, fields, text) => clientWarnings.warn(kind, fields, text));
     this.#admission = new HttpAdmission(
@@ -238,6 +241,7 @@ export class NodeComponents {
     this.#admission.close();
     this.#memory?.close();
     this.#boundWatch.close();
+    this.#verdict.close();
   }
 
   async #start(inspector: NodeInspector): Promise<void> {
@@ -251,7 +255,7 @@ export class NodeComponents {
         hostNames: hostNames(loaded.config, host.network.hostName),
         origins: loaded.config.httpApiOrigins,
         health: () => this.health(),
-        samples: () => this.samples(),
+        samples: async () => [await this.#verdict.sample(), ...this.samples()],
         refusal: (client) => this.#admission.refusal(client), // why the client may not read metrics; null if it may
         onError: this.#requestErrorLogger("http"),
         api: this.#api,

@@ -149,6 +149,7 @@ export class Access {
     { operation, resourceType, resource }: AuthorizationRequest,
   ): pb.ExplainAccessAnswer {
     const name = principal ?? ANONYMOUS;
+    if (isBroker(principal)) return { allowed: true, reason: "A broker may do everything", acl: undefined, caller: name };
     const question = {
       principal: name,
       alias: kafkaPrincipal,

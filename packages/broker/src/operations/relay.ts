@@ -1,4 +1,5 @@
 import { ProtocolError } from "@ottla/protocol";
+import { isBroker } from "../authentication/identity.ts";
 import type { CommandKind, CommandOf, CommandOptions, ReplyOf } from "../membership/commands.ts";
 import type { Components } from "./components.ts";
 import { hostOf, type RequestContext } from "./context.ts";
@@ -27,7 +28,8 @@ export async function relay<K extends CommandKind>(
     controllerLink.command(kind, value, Math.max(1, deadlineMs - clock.monotonicMs()), {
       signal: until,
       allowEmptyGroup,
-      requester,
+      // The controllers check the permissions of a requester, and no ACL names a broker.
+      ...(!isBroker(context.principal) && { requester }),
       ...options,
     });
   return options.waitMs === undefined || options.waitMs === 0 ? send(signal) : sendUnlessAborted(signal, draining, send);

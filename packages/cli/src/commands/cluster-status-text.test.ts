@@ -120,3 +120,24 @@ test.each([
     troubles,
   });
 });
+
+const expiring = { nodeId: 1, directory: "/data", totalBytes: 9, freeBytes: 9, leastFreeBytes: 1, partitions: [], certificateEndsMs: 1 };
+
+test.each<[string, Partial<ClusterView>, boolean | null]>([
+  ["Healthy", {}, true],
+  ["Needs attention", { directories: [expiring] }, true],
+  ["Unknown: Kafka's protocol does not report full disks, damaged records or limits", { isKafka: true }, true],
+  [
+    "Unknown: a node runs an earlier release, which reports neither a slow disk nor damage in files that nobody reads",
+    { cluster: { ...cluster, features: [{ name: "metadata.version", level: 16, supportedMin: 16, supportedMax: 16 }] } },
+    true,
+  ],
+  ["Unknown: the cluster has not described the backup", { unanswered: ["the backup"] }, null],
+  ["Unknown: this user may not see the whole cluster", { missingRights: ["No ACL"], directories: [expiring] }, null],
+  ["Unhealthy: broker 2 is not answering", { silent: [2], unanswered: ["the backup"] }, false],
+])("the status begins with %s", (line, facts, healthy) => {
+  const rest = { topics: [], directories: [], silent: [], transactions: [], missingRights: [], mayDescribeNodes: true, isKafka: false };
+  const view = { cluster, quorum, ...rest, ...facts };
+  const status = summarizeCluster(view, Date.now());
+  expect([statusText(status, view, []).split("\n")[0], status.healthy]).toEqual([line, healthy]);
+});

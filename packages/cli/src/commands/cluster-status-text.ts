@@ -1,5 +1,5 @@
 import type { ClusterNode, ClusterSummary } from "@ottla/client";
-import { type ClusterView, troubleOf } from "@ottla/client/internal";
+import { type ClusterView, troubleOf, verdictLine } from "@ottla/client/internal";
 import { describeUnreplicated, holdLine } from "@ottla/protocol";
 import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
@@ -36,7 +36,7 @@ Partitions that need attention:
 export function statusText(status: ClusterSummary, view: ClusterView, connectionFlags: readonly string[]): string {
   const { cluster, quorum } = view;
   return [
-    `${status.headline}${status.troubles.length > 0 ? `: ${status.troubles.join(", ")}` : ""}\n`,
+    `${verdictLine(status)}\n`,
     // One line for each right that the user lacks to see the whole status.
     ...view.missingRights.map((missing) => `${missing}\n`),
     ...fullDiskNotices(view, connectionFlags),

@@ -11,7 +11,11 @@ import { statusColumns, statusText } from "./cluster-status-text.ts";
 export function clusterStatusCommand(context: CommandContext): Command {
   return new Command("status")
     .description("health in one line, then what is wrong, nodes, controllers, disks")
-    .option("--exit-code", "exit with 1 if the cluster is unhealthy, or this user lacks the rights to check it; for scripts", false)
+    .option(
+      "--exit-code",
+      "exit with 1 if the cluster is unhealthy, or a failed request or a missing permission prevents the check; for scripts",
+      false,
+    )
     .addHelpText("after", `\n${statusColumns}`)
     .action(async (options: { bootstrap?: string; timeout: string; json: boolean; exitCode: boolean }) => {
       const cluster = clusterOptions(options, context);
@@ -25,11 +29,13 @@ export function clusterStatusCommand(context: CommandContext): Command {
         else if (view.outage) await context.terminal.write(outageStatusText(view.outage, view, connectionFlags));
         else await context.terminal.write(statusText(status, view, connectionFlags) + damageNotice(view, connectionFlags));
         if (options.exitCode && status.healthy === false) throw new Error("The cluster is not healthy");
-        if (options.exitCode && status.healthy === null) throw healthUnknownError(view);
+        if (options.exitCode && view.missingRights.length > 0) throw missingRightsError(view);
+        if (options.exitCode && status.healthy === null)
+          throw new Error(`Cannot determine whether the cluster is healthy: ${status.unchecked.join(", ")}`);
       });
     });
 }
 
-export function healthUnknownError({ missingRights, principal }: ClusterView): Error {
+export function missingRightsError({ missingRights, principal }: ClusterView): Error {
   return new MissingRightError(`Cannot determine whether the cluster is healthy: ${missingRights.join("; ")}`, principal);
 }

@@ -73,7 +73,7 @@ test("a user who may see all topics gets an empty list without an error", async 
 test("the status does not call a cluster unhealthy, or healthy, that the user may not see", { tags: "slow" }, async () => {
   for (const user of ["alice", "dora", "carl"]) {
     const { code, output } = await as(user, "cluster", "status");
-    expect([code, output]).toEqual([0, expect.stringMatching(/^Nothing is wrong, as far as this user may see\n/)]);
+    expect([code, output]).toEqual([0, expect.stringMatching(/^Unknown: this user may not see the whole cluster\n/)]);
     expect(output).toContain(`ottla acl allow ${user} describe 'topic:*'\n`);
     expect(JSON.parse((await as(user, "cluster", "status", "--json")).output)).toMatchObject({ healthy: null, troubles: [], silent: [] });
     expect(await as(user, "cluster", "status", "--exit-code")).toMatchObject({

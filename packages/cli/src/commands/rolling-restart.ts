@@ -5,7 +5,7 @@ import { Command } from "commander";
 import { fetchClusterView, summarizeCluster } from "@ottla/client/internal";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
-import { healthUnknownError } from "./cluster-status.ts";
+import { missingRightsError } from "./cluster-status.ts";
 
 const POLL_INTERVAL_MS = 500;
 
@@ -76,8 +76,10 @@ async function waitUntilHealthy(
 async function healthOf(admin: Admin, signal: AbortSignal): Promise<{ nodes: readonly ClusterNode[]; trouble: string | null }> {
   try {
     const view = await fetchClusterView(admin, { signal });
-    const { healthy, troubles } = summarizeCluster(view, Date.now());
-    if (healthy === null) throw healthUnknownError(view);
+    const { healthy, troubles, unchecked } = summarizeCluster(view, Date.now());
+    // Waiting does not help a user who lacks a permission, but a request that has failed may succeed next time.
+    if (healthy === null && view.missingRights.length > 0) throw missingRightsError(view);
+    if (healthy === null) return { nodes: view.cluster.nodes, trouble: `the cluster's health is unknown: ${unchecked.join(", ")}` };
     return { nodes: view.cluster.nodes, trouble: healthy ? null : `the cluster is not healthy: ${troubles.join(", ")}` };
   } catch (error) {
     signal.throwIfAborted();

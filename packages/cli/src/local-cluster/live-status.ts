@@ -1,5 +1,5 @@
-import type { ClusterDescription, Ottla, PartitionDescription, SecurityOptions } from "@ottla/client";
-import { countTroubles, findUnreplicatedTopics, troubleTexts } from "@ottla/client/internal";
+import type { Ottla, PartitionDescription, SecurityOptions } from "@ottla/client";
+import { type ClusterView, fetchClusterView, summarizeCluster, verdictLine } from "@ottla/client/internal";
 import { authorizationOf, type HttpPage, fetchHttpPage } from "../http-page.ts";
 import { tlsOptions } from "../open-socket.ts";
 import { counted } from "../output/size.ts";
@@ -53,12 +53,13 @@ export class StatusPoller {
   }
 
   async poll(): Promise<ClusterStatus> {
-    const [state, ...rates] = await Promise.all([this.#clusterState(), ...this.#plans.map((plan) => this.#rates(plan))]);
+    const viewing = fetchClusterView(this.#ottla.admin(), { timeoutMs }).catch(() => null);
+    const [state, ...rates] = await Promise.all([viewing, ...this.#plans.map((plan) => this.#rates(plan))]);
+    const partitions = state?.topics.flatMap((topic) => topic.partitions);
     const nodes = new Map<number, NodeStatus>();
     for (const [at, { nodeId }] of this.#plans.entries()) {
       const node = state?.cluster.nodes.find((one) => one.nodeId === nodeId);
-      const count = (pick: (partition: PartitionDescription) => boolean): number | null =>
-        state ? state.partitions.filter(pick).length : null;
+      const count = (pick: (partition: PartitionDescription) => boolean): number | null => partitions?.filter(pick).length ?? null;
       nodes.set(nodeId, {
         role: state && node ? roleOf(node, state.cluster.controllerId) : null,
         state: node ? (node.fenced ? "fenced" : node.draining ? "draining" : "live") : null,
@@ -69,19 +70,10 @@ export class StatusPoller {
         bytesPerSecond: rates[at]?.bytes ?? null,
       });
     }
-    return { health: state ? healthOf(state) : "The cluster does not answer: it has no majority, or it is still starting", nodes };
-  }
-
-  async #clusterState(): Promise<ClusterState | null> {
-    const admin = this.#ottla.admin();
-    const call = { timeoutMs };
-    try {
-      const [cluster, topics] = await Promise.all([admin.describeCluster(call), admin.describeTopics(undefined, call)]);
-      const unreplicated = findUnreplicatedTopics(cluster, topics).length;
-      return { cluster, topics: topics.length, unreplicated, partitions: topics.flatMap(({ partitions }) => partitions) };
-    } catch {
-      return null;
-    }
+    return {
+      health: state ? healthLine(state) : "Unknown: the cluster does not answer; it has no majority, or it is still starting",
+      nodes,
+    };
   }
 
   /** The rates per second since the last poll; null at the first poll, after a restart, or if the node does not respond. */
@@ -124,14 +116,6 @@ export class StatusPoller {
   }
 }
 
-interface ClusterState {
-  readonly cluster: ClusterDescription;
-  readonly topics: number;
-  /** The number of topics that have one replica. */
-  readonly unreplicated: number;
-  readonly partitions: readonly PartitionDescription[];
-}
-
 /** Adds up the samples of one metric, over all its labels, in a page in Prometheus's text format. */
 function sum(text: string, name: string): number {
   return text
@@ -145,16 +129,8 @@ function roleOf(node: { nodeId: number; voter: boolean; broker: boolean }, contr
   return [...controller, ...(node.broker ? ["broker"] : [])].join(", ");
 }
 
-function healthOf({ cluster, topics, unreplicated, partitions }: ClusterState): string {
-  const fenced = cluster.nodes.filter((node) => node.broker && node.fenced).map(({ nodeId }) => nodeId);
-  const troubles = [
-    ...(cluster.controllerId < 0 ? ["no controller leads"] : []),
-    ...troubleTexts(countTroubles(partitions)),
-    ...(fenced.length > 0 ? [`fenced: ${fenced.join(", ")}`] : []),
-  ];
-  const size = `${counted(topics, "topic")}, ${counted(partitions.length, "partition")}`;
-  if (troubles.length > 0) return `Unhealthy: ${troubles.join(", ")} (${size})`;
-  return unreplicated === 0
-    ? `Healthy: ${size}`
-    : `Needs attention: ${counted(unreplicated, "topic")} with one replica, see ottla cluster status (${size})`;
+function healthLine(view: ClusterView): string {
+  const summary = summarizeCluster(view, Date.now());
+  const hint = summary.verdict === "needs-attention" ? ": see ottla cluster status" : "";
+  return `${verdictLine(summary)}${hint} (${counted(summary.topics, "topic")}, ${counted(summary.partitions, "partition")})`;
 }

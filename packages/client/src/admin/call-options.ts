@@ -18,6 +18,11 @@ export interface CallOptions {
    * @internal
    */
   readonly once?: boolean;
+  /**
+   * For the cluster's verdict, which needs more facts than Kafka's responses have. See `CallLimits.native`.
+   * @internal
+   */
+  readonly native?: boolean;
 }
 
 /** Validates the options of an admin call, and converts them for `Cluster.call`.
@@ -25,7 +30,7 @@ export interface CallOptions {
 export function callLimits(options: CallOptions): CallLimits {
   // `options` is destructured here and not in the parameter list. The published declaration of this function would otherwise name the
   // internal options, which are stripped from the published `CallOptions`.
-  const { timeoutMs, silenceMs, signal, atBroker, once } = options;
+  const { timeoutMs, silenceMs, signal, atBroker, once, native } = options;
   // The third argument of `wholeNumberOption` is the default value, which is never used here.
   return {
     timeoutMs:
@@ -34,6 +39,7 @@ export function callLimits(options: CallOptions): CallLimits {
     signal,
     ...(atBroker !== undefined && { node: atBroker }),
     ...(once !== undefined && { once }),
+    ...(native !== undefined && { native }),
   };
 }
 
@@ -48,9 +54,9 @@ export type RemainingLimits = CallLimits & { readonly timeoutMs: number };
  * @returns a function that gives the limits with the time that is left */
 export function countdown(
   cluster: Cluster,
-  { timeoutMs = cluster.requestTimeoutMs, silenceMs, signal }: CallLimits,
+  { timeoutMs = cluster.requestTimeoutMs, silenceMs, signal, native }: CallLimits,
 ): () => RemainingLimits {
   const { clock } = cluster.host;
   const untilMs = clock.monotonicMs() + timeoutMs;
-  return () => ({ timeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonicMs())), silenceMs, signal });
+  return () => ({ timeoutMs: Math.max(1, Math.ceil(untilMs - clock.monotonicMs())), silenceMs, signal, native });
 }

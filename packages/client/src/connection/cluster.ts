@@ -75,6 +75,8 @@ export interface CallLimits {
   readonly suspectAfterMs?: number;
   /** Makes a single attempt, because the caller has to change the request before the next one. */
   readonly once?: boolean;
+  /** Asks a Kafka listener of Ottla for the answer that gRPC would give, if the call is one of `kafka.NATIVE_CALLS`. */
+  readonly native?: boolean | undefined;
   /** Ignores {@link Cluster.outageTimeoutMs}. */
   readonly outlastsOutage?: boolean;
   /** Called with the error of each attempt that is retried. */
@@ -302,6 +304,7 @@ export class Cluster {
             untilMs,
             signal,
             suspectAfterMs: limits.suspectAfterMs,
+            native: limits.native,
           });
           if (name === "metadata") this.#onMetadataFrom(connection);
           this.#maxRequestBytes = Math.min(this.#maxRequestBytes, connection.transport.calls.maxRequestBytes);

@@ -1,12 +1,12 @@
 import { deadline, Limiter } from "@ottla/runtime";
-import type { pb } from "@ottla/protocol";
+import { kafka, type pb } from "@ottla/protocol";
 import type { RequestOptions } from "../transport/pending-requests.ts";
 import type {
   AnswerTo,
   AttemptLimits,
   BrokerLink,
   CallName,
-  CallValue,
+  CallOf,
   FetchRequest,
   ProduceChannel,
   Transport,
@@ -14,6 +14,7 @@ import type {
 import { connectionError } from "../errors.ts";
 import { KafkaAttempt } from "./attempt.ts";
 import { describeLogDirs } from "./calls/admin/cluster.ts";
+import { sendNativeCall } from "./calls/native.ts";
 import { translateCall } from "./calls/table.ts";
 import type { KafkaCluster } from "./kafka-cluster.ts";
 import { type Body, type ClientApi, KafkaStream, type KafkaStreamOptions, type VersionLimits } from "./kafka-stream.ts";
@@ -67,18 +68,24 @@ export class KafkaTransport implements Transport {
     return fetchFromKafka(this, this.#cluster, request(), options);
   }
 
-  call<K extends CallName>(name: K, call: { readonly value: CallValue<K> }, limits: AttemptLimits): Promise<AnswerTo<K>> {
-    return translateCall(new KafkaAttempt(this.#cluster, this, limits), name, call.value);
+  call<K extends CallName>(name: K, call: CallOf<K>, limits: AttemptLimits): Promise<AnswerTo<K>> {
+    const attempt = new KafkaAttempt(this.#cluster, this, limits);
+    return this.#isNative(name, limits) ? sendNativeCall(attempt, name, call) : translateCall(attempt, name, call.value);
   }
 
-  describeLogDirs(limits: AttemptLimits): Promise<pb.DescribeLogDirsAnswer[]> {
-    return describeLogDirs(new KafkaAttempt(this.#cluster, this, limits));
+  async describeLogDirs(limits: AttemptLimits): Promise<pb.DescribeLogDirsAnswer[]> {
+    if (!this.#isNative("describeLogDirs", limits)) return await describeLogDirs(new KafkaAttempt(this.#cluster, this, limits));
+    return [await this.call("describeLogDirs", { case: "describeLogDirs", value: { partitions: [] } }, limits)];
   }
 
   request<W, R>(lane: Lane, api: ClientApi<W, R>, body: Body<W>, options: RequestOptions & VersionLimits): Promise<R> {
     if (lane === "parked") return this.#requestAlone(api, body, options);
     if (lane === "admin") return this.#requestInTurn(api, body, options);
     return this.#shared[lane].request(api, body, options);
+  }
+
+  #isNative(name: CallName, { native }: AttemptLimits): boolean {
+    return native === true && kafka.NATIVE_CALLS.has(name) && this.#cluster.featureLevel(kafka.OTTLA_FEATURE) > 0;
   }
 
   /** Waits for at most half of the timeout: a change that is sent too late for its response would be repeated, and then fail as made. */

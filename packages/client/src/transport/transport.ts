@@ -21,7 +21,10 @@ export interface ProduceRequest extends Omit<pb.ProduceRequest, "correlationId">
 export type FetchRequest = Omit<pb.FetchRequest, "correlationId">;
 
 /** The limits of one attempt of a call. */
-export type AttemptLimits = Omit<RequestOptions, "what">;
+export interface AttemptLimits extends Omit<RequestOptions, "what"> {
+  /** See `CallLimits.native`. */
+  readonly native?: boolean | undefined;
+}
 
 /** A connection that opens at its first use, and again after it broke. */
 export interface Channel {

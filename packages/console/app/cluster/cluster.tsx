@@ -1,7 +1,7 @@
 import type { ClusterHealth, ClusterNode } from "@ottla/client";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { callAdmin } from "../api.ts";
+import { callAdminWithin } from "../api.ts";
 import { CommandLine, ErrorMessage, Loading } from "../components.tsx";
 import { bytes, count } from "../format.ts";
 import { linkTo } from "../route.ts";
@@ -17,12 +17,15 @@ import { usePollInterval } from "./poll-interval.ts";
 import { MissingTraffic, TrafficCharts, useTraffic } from "./traffic-charts.tsx";
 import { ratesOf, type Sample } from "./traffic.ts";
 
+/** Longer than the verdict takes while some nodes are silent. Without a limit, a frozen node would leave its last verdict on the page. */
+const HEALTH_TIMEOUT_MS = 20_000;
+
 /** The start page: the health of the cluster, its traffic, its nodes, its backup and its events. */
 export function ClusterView(): JSX.Element {
   const { kind } = useTarget();
   const interval = usePollInterval();
   const load = async (): Promise<ClusterHealth> => {
-    const found = await callAdmin("describeHealth");
+    const found = await callAdminWithin(HEALTH_TIMEOUT_MS, "describeHealth");
     interval.adaptTo(found.partitions);
     return found;
   };
@@ -40,6 +43,11 @@ export function ClusterView(): JSX.Element {
   return (
     <>
       <h1>Cluster</h1>
+      {error === null ? null : (
+        <div class="health unknown verdict">
+          <b role="status">Unknown</b>
+        </div>
+      )}
       <ErrorMessage text={error} />
       <Loading when={health === undefined && error === null} />
       {health === undefined ? null : (

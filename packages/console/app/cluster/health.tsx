@@ -1,5 +1,5 @@
 import type { ClusterHealth, ControllerOutage } from "@ottla/client";
-import { describeHold, describeUnreplicated, holdNeedsAttention } from "@ottla/protocol";
+import { describeHold, describeUnreplicated } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { CommandLine } from "../components.tsx";
 import { count, durationText, plural, timeText } from "../format.ts";
@@ -9,6 +9,7 @@ import { BackupWarning } from "./backup.tsx";
 const TRANSACTIONS_NAMED = 5;
 const HOLDS_NAMED = 10;
 const TOPICS_NAMED = 10;
+const tones = { healthy: "good", "needs-attention": "bad", unhealthy: "bad", unknown: "unknown" } as const;
 const approximately = new Intl.NumberFormat("en", { notation: "compact", compactDisplay: "long", maximumSignificantDigits: 3 });
 
 /** Shows the verdict of `ottla cluster status`, and judges nothing itself.
@@ -17,22 +18,23 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
   const { headline, troubles, longTransactions, endingCertificates, nearLimits = [], backup, missingRights, underWay } = health;
   const warnings = [...(backup?.warnings ?? []), ...nearLimits.map(({ message }) => message)];
   const { shareGroupHolds: holds = [], unreplicatedTopics = [] } = health;
-  const hasWarnings =
-    holds.some(holdNeedsAttention) ||
-    troubles.length + longTransactions.length + endingCertificates.length + warnings.length + unreplicatedTopics.length > 0 ||
-    backup?.behind === true;
-  const notes = [...missingRights, ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
+  const notes = [
+    ...health.unchecked.map(capitalized),
+    ...missingRights,
+    ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : []),
+  ];
+  const isBare = health.verdict === "healthy" && notes.length + holds.length + endingCertificates.length === 0;
   return (
-    <div class={hasWarnings ? "health bad verdict" : "health good verdict"}>
+    <div class={`health ${tones[health.verdict]} verdict`}>
       <b role="status">{headline}</b>
       <span>
         {plural(health.topics, "topic")}, {plural(health.partitions, "partition")}
         {records === undefined ? "" : `, about ${approximately.format(records)} offsets`}
       </span>
-      {!hasWarnings && notes.length + holds.length === 0 ? null : (
+      {isBare ? null : (
         <ul>
           {troubles.map((text) => (
-            <li key={text}>{text.charAt(0).toUpperCase() + text.slice(1)}</li>
+            <li key={text}>{capitalized(text)}</li>
           ))}
           {longTransactions.slice(0, TRANSACTIONS_NAMED).map(({ transactionalId, state, startedMs, changedMs }) => (
             <li key={transactionalId}>
@@ -82,6 +84,10 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
       {health.controllerOutage === undefined ? <DownNodesFix health={health} /> : <OutageAdvice outage={health.controllerOutage} />}
     </div>
   );
+}
+
+function capitalized(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
 function OutageAdvice({ outage }: { outage: ControllerOutage }): JSX.Element {

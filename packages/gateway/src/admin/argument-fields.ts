@@ -5,7 +5,7 @@ import { rejectUnknownOptions } from "@ottla/client/internal";
 
 type PublicMethod = Exclude<keyof Admin, "knownClusterId" | "knownLeaderEpoch" | "hasHistory" | "batchLimitsOf">;
 /** The fields of `CallOptions` that are internal, or that JSON cannot express. */
-type HiddenField = "signal" | "atBroker" | "once" | "silenceMs";
+type HiddenField = "signal" | "atBroker" | "once" | "silenceMs" | "native";
 /** All fields that JSON can give to an argument, or to each of its items if it is a list. */
 type Fields<T> = Record<Exclude<T extends readonly (infer Item)[] ? keyof Item : keyof T, HiddenField>, true>;
 type FieldsOfEach<Arguments> = { readonly [At in keyof Arguments]: Fields<NonNullable<Arguments[At]>> | typeof unchecked };

@@ -58,7 +58,7 @@ export interface HttpListenerContext {
   refusal(client: HttpClient): Promise<Refusal | null>;
   health(): Health;
   /** The node's metrics with their current values. */
-  samples(): Iterable<Metric>;
+  samples(): Iterable<Metric> | Promise<Iterable<Metric>>;
   /** Called with an unexpected error of one request. */
   onError(error: unknown): void;
   /** Answers requests below /api. Its `refusal` says why `http.api.enable` forbids a request, or is null. */
@@ -233,7 +233,7 @@ async function answer(
       const refusal = await node.refusal(client);
       if (refusal?.status === 401) response.setHeader("www-authenticate", 'Basic realm="ottla", charset="UTF-8"');
       if (refusal !== null) return reply(response, refusal.status, `${refusal.text}\n`);
-      return reply(response, 200, prometheusText([...node.samples(), ...(await processMetrics())]));
+      return reply(response, 200, prometheusText([...(await node.samples()), ...(await processMetrics())]));
     }
     default:
       return reply(

@@ -25,7 +25,7 @@ export type { CreateTopicsRequest, CreateTopicsResponse } from "./messages/creat
 export type { DeleteGroupsRequest, DeleteGroupsResponse } from "./messages/delete-groups.ts";
 export type { DeleteRecordsRequest, DeleteRecordsResponse } from "./messages/delete-records.ts";
 export type { DeleteTopicsRequest, DeleteTopicsResponse } from "./messages/delete-topics.ts";
-export type { DescribeClusterRequest, DescribeClusterResponse } from "./messages/describe-cluster.ts";
+export { type DescribeClusterRequest, type DescribeClusterResponse, NATIVE_CALLS } from "./messages/describe-cluster.ts";
 export type { DescribeConfigsRequest, DescribeConfigsResponse } from "./messages/describe-configs.ts";
 export type { DescribeGroupsRequest, DescribeGroupsResponse } from "./messages/describe-groups.ts";
 export type { DescribeLogDirsRequest, DescribeLogDirsResponse } from "./messages/describe-log-dirs.ts";

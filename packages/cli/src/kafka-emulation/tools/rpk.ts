@@ -140,12 +140,14 @@ function replicas(flags: ParsedArgs["flags"]): string[] {
 
 async function showCluster(servers: string, isHealth: boolean, context: CommandContext): Promise<void> {
   await withClient(await waitForCluster(servers.split(","), {}, context), async (ottla) => {
-    const { clusterId, controllerId, nodes } = await ottla.admin().describeCluster({ signal: context.signal });
+    const options = { signal: context.signal };
+    const health = isHealth ? await ottla.admin().describeHealth(options) : null;
+    const { clusterId, controllerId, nodes } = health?.cluster ?? (await ottla.admin().describeCluster(options));
     const brokers = nodes.filter(({ broker }) => broker);
     const down = brokers.filter(({ fenced }) => fenced).map(({ nodeId }) => nodeId);
     await context.terminal.write(
-      isHealth
-        ? `CLUSTER HEALTH OVERVIEW\n=======================\nHealthy:                          ${down.length === 0}\nController ID:                    ${controllerId}\nAll nodes:                        [${brokers.map(({ nodeId }) => nodeId).join(" ")}]\nNodes down:                       [${down.join(" ")}]\n`
+      health
+        ? `CLUSTER HEALTH OVERVIEW\n=======================\nHealthy:                          ${health.healthy ?? "unknown"}\nUnhealthy reasons:                [${(health.healthy === null ? health.unchecked : health.troubles).join(", ")}]\nController ID:                    ${controllerId}\nAll nodes:                        [${brokers.map(({ nodeId }) => nodeId).join(" ")}]\nNodes down:                       [${down.join(" ")}]\n`
         : `CLUSTER\n=======\n${clusterId}\n\nBROKERS\n=======\nID    HOST\n${brokers.map(({ nodeId, host }) => `${String(nodeId).padEnd(6)}${host}\n`).join("")}`,
     );
   });

@@ -264,14 +264,23 @@ export interface BackupProblem {
 
 /** The verdict on a cluster, with its reasons. */
 export interface ClusterSummary {
-  /** Null if no problem is visible, but the user lacks the rights to see everything. */
-  readonly healthy: boolean | null;
   /**
-   * The verdict in words, for people. It is "Needs attention" while {@link longTransactions} hold up consumers, there are
-   * {@link nearLimits}, {@link unreplicatedTopics} or overdue {@link shareGroupHolds}, or the {@link backup} is behind or has warnings,
-   * although the cluster itself is `healthy`.
+   * - `unhealthy`: there are {@link troubles}.
+   * - `needs-attention`: the cluster works, but {@link longTransactions} hold up consumers, there are {@link nearLimits},
+   *   {@link unreplicatedTopics} or overdue {@link shareGroupHolds}, a certificate expires within 14 days, or the {@link backup} is behind
+   *   or has warnings.
+   * - `unknown`: nothing is visibly wrong, but some facts are {@link unchecked}.
    */
+  readonly verdict: "healthy" | "needs-attention" | "unhealthy" | "unknown";
+  /** The verdict in words, for people. */
   readonly headline: string;
+  /**
+   * For probes: false if there are {@link troubles}. Null if none is visible, but the user lacks the rights to see everything or a request
+   * has failed. Facts that the cluster can never report, as on Apache Kafka, leave it true, although the verdict is then `unknown`.
+   */
+  readonly healthy: boolean | null;
+  /** The reasons why some facts could not be checked. */
+  readonly unchecked: readonly string[];
   readonly topics: number;
   readonly partitions: number;
   readonly offline: number;

@@ -89,8 +89,8 @@ export function diagnoseOutage(nodes: readonly ClusterNode[], contacts: Readonly
  */
 export function outageVerdict(
   outage: ControllerOutage,
-): Pick<ClusterSummary, "healthy" | "headline" | "troubles" | "underWay" | "controllerOutage"> {
-  return { healthy: false, headline: "Unhealthy", troubles: [outage.reason], underWay: [], controllerOutage: outage };
+): Pick<ClusterSummary, "verdict" | "healthy" | "headline" | "troubles" | "underWay" | "controllerOutage"> {
+  return { verdict: "unhealthy", healthy: false, headline: "Unhealthy", troubles: [outage.reason], underWay: [], controllerOutage: outage };
 }
 
 function startStep(nodeIds: readonly number[]): string {

@@ -1,6 +1,6 @@
 import { distinctHolds, holdNeedsAttention } from "@ottla/protocol";
 import type { TransactionListing } from "../transactions/api.ts";
-import type { BrokerUsage, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
+import type { BrokerUsage, ClusterDescription, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
 import { outageVerdict } from "./controller-outage.ts";
 import type { ClusterView } from "./health-view.ts";
 import {
@@ -18,6 +18,10 @@ const SILENT_VOTER_MS = 3_000;
 const FLAPPING_FENCINGS = 3;
 const FLAPPING_WITHIN_MS = 60_000;
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
+/** The alert OttlaCertificateEnds uses the same time. */
+const CERTIFICATE_ATTENTION_MS = 14 * 86_400_000;
+/** Nodes that support this `metadata.version` measure their disks and check their files. */
+const SELF_CHECKING_LEVEL = 17;
 const LONG_OPEN_MS = 60_000;
 /**
  * A transaction that is committing or aborting for this long is reported. Normally its markers are written within milliseconds, unless a
@@ -25,7 +29,14 @@ const LONG_OPEN_MS = 60_000;
  */
 const LONG_ENDING_MS = 10_000;
 
-/** Judges the health of a cluster, for `ottla cluster status`, `ottla cluster rolling-restart` and the console. */
+const headlines: Readonly<Record<ClusterSummary["verdict"], string>> = {
+  healthy: "Healthy",
+  "needs-attention": "Needs attention",
+  unhealthy: "Unhealthy",
+  unknown: "Unknown",
+};
+
+/** Judges the health of a cluster. Every command, the console and the metric `ottla_cluster_verdict` show this verdict, and make none. */
 export function summarizeCluster(
   { cluster, topics, quorum, directories, transactions, backup, missingRights, mayDescribeNodes, isKafka, ...view }: ClusterView,
   nowMs: number,
@@ -74,7 +85,13 @@ export function summarizeCluster(
     ...(flapping.length > 0 ? [`${nodesAre("broker", flapping)} fenced again and again (see cluster events)`] : []),
   ];
   const notOnPreferred = partitions.filter(needsPreferredElection).length;
-  const healthy = troubles.length > 0 ? false : missingRights.length > 0 ? null : true;
+  const { unanswered = [] } = view;
+  const withheld =
+    missingRights.length > 0
+      ? ["this user may not see the whole cluster"]
+      : unanswered.map((subject) => `the cluster has not described ${subject}`);
+  const unchecked = [...withheld, ...unreportable(cluster, isKafka)];
+  const healthy = troubles.length > 0 ? false : withheld.length > 0 ? null : true;
   const longTransactions = transactions.filter((transaction) => isLong(transaction, nowMs));
   const reassigning = partitions.filter(({ adding, removing }) => adding.length + removing.length > 0).length;
   const imbalancePercent = partitions.length === 0 ? 0 : Math.round((notOnPreferred * 1000) / partitions.length) / 10;
@@ -83,16 +100,22 @@ export function summarizeCluster(
   const nearLimits = [quorum, ...directories].flatMap((source) => source?.nearLimits ?? []).filter(({ name }) => name !== "held_retention");
   const backupNeedsAttention = backup?.behind === true || (backup?.warnings.length ?? 0) > 0;
   const unreplicatedTopics = findUnreplicatedTopics(cluster, topics);
+  const endingCertificates = directories.flatMap(({ nodeId, certificateEndsMs: endsMs }) =>
+    endsMs !== undefined && endsMs - nowMs < CERTIFICATE_WARNING_MS ? [{ nodeId, endsMs }] : [],
+  );
+  // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix. So does a
+  // topic with one replica, which somebody may have chosen.
+  const needsAttention =
+    longTransactions.length + nearLimits.length + unreplicatedTopics.length > 0 ||
+    shareGroupHolds.some(holdNeedsAttention) ||
+    endingCertificates.some(({ endsMs }) => endsMs - nowMs < CERTIFICATE_ATTENTION_MS) ||
+    backupNeedsAttention;
+  const verdict = verdictOf({ healthy, needsAttention, isComplete: unchecked.length === 0 });
   return {
+    verdict,
+    headline: headlines[verdict],
     healthy,
-    // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix. So does
-    // a topic with one replica, which somebody may have chosen.
-    headline: headlineOf(
-      healthy,
-      longTransactions.length + nearLimits.length + unreplicatedTopics.length > 0 ||
-        shareGroupHolds.some(holdNeedsAttention) ||
-        backupNeedsAttention,
-    ),
+    unchecked,
     topics: topics.length,
     partitions: partitions.length,
     offline: troubleCounts.offline + unready.size,
@@ -104,9 +127,7 @@ export function summarizeCluster(
     silent,
     lowOnSpace,
     draining,
-    endingCertificates: directories.flatMap(({ nodeId, certificateEndsMs: endsMs }) =>
-      endsMs !== undefined && endsMs - nowMs < CERTIFICATE_WARNING_MS ? [{ nodeId, endsMs }] : [],
-    ),
+    endingCertificates,
     ...(nearLimits.length > 0 && { nearLimits }),
     ...(shareGroupHolds.length > 0 && { shareGroupHolds }),
     ...(unreplicatedTopics.length > 0 && { unreplicatedTopics }),
@@ -122,6 +143,12 @@ export function summarizeCluster(
     ],
     ...(view.outage && outageVerdict(view.outage)),
   };
+}
+
+/** The verdict with its reasons in one line, such as "Unhealthy: broker 2 is fenced". */
+export function verdictLine({ verdict, headline, troubles, unchecked }: ClusterSummary): string {
+  const reasons = verdict === "unknown" ? unchecked : troubles;
+  return reasons.length === 0 ? headline : `${headline}: ${reasons.join(", ")}`;
 }
 
 /** The summary with totals for each broker. Its size does not depend on the number of partitions. */
@@ -154,10 +181,18 @@ function flappingBrokers(events: readonly ClusterEvent[], nowMs: number): number
   return [...fencings].flatMap(([nodeId, count]) => (count >= FLAPPING_FENCINGS ? [nodeId] : [])).toSorted((a, b) => a - b);
 }
 
-function headlineOf(healthy: boolean | null, needsAttention: boolean): string {
-  if (healthy === false) return "Unhealthy";
-  if (needsAttention) return "Needs attention";
-  return healthy ? "Healthy" : "Nothing is wrong, as far as this user may see";
+/** What the cluster cannot report, however often it is asked. */
+function unreportable({ features }: ClusterDescription, isKafka: boolean): string[] {
+  if (isKafka) return ["Kafka's protocol does not report full disks, damaged records or limits"];
+  const hasOlderNode = features.some(({ name, supportedMax }) => name === "metadata.version" && supportedMax < SELF_CHECKING_LEVEL);
+  return hasOlderNode ? ["a node runs an earlier release, which reports neither a slow disk nor damage in files that nobody reads"] : [];
+}
+
+function verdictOf(found: { healthy: boolean | null; needsAttention: boolean; isComplete: boolean }): ClusterSummary["verdict"] {
+  if (found.healthy === false) return "unhealthy";
+  if (found.healthy === null) return "unknown";
+  if (found.needsAttention) return "needs-attention";
+  return found.isComplete ? "healthy" : "unknown";
 }
 
 function isLong({ state, startedMs, changedMs }: TransactionListing, nowMs: number): boolean {

@@ -1,5 +1,5 @@
 import { CLUSTER_RESOURCE, type ErrorName, ProtocolError, resolveMinFreeBytes } from "@ottla/protocol";
-import { missingRight } from "../access/missing-right.ts";
+import { askForMissingRight } from "../access/missing-right.ts";
 import type { Admin } from "../admin.ts";
 import { type CallOptions, withMaxSilence } from "../call-options.ts";
 import type { TopicDescription } from "../topics/api.ts";
@@ -35,6 +35,9 @@ export interface ClusterView {
    * Whether the user has the right to describe nodes. Without that right even healthy nodes refuse the requests, so none counts as silent.
    */
   readonly mayDescribeNodes: boolean;
+  /** What the cluster should have described but has not, such as "the backup". */
+  readonly unanswered?: readonly string[];
+  /** Whether the view has only the facts of Kafka's protocol. */
   readonly isKafka: boolean;
   /** Present if the broker has lost contact with the controllers, so that `cluster` and `topics` are out of date. */
   readonly outage?: ControllerOutage;
@@ -53,6 +56,16 @@ const theCluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE } as co
 
 /** Describes nodes, topics, controllers, transactions, disks and the backup. */
 export async function fetchClusterView(admin: Admin, options: CallOptions): Promise<ClusterView> {
+  try {
+    return await fetchView(admin, { ...options, native: true });
+  } catch (error) {
+    // An earlier release of Ottla gives only Kafka's facts over a Kafka listener.
+    if (!isUnsupported(error)) throw error;
+    return await fetchView(admin, options);
+  }
+}
+
+async function fetchView(admin: Admin, options: CallOptions): Promise<ClusterView> {
   const [cluster, topics] = await Promise.all([admin.describeCluster(options), admin.describeTopics(undefined, options)]);
   const isKafka = cluster.metadataIndex < 0;
   const live = cluster.nodes.filter(({ broker, fenced }) => broker && !fenced).map(({ nodeId }) => nodeId);
@@ -73,21 +86,21 @@ async function ottlaDetails(
   live: readonly number[],
   options: CallOptions,
 ): Promise<Details> {
-  const { signal } = options;
-  const [backup, quorum, events, transactions, missingRights, directories] = await Promise.all([
+  const wantedRights = [theCluster, { ...theCluster, operation: "describeConfigs" }, { resourceType: "topic", resource: "*" }] as const;
+  const [completed, backup, quorum, events, transactions, rights, directories] = await Promise.all([
+    withReplicaRules(admin, topics, options),
     orNull(admin.describeBackup(options), options),
     orNull(admin.describeQuorum(options), options),
     orNull(admin.describeEvents({ ...options, limit: RECENT_EVENTS }), options),
     orNull(admin.listTransactions({ ...options, unfinished: true }), options),
-    Promise.all([
-      missingRight(admin, theCluster, signal),
-      missingRight(admin, { ...theCluster, operation: "describeConfigs" }, signal),
-      missingRight(admin, { resourceType: "topic", resource: "*" }, signal),
-    ]),
+    orNull(Promise.all(wantedRights.map((wanted) => askForMissingRight(admin, wanted, options))), options),
     Promise.all(live.map((nodeId) => orNull(diskOf(admin, nodeId, options), options))),
   ]);
+  const missingRights = rights ?? [];
+  const answers = { "the backup": backup, "its events": events, "its transactions": transactions, "this user's permissions": rights };
   return {
-    topics,
+    topics: completed,
+    unanswered: Object.entries(answers).flatMap(([subject, answer]) => (answer === null ? [subject] : [])),
     backup,
     quorum,
     events: events ?? [],
@@ -97,7 +110,7 @@ async function ottlaDetails(
     missingRights: [...new Set(missingRights.flatMap((missing) => missing?.reason ?? []))],
     principal: missingRights.find((missing) => missing !== null)?.principal,
     // The user may describe nodes with the first two rights: describe and describeConfigs on the cluster.
-    mayDescribeNodes: missingRights[0] === null && missingRights[1] === null,
+    mayDescribeNodes: missingRights.slice(0, 2).every((missing) => missing === null),
   };
 }
 
@@ -150,7 +163,9 @@ async function withReplicaRules(
   topics: readonly TopicDescription[],
   options: CallOptions,
 ): Promise<readonly TopicDescription[]> {
-  const short = topics.filter(({ partitions }) => partitions.some((one) => one.inSyncReplicas.length < one.replicas.length));
+  const short = topics.filter(({ partitions }) =>
+    partitions.some((one) => one.minInSync < 0 && one.inSyncReplicas.length < one.replicas.length),
+  );
   if (short.length === 0) return topics;
   const resources = short.map(({ name }) => ({ topic: name }));
   const [described, reassignments] = await Promise.all([
@@ -169,10 +184,14 @@ async function withReplicaRules(
   }));
 }
 
-function orNull<T>(answer: Promise<T>, { signal }: CallOptions): Promise<T | null> {
+function orNull<T>(answer: Promise<T>, { signal, native }: CallOptions): Promise<T | null> {
   return answer.catch((error: unknown) => {
     signal?.throwIfAborted();
-    if (!(error instanceof Error)) throw error;
+    if (!(error instanceof Error) || (native && isUnsupported(error))) throw error;
     return null;
   });
+}
+
+function isUnsupported(error: unknown): boolean {
+  return error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION";
 }

@@ -1,6 +1,6 @@
-import { kafka, ProtocolError } from "@ottla/protocol";
+import { kafka, pb, ProtocolError } from "@ottla/protocol";
 import { controllerAmong } from "../../../../operations/cluster/addresses.ts";
-import { withTimeout } from "../../../../operations/context.ts";
+import { type RequestContext, withTimeout } from "../../../../operations/context.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { authorizedOnCluster } from "./authorized-operations.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
@@ -18,9 +18,11 @@ async function handle(
   broker: KafkaComponents,
   { version, context, body }: KafkaRequest<kafka.DescribeClusterRequest>,
 ): Promise<kafka.DescribeClusterResponse> {
-  const { endpointType, includeFencedBrokers, includeClusterAuthorizedOperations } = body;
+  const { endpointType, includeFencedBrokers, includeClusterAuthorizedOperations, nativeCall } = body;
   const responseErrors = new ResponseErrors(broker, kafka.apis.describeCluster, version);
   try {
+    if (nativeCall !== null)
+      return { ...noError, clusterId: "", brokers: [], nativeAnswer: await answerNativeCall(broker, context, nativeCall) };
     if (endpointType === CONTROLLER_ENDPOINTS)
       throw new ProtocolError(
         "MISMATCHED_ENDPOINT_TYPE",
@@ -51,5 +53,22 @@ async function handle(
     return { ...noError, endpointType, clusterId, controllerId, brokers, ...authorized };
   } catch (error) {
     return { ...responseErrors.fromCaught(error), endpointType, clusterId: "", brokers: [] };
+  }
+}
+
+/** Answers a call of client.proto, with the same checks of the user's permissions as over gRPC. */
+async function answerNativeCall(broker: KafkaComponents, context: RequestContext, encoded: Uint8Array): Promise<Uint8Array> {
+  const call = decodeCall(encoded);
+  if (!kafka.NATIVE_CALLS.has(call.case ?? ""))
+    throw new ProtocolError("UNSUPPORTED_VERSION", "A Kafka listener does not serve this call: use a gRPC listener");
+  const answer = await broker.operations.answer(withTimeout(broker.components, context), call);
+  return pb.CallResponse.encode({ correlationId: 0, errorCode: 0, errorMessage: "", answer });
+}
+
+function decodeCall(encoded: Uint8Array): pb.CallRequest["call"] {
+  try {
+    return pb.CallRequest.decode(encoded).call;
+  } catch (cause) {
+    throw new ProtocolError("INVALID_REQUEST", "The tagged field 10000 of DescribeCluster is not a CallRequest of client.proto", { cause });
   }
 }

@@ -1,0 +1,22 @@
+import { ManualClock, type Metric } from "@ottla/host";
+import { expect, test } from "vitest";
+import { VerdictMetric } from "./verdict-metric.ts";
+
+function verdictIn({ values }: Metric): string[] {
+  return values.flatMap((sample) => ("value" in sample && sample.value === 1 ? [String(sample.labels["verdict"])] : []));
+}
+
+test("scrapes share a verdict, do not wait long for the next one, and get unknown once it is old or judging fails", async () => {
+  const clock = new ManualClock();
+  const stuck = Promise.withResolvers<never>();
+  let calls = 0;
+  const metric = new VerdictMetric(clock, async () => (++calls === 1 ? { verdict: "healthy", partitions: 3 } : await stuck.promise));
+  const scrape = async (): Promise<string[]> => verdictIn(await clock.run(metric.sample()));
+  expect([await scrape(), await scrape(), calls]).toEqual([["healthy"], ["healthy"], 1]);
+  await clock.advance(15_000);
+  expect(await scrape()).toEqual(["healthy"]);
+  await clock.advance(60_000);
+  expect([await scrape(), calls]).toEqual([["unknown"], 2]);
+  stuck.reject(new Error("no broker answers"));
+  expect(await scrape()).toEqual(["unknown"]);
+});

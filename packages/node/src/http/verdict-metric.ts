@@ -1,0 +1,69 @@
+import { type Broker, brokerIdentity } from "@ottla/broker";
+import type { Clock, Metric } from "@ottla/host";
+import type { NodeEnvironment } from "../roles.ts";
+
+const VERDICTS = ["healthy", "needs-attention", "unhealthy", "unknown"] as const;
+/** Judging describes every partition, so a verdict is reused for longer in a larger cluster. */
+const REUSE = { minMs: 10_000, msPerPartition: 5, maxMs: 120_000 };
+/** Judging takes seconds while a node is silent, and a scrape must not time out because of that. */
+const SCRAPE_WAIT_MS = 1_000;
+/** For this long after a verdict is due to be replaced, a scrape gets it if the next one is not ready. */
+const GRACE_MS = 60_000;
+
+interface Judgement {
+  readonly verdict: (typeof VERDICTS)[number];
+  readonly partitions: number;
+}
+
+/** The metric `ottla_cluster_verdict`. Only a scrape makes the node judge the cluster, so a node that nobody scrapes pays nothing. */
+export class VerdictMetric {
+  readonly #clock: Clock;
+  readonly #judge: (signal: AbortSignal) => Promise<Judgement>;
+  readonly #closed = new AbortController();
+  #latest: { readonly verdict: Judgement["verdict"]; readonly dueMs: number } = { verdict: "unknown", dueMs: Number.NEGATIVE_INFINITY };
+  #judging: Promise<void> | null = null;
+
+  /** @param judge if it fails, the verdict is "unknown" */
+  constructor(clock: Clock, judge: (signal: AbortSignal) => Promise<Judgement>) {
+    this.#clock = clock;
+    this.#judge = judge;
+  }
+
+  async sample(): Promise<Metric> {
+    if (this.#clock.monotonicMs() >= this.#latest.dueMs) await this.#waitForVerdict();
+    const current = this.#clock.monotonicMs() < this.#latest.dueMs + GRACE_MS ? this.#latest.verdict : "unknown";
+    return {
+      type: "gauge",
+      name: "ottla_cluster_verdict",
+      help: "1 for the verdict that ottla cluster status gives at this node, and 0 for the other verdicts",
+      values: VERDICTS.map((verdict) => ({ labels: { verdict }, value: verdict === current ? 1 : 0 })),
+    };
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  async #waitForVerdict(): Promise<void> {
+    this.#judging ??= this.#refresh().finally(() => (this.#judging = null));
+    const timeUp = Promise.withResolvers<void>();
+    const timer = this.#clock.after(SCRAPE_WAIT_MS, timeUp.resolve);
+    await Promise.race([this.#judging, timeUp.promise]);
+    timer.cancel();
+  }
+
+  async #refresh(): Promise<void> {
+    const judged = await this.#judge(this.#closed.signal).catch(() => null);
+    const reuseMs = Math.min(REUSE.maxMs, Math.max(REUSE.minMs, (judged?.partitions ?? 0) * REUSE.msPerPartition));
+    this.#latest = { verdict: judged?.verdict ?? "unknown", dueMs: this.#clock.monotonicMs() + reuseMs };
+  }
+}
+
+/** Judges the cluster with the permissions of the broker itself, which sees every topic.
+ * @param broker null while it starts, and on a node that is only a controller */
+export async function judgeAsBroker({ host, loaded }: NodeEnvironment, broker: Broker | null, signal: AbortSignal): Promise<Judgement> {
+  if (broker === null) return { verdict: "unknown", partitions: 0 };
+  const { judgeCluster } = await import("@ottla/gateway");
+  const client = { identity: brokerIdentity(loaded.config.nodeId), clientId: "metrics", peer: `${host.network.hostName}:0` };
+  return await judgeCluster(host, broker.networkFor(client), signal);
+}
