@@ -9,6 +9,10 @@ tests:
     input_series:
       - { series: 'up{job="ottla",instance="a:9094"}', values: 1x400 }
       - { series: 'up{job="ottla",instance="b:9094"}', values: 1x400 }
+      - { series: 'ottla_cluster_verdict{instance="a:9094",verdict="unhealthy"}', values: 0x400 }
+      - { series: 'ottla_cluster_verdict{instance="a:9094",verdict="unknown"}', values: 0x400 }
+      # A node that is only a controller has no verdict.
+      - { series: 'ottla_cluster_verdict{instance="b:9094",verdict="unknown"}', values: 1x400 }
       - { series: 'kafka_controller_kafkacontroller_activecontrollercount{instance="a:9094"}', values: 1x400 }
       - { series: 'kafka_controller_kafkacontroller_activecontrollercount{instance="b:9094"}', values: 0x400 }
       - { series: 'kafka_controller_kafkacontroller_offlinepartitionscount{instance="a:9094"}', values: 0x400 }
@@ -38,6 +42,10 @@ tests:
     input_series:
       - { series: 'up{job="ottla",instance="a:9094"}', values: 1x400 }
       - { series: 'up{job="ottla",instance="b:9094"}', values: 0x400 }
+      - { series: 'ottla_cluster_verdict{instance="a:9094",verdict="unhealthy"}', values: 1x400 }
+      - { series: 'ottla_cluster_verdict{instance="a:9094",verdict="needs-attention"}', values: 1x400 }
+      - { series: 'ottla_cluster_verdict{instance="a:9094",verdict="unknown"}', values: 1x400 }
+      - { series: 'kafka_server_raft_metrics_current_leader{instance="a:9094"}', values: -1x400 }
       - { series: 'kafka_controller_kafkacontroller_activecontrollercount{instance="a:9094"}', values: 0x400 }
       - { series: 'kafka_controller_kafkacontroller_offlinepartitionscount{instance="a:9094"}', values: 3x400 }
       - { series: 'kafka_controller_kafkacontroller_offlinepartitionscount{instance="b:9094"}', values: 3x400 }
@@ -74,7 +82,7 @@ tests:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 23 }]
+        exp_samples: [{ labels: "{}", value: 26 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m
@@ -167,3 +175,27 @@ tests:
         exp_samples:
           - { labels: '{name="committed_offsets"}', value: 1 }
           - { labels: '{name="stalled_retention"}', value: 1 }
+
+  - name: missed scrapes do not report jobs again that were lost hours ago
+    interval: 15s
+    input_series:
+      - { series: 'ottla_share_group_dropped_records_total{group="once"}', values: 0x10 1x589 stale 1x400 }
+      - { series: 'ottla_share_group_removed_records_total{group="once"}', values: 0x10 1x589 stale _x39 1x400 }
+      # After a restart of its node, this counter appears again with new losses.
+      - { series: 'ottla_share_group_removed_records_total{group="twice"}', values: 3x100 stale _x700 1x200 }
+    promql_expr_test:
+      - expr: count by (group) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 4h
+        exp_samples: [{ labels: '{group="twice"}', value: 1 }]
+
+  - name: missed scrapes neither interrupt an alert nor hide the active controller
+    interval: 15s
+    input_series:
+      - { series: 'ottla_broker_damaged_ranges{instance="a:9094"}', values: 1x19 stale _x3 1x16 }
+      - { series: 'kafka_controller_kafkacontroller_activecontrollercount{instance="a:9094"}', values: 1x19 stale _x3 1x16 }
+      - { series: 'kafka_controller_kafkacontroller_activecontrollercount{instance="b:9094"}', values: 0x40 }
+      - { series: 'kafka_server_raft_metrics_current_leader{instance="b:9094"}', values: 1x40 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m45s
+        exp_samples: [{ labels: '{alertname="OttlaRecordsDamaged"}', value: 1 }]
