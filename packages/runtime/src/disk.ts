@@ -46,6 +46,11 @@ export interface OpenOptions {
    * synchronously while the disk is fast, because that costs less.
    */
   readonly background?: boolean;
+  /**
+   * With the mode `read`: whether `read` goes past the page cache, where the system allows it. The disk itself then answers, and nothing is
+   * evicted from the cache. Such a file serves background work, and has no `readSync`.
+   */
+  readonly uncached?: boolean;
 }
 
 /** The lock of a process on a directory. The operating system releases it when the process dies. */

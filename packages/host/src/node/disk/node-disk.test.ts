@@ -124,3 +124,24 @@ test("makeDirectory fails with the operating system's error code when the direct
   await expect(disk.makeDirectory(`${directory}/file/data`)).rejects.toMatchObject({ code: "ENOTDIR" });
   if (process.platform === "linux") await expect(disk.makeDirectory("/proc/ottla/data")).rejects.toMatchObject({ code: "ENOENT" });
 });
+
+test("an uncached read returns the bytes at any position, also those that are not synced yet", async () => {
+  const { disk, directory } = await open();
+  const content = Buffer.alloc(2_500_001, "0123456789a");
+  await writeFile(`${directory}/file`, content);
+  const file = await disk.open(`${directory}/file`, "read", { uncached: true });
+  for (const [position, length] of [
+    [0, 1],
+    [4095, 2],
+    [7, 2_400_000],
+    [2_499_990, 100],
+    [2_500_001, 10],
+    [9_000_000, 10],
+  ] as const) {
+    const into = Buffer.alloc(length);
+    const read = await file.read(into, position);
+    expect(into.subarray(0, read).equals(content.subarray(position, position + length)), `at ${position}`).toBe(true);
+  }
+  await file.close();
+  await expect(disk.open(`${directory}/missing`, "read", { uncached: true })).rejects.toMatchObject({ code: "ENOENT" });
+});

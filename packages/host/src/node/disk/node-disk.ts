@@ -8,6 +8,7 @@ import { lockDirectory } from "./lock.ts";
 import { makeDirectories } from "./make-directories.ts";
 import { type LatencyTrackers, NodeFile, timed } from "./node-file.ts";
 import { LatencyTracker, readLatencyTracker } from "./latency-tracker.ts";
+import { UncachedReads } from "./uncached-reads.ts";
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -37,13 +38,17 @@ export class NodeDisk implements Disk {
   readonly #blockSizes = new BlockSizes();
   /** Shared by all files. They tell whether reads and writes are at present fast enough to be done synchronously. */
   readonly #latencies: LatencyTrackers = { read: readLatencyTracker(), write: new LatencyTracker() };
+  readonly #uncached = new UncachedReads();
 
-  open(file: string, mode: OpenMode, { background = false }: OpenOptions = {}): Promise<DiskFile> {
+  open(file: string, mode: OpenMode, { background = false, uncached = false }: OpenOptions = {}): Promise<DiskFile> {
     // With more partitions than open files, every write reopens its segment. The thread pool would take thirty times as long for that.
     const isQuick = mode === "write" && !background && this.#latencies.read.isFast;
     return withDiskError("open", file, async () => {
+      const directFd = uncached && mode === "read" ? await this.#uncached.open(file) : null;
+      if (directFd !== null)
+        return new NodeFile(file, directFd, this.#latencies, { background: true, closesQuickly: false, uncached: this.#uncached });
       const fd = isQuick ? timed(this.#latencies.read, 0, () => fs.openSync(file, flags[mode])) : await open(file, flags[mode], 0o600);
-      return new NodeFile(file, fd, this.#latencies, { background, closesQuickly: isQuick });
+      return new NodeFile(file, fd, this.#latencies, { background: background || uncached, closesQuickly: isQuick });
     });
   }
 

@@ -3,6 +3,7 @@ import { promisify } from "node:util";
 import { DiskError, type DiskFile } from "@ottla/runtime";
 import { diskError } from "./errors.ts";
 import type { LatencyTracker } from "./latency-tracker.ts";
+import type { UncachedReads } from "./uncached-reads.ts";
 
 const pool = {
   read: promisify(fs.read),
@@ -37,6 +38,7 @@ export class NodeFile implements DiskFile {
   readonly #latencies: LatencyTrackers;
   readonly #background: boolean;
   readonly #closesQuickly: boolean;
+  readonly #uncached: UncachedReads | undefined;
   #inFlight = 0;
   #closing = false;
   /**
@@ -48,18 +50,20 @@ export class NodeFile implements DiskFile {
   /**
    * @param background true to run reads and writes always on the thread pool, so that they never block the event loop
    * @param closesQuickly true to close the file synchronously while the disk is fast
+   * @param uncached set if that has opened the file
    */
   constructor(
     path: string,
     fd: number,
     latencies: LatencyTrackers,
-    { background, closesQuickly }: { background: boolean; closesQuickly: boolean },
+    { background, closesQuickly, uncached }: { background: boolean; closesQuickly: boolean; uncached?: UncachedReads },
   ) {
     this.#closesQuickly = closesQuickly;
     this.path = path;
     this.#fd = fd;
     this.#latencies = latencies;
     this.#background = background;
+    this.#uncached = uncached;
   }
 
   size(): Promise<number> {
@@ -67,6 +71,8 @@ export class NodeFile implements DiskFile {
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
+    const uncached = this.#uncached;
+    if (uncached !== undefined) return this.#inPool("read", () => uncached.read(this.#fd, into, position));
     const latency = this.#latencies.read;
     if (!this.#background && into.byteLength <= (latency.isSteady ? SYNC_CACHED_READ_BYTES : SYNC_READ_BYTES) && latency.isFast)
       return this.#runNow("read", () => timed(latency, into.byteLength, () => readAllSync(this.#fd, into, position)));

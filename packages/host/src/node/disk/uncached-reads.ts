@@ -1,0 +1,54 @@
+import fs from "node:fs";
+import { promisify } from "node:util";
+import { Limiter } from "@ottla/runtime";
+import { hasCode } from "./errors.ts";
+
+const open = promisify(fs.open);
+const read = promisify(fs.read);
+
+/** O_DIRECT needs a position, a length and an address that are multiples of the disk's block size, which divides this. */
+const ALIGNMENT_BYTES = 4096;
+/** 17 pages of 64 KiB hold a mebibyte that begins anywhere in a block. */
+const MEMORY_PAGES = 17;
+
+/** In Node.js only its memory is certain to begin at a page boundary. It is missing under `node --jitless`. */
+declare const WebAssembly: { Memory: new (pages: { initial: number; maximum: number }) => { buffer: ArrayBuffer } };
+
+/** Reads files with O_DIRECT. Node.js offers that only on Linux, and not every file system has it. */
+export class UncachedReads {
+  /** One read at a time uses the memory. */
+  readonly #turns = new Limiter(1);
+  #memory: Uint8Array | null = null;
+  #isSupported = process.platform === "linux" && "WebAssembly" in globalThis;
+
+  /** @returns the file's descriptor; null where O_DIRECT cannot be used */
+  async open(path: string): Promise<number | null> {
+    if (!this.#isSupported) return null;
+    return open(path, fs.constants.O_RDONLY | fs.constants.O_DIRECT).catch((error: unknown) => {
+      if (hasCode(error, "EINVAL")) return null;
+      throw error;
+    });
+  }
+
+  read(fd: number, into: Uint8Array, position: number): Promise<number> {
+    return this.#turns.run(async () => {
+      const memory = (this.#memory ??= new Uint8Array(new WebAssembly.Memory({ initial: MEMORY_PAGES, maximum: MEMORY_PAGES }).buffer));
+      let done = 0;
+      while (done < into.length) {
+        const skipped = (position + done) % ALIGNMENT_BYTES;
+        const wanted = skipped + into.length - done;
+        const length = Math.min(memory.length, Math.ceil(wanted / ALIGNMENT_BYTES) * ALIGNMENT_BYTES);
+        const { bytesRead } = await read(fd, memory, 0, length, position + done - skipped).catch((error: unknown) => {
+          // A file system may open the file, and refuse its reads. Files are then opened in the ordinary way from now on.
+          if (hasCode(error, "EINVAL")) this.#isSupported = false;
+          throw error;
+        });
+        const bytes = memory.subarray(skipped, Math.min(bytesRead, wanted));
+        if (bytes.length === 0) break;
+        into.set(bytes, done);
+        done += bytes.length;
+      }
+      return done;
+    });
+  }
+}
