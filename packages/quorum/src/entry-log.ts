@@ -88,6 +88,20 @@ export class EntryLog {
   get sizeBytes(): number {
     return this.#log.sizeBytes;
   }
+  get isDamaged(): boolean {
+    return this.#log.isDamaged;
+  }
+  get isDiskLow(): boolean {
+    return this.#directory.freeSpace.low;
+  }
+  get lastScrubMs(): number | null {
+    return this.#directory.lastScrubMs;
+  }
+
+  /** From now on reads the log in the background, to find damage. */
+  startScrubbing(onPassEnded: () => void): void {
+    this.#directory.startScrubbing(onPassEnded);
+  }
 
   append(entry: Entry): void {
     const { data, voters } = entry;

@@ -5,12 +5,14 @@ import type { LogMaintenance } from "../log/maintenance.ts";
 import { compactedName, MAX_OFFSETS_OF_SEGMENT, type Segment } from "../segment/segment.ts";
 import { compactBatch, type CompactionRules, type Producers } from "./compact-batch.ts";
 import { type CompactableLimits, closedSegments } from "./compactable.ts";
+import { rescanSegment } from "../log/rescan-segment.ts";
+import { isBadSector } from "../segment/unreadable.ts";
 import { CompactedSegment } from "./compacted-segment.ts";
 import { compactedTo, tombstoneExpiryOffset } from "./compaction-state.ts";
 import { type LatestOffsets, collectLatestOffsets, PACE_EVERY_BYTES } from "./latest-offsets.ts";
 import { OffsetMap } from "./offset-map.ts";
 import { CompactionStoppedError, type Pace } from "./pace.ts";
-import { SegmentSource } from "./segment-source.ts";
+import { SegmentSource, UnreadableSegmentError } from "./segment-source.ts";
 import { SupersededOffsets } from "./superseded-offsets.ts";
 
 /** The fraction of `mapBytes` that is used for the bitmap of superseded offsets. */
@@ -68,6 +70,8 @@ export class Compaction {
   /** An estimate of their space in the new segments. */
   #tombstoneBytes = 0;
   #readBytes = 0;
+  /** The segment that was opened last. */
+  #reading: Segment | null = null;
   #stopped = false;
   /** Why a segment was skipped. */
   #spaceError: LackOfSpaceError | null = null;
@@ -90,6 +94,18 @@ export class Compaction {
   /** @returns null if there is nothing to compact
    * @throws CompactionStoppedError; UnreadableSegmentError; ProtocolError UNSUPPORTED_COMPRESSION_TYPE; DiskError; LackOfSpaceError */
   async run(): Promise<CompactionResult | null> {
+    try {
+      return await this.#compact();
+    } catch (error) {
+      // Once the damage is recorded, it is repaired from another replica.
+      const segment = this.#reading;
+      if (segment !== null && this.#core.has(segment) && (error instanceof UnreadableSegmentError || isBadSector(error)))
+        await rescanSegment(this.#core, segment);
+      throw error;
+    }
+  }
+
+  async #compact(): Promise<CompactionResult | null> {
     const core = this.#core;
     const { mapBytes, secret, producers, codecs, pace, nowMs, deleteRetentionMs } = this.#options;
     const from = compactedTo(core.compaction);
@@ -265,6 +281,7 @@ export class Compaction {
   }
 
   #open(segment: Segment): Promise<SegmentSource> {
+    this.#reading = segment;
     const { resources, epochs, damage } = this.#core;
     // The damaged ranges of this segment whose loss an operator has accepted. They are read as empty batches.
     const accepted = damage.filter(({ segmentBase, status }) => segmentBase === segment.base && status === "accepted");

@@ -4,6 +4,7 @@ import { markAtSegmentStart } from "../directory/mark.ts";
 import type { LogCore } from "../log/core.ts";
 import type { DamageRange } from "../log/damage.ts";
 import { compactedName, Segment } from "../segment/segment.ts";
+import { type ReadableFile, withWrongBytesForErrors } from "../segment/unreadable.ts";
 import { verifyBatch } from "../segment/verify.ts";
 import { swapSegments } from "./swap.ts";
 
@@ -25,11 +26,16 @@ export interface Replacement {
 
 /**
  * Selects the batches of another replica that belong in a damaged range of this log. Returns null if their offsets or epochs do not match.
- * Also returns null if neither log is compacted: then the batches have the same size as the damaged ones and are repaired in place
- * (`findRepairTarget`).
+ * If neither log is compacted, the batches must also have the size of the damaged ones.
  * @param from the first offset of the range
+ * @param fitsInPlace whether they have that size (`findRepairTarget`)
  */
-export function findReplacement({ damage, epochs, compaction }: LogCore, bytes: Uint8Array, from: number): Replacement | null {
+export function findReplacement(
+  { damage, epochs, compaction }: LogCore,
+  bytes: Uint8Array,
+  from: number,
+  fitsInPlace: boolean,
+): Replacement | null {
   const range = damage.find((each) => each.from === from && each.status === "damaged");
   if (range === undefined) return null;
   const chosen: Uint8Array[] = [];
@@ -55,7 +61,7 @@ export function findReplacement({ damage, epochs, compaction }: LogCore, bytes: 
     maxTimestamp = Math.max(maxTimestamp, header.maxTimestamp);
     chosen.push(isWhole ? batch : emptyBatch({ baseOffset: begin, lastOffset: next - 1, leaderEpoch, maxTimestamp: header.maxTimestamp }));
   }
-  return isSparse && first >= 0 ? { range, batches: chosen, from: first, until: next, maxTimestamp } : null;
+  return (isSparse || fitsInPlace) && first >= 0 ? { range, batches: chosen, from: first, until: next, maxTimestamp } : null;
 }
 
 /**
@@ -80,7 +86,11 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
   let position = range.startPosition;
   try {
     await output.truncate(0);
-    const source = segment.onDisk ? await disk.open(core.filePath(segment), "read") : null;
+    const file = segment.onDisk ? await disk.open(core.filePath(segment), "read") : null;
+    // Only bytes that are damaged already may be wrong in the copy.
+    const isDamaged = (from: number, until: number): boolean =>
+      core.damage.some((each) => each.segmentBase === segment.base && each.startPosition < until && from < each.endPosition);
+    const source = file && withWrongBytesForErrors(file, isDamaged);
     try {
       if (source !== null) await copy(source, 0, range.startPosition, output, 0);
       addPlaceholder(range.from, replacement.from);
@@ -94,7 +104,7 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
       if (source !== null && rest > 0) await copy(source, range.endPosition, segment.writtenBytes, output, position);
       rewritten.sizeBytes = rewritten.writtenBytes = position + Math.max(0, rest);
     } finally {
-      await source?.close();
+      await file?.close();
     }
     await output.sync();
   } finally {
@@ -133,7 +143,7 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
   core.notifyProgress();
 }
 
-async function copy(source: DiskFile, from: number, until: number, to: DiskFile, position: number): Promise<void> {
+async function copy(source: ReadableFile, from: number, until: number, to: DiskFile, position: number): Promise<void> {
   const buffer = new Uint8Array(Math.min(COPY_BYTES, until - from));
   for (let at = from; at < until;) {
     const read = await source.read(buffer.subarray(0, Math.min(buffer.length, until - at)), at);

@@ -3,6 +3,7 @@ import { type BatchHeader, emptyBatch, readBatchHeader, tryReadBatchHeader } fro
 import type { DamageRange } from "../log/damage.ts";
 import type { EpochCache } from "../log/epoch-cache.ts";
 import { claimedSize, verifyBatch } from "../segment/verify.ts";
+import { withWrongBytesForErrors } from "../segment/unreadable.ts";
 import { FileWindow } from "../segment/file-window.ts";
 
 /** The most offsets that one batch can span, because the delta of its last offset is a signed 32-bit number. */
@@ -35,7 +36,9 @@ export class SegmentSource {
 
   private constructor(file: DiskFile, from: { base: number; sizeBytes: number }, epochs: EpochCache, accepted: readonly DamageRange[]) {
     this.#file = file;
-    this.#window = new FileWindow(file, from.sizeBytes);
+    const isAccepted = (start: number, end: number): boolean =>
+      accepted.some((each) => each.startPosition < end && start < each.endPosition);
+    this.#window = new FileWindow(withWrongBytesForErrors(file, isAccepted), from.sizeBytes);
     this.#sizeBytes = from.sizeBytes;
     this.#epochs = epochs;
     this.#acceptedLosses = accepted;

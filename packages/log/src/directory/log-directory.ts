@@ -12,6 +12,7 @@ import { makeDurableDirectory } from "./make-durable.ts";
 import { MAX_NAME_BYTES } from "./mark.ts";
 import type { LogDirectoryOptions } from "./options.ts";
 import { logNamePattern, openDirectoryResources, removedName, type DirectoryResources } from "./directory-resources.ts";
+import { Scrubber } from "./scrubber.ts";
 
 const CHECKPOINT_MS = 60_000;
 const JOURNAL_RETRY_MS = 10_000;
@@ -31,6 +32,7 @@ export class LogDirectory implements AsyncDisposable {
   readonly cleanShutdown: { readonly brokerEpoch: number } | null;
   readonly #resources: DirectoryResources;
   readonly #incarnations: Incarnations;
+  readonly #scrubber: Scrubber;
   /** Whether there was an error after which the process must restart, such as a failed sync. */
   readonly #hadFatalError: () => boolean;
   readonly #logNames: Set<string>;
@@ -56,6 +58,9 @@ export class LogDirectory implements AsyncDisposable {
   ) {
     this.#resources = resources;
     this.#incarnations = new Incarnations(resources.disk, resources.path, resources.logger);
+    this.#scrubber = new Scrubber(resources, async () =>
+      (await Promise.allSettled(this.#logs.values())).flatMap((log) => (log.status === "fulfilled" ? log.value : [])),
+    );
     this.path = resources.path;
     this.directoryId = directoryId;
     this.cleanShutdown = cleanShutdown;
@@ -112,6 +117,16 @@ export class LogDirectory implements AsyncDisposable {
       if (!this.#hadFatalError())
         this.#journalRetry = clock.after(JOURNAL_RETRY_MS, () => void (this.#journalStart = this.#startJournal(maxBytes)));
     }
+  }
+
+  /** From now on reads the open logs in the background, and records their damage: see {@link Scrubber}. */
+  startScrubbing(onPassEnded: () => void = () => {}): void {
+    this.#scrubber.start(onPassEnded);
+  }
+
+  /** The wall-clock time at which a scrub last finished reading all logs; null if none has. */
+  get lastScrubMs(): number | null {
+    return this.#scrubber.finishedMs;
   }
 
   /** Runs a write that is needed before records can be deleted. On a full disk the write may use the reserved space. */
@@ -215,6 +230,7 @@ export class LogDirectory implements AsyncDisposable {
   async #close(marker: { brokerEpoch: number } | undefined): Promise<void> {
     const { files, marks, states, journal, space, disk, logger } = this.#resources;
     this.#checkpointTimer?.cancel();
+    await this.#scrubber.stop();
     await this.#checkpointing;
     await this.#journalStart;
     this.#journalRetry?.cancel();

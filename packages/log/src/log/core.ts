@@ -1,3 +1,4 @@
+import type { Timer } from "@ottla/host";
 import type { CompactionState } from "../compaction/compaction-state.ts";
 import { CachedLog } from "../directory/batch-cache.ts";
 import type { LogState } from "../directory/log-state.ts";
@@ -97,6 +98,8 @@ export class LogCore {
   /** Whether the log had no directory when it was opened, and so has no files left over from an earlier run. */
   readonly isNew: boolean;
   closed = false;
+  /** Schedules the next attempt to read the damaged bytes. */
+  recheckTimer: Timer | null = null;
   /**
    * Whether the end offset is being moved: by a truncation, a reset, or a skip over offsets that no replica has. Nothing may be appended
    * meanwhile.
@@ -107,7 +110,7 @@ export class LogCore {
     this.failure ??= failure;
   };
   readonly #onProgress: () => void;
-  #background: Set<Promise<void>> | null = null;
+  #background: Set<Promise<unknown>> | null = null;
   #isProgressScheduled = false;
   /** Resolves once the last job of {@link exclusive} has ended. */
   #lastJob: Promise<void> = RESOLVED;
@@ -174,6 +177,11 @@ export class LogCore {
     const segment = this.segments[low];
     assert(segment !== undefined, `log ${this.name} has no segment ${low} for offset ${offset}`);
     return segment;
+  }
+
+  /** Whether the log is open, and no deletion, truncation or compaction has removed the segment. */
+  has(segment: Segment): boolean {
+    return !this.closed && this.segmentAt(segment.base) === segment;
   }
 
   /** Starts a new segment at the end of the log. Its file is created with the first write. */
@@ -259,7 +267,7 @@ export class LogCore {
    * later.
    * @param what the action, worded to follow "Cannot"
    */
-  inBackground(what: string, job: Promise<void>): void {
+  inBackground(what: string, job: Promise<unknown>): void {
     const guarded = job
       .catch((error: unknown) => this.resources.logger.warn({ err: error, log: this.name }, `Cannot ${what}`))
       .finally(() => this.#background?.delete(guarded));

@@ -1,5 +1,6 @@
 import { type DiskFile, withFile } from "@ottla/host";
 import type { DirectoryResources } from "../directory/directory-resources.ts";
+import { withWrongBytesForErrors } from "../segment/unreadable.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
@@ -11,7 +12,7 @@ export async function backUpDamagedFile(resources: DirectoryResources, from: Dis
     await withFile(resources.disk, copy, "create-new", async (to) => {
       const chunk = new Uint8Array(Math.min(CHUNK_BYTES, sizeBytes));
       for (let at = 0; at < sizeBytes;) {
-        const read = await from.read(chunk.subarray(0, Math.min(chunk.length, sizeBytes - at)), at);
+        const read = await withWrongBytesForErrors(from).read(chunk.subarray(0, Math.min(chunk.length, sizeBytes - at)), at);
         if (read === 0) break;
         await to.write([chunk.subarray(0, read)], at);
         at += read;

@@ -5,6 +5,7 @@ import { batchAt } from "../segment/inspect.ts";
 import type { Segment } from "../segment/segment.ts";
 import { type IndexEntry, SegmentIndex } from "../segment/segment-index.ts";
 import { FileWindow } from "../segment/file-window.ts";
+import { withWrongBytesForErrors } from "../segment/unreadable.ts";
 import type { LogCore } from "./core.ts";
 
 /** A segment no larger than this many times `indexIntervalBytes` has no index files and is read from its start. */
@@ -99,7 +100,7 @@ async function scan(core: LogCore, segment: Segment, from: IndexEntry, untilPosi
 }
 
 async function scanFile(file: DiskFile, base: number, from: IndexEntry, untilPosition: number, interval: number): Promise<IndexEntry[]> {
-  const window = new FileWindow(file, untilPosition);
+  const window = new FileWindow(withWrongBytesForErrors(file), untilPosition);
   const entries: IndexEntry[] = [];
   let offset = base + from.relativeOffset;
   let { timestampBefore } = from;

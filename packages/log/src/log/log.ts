@@ -2,6 +2,7 @@ import { assert, type BatchHeader, batches } from "@ottla/protocol";
 import { type CompactionResult, Compaction, type CompactionOptions } from "../compaction/compact.ts";
 import { CompactionStoppedError } from "../compaction/pace.ts";
 import { LogFailedError } from "../errors.ts";
+import type { LogPosition } from "../segment/segment.ts";
 import type { LogSettings } from "../settings.ts";
 import { Appender } from "./appender.ts";
 import type { LogCore } from "./core.ts";
@@ -9,6 +10,8 @@ import { LogMaintenance, startAfterRetention } from "./maintenance.ts";
 import { storeIndex } from "./indexing.ts";
 import { type DamagedOffsets, type Gap, LogStatus } from "./log-status.ts";
 import { Reader, type ReadOptions, type ReadResult } from "./reader.ts";
+import { recheckDamageLater } from "./recheck-damage.ts";
+import { scrub, type ScrubPace } from "./scrub.ts";
 import { firstAtOrAfter, type FoundBatch, withMaxTimestamp } from "./times.ts";
 import type { Writer } from "./writer.ts";
 
@@ -44,6 +47,7 @@ export class Log extends LogStatus {
     this.#writer = this.#appender.writer;
     this.#reader = new Reader(core);
     this.#maintenance = new LogMaintenance(core, this.#appender);
+    recheckDamageLater(core);
   }
 
   /** The size of the batches that are appended and not yet written to the operating system. */
@@ -235,6 +239,16 @@ export class Log extends LogStatus {
     return this.#maintenance.reopen();
   }
 
+  /** Reads the log from the disk, past all caches, and records any damage.
+   * @param from a position that an earlier scrub has reached; null for the start */
+  async scrub(from: LogPosition | null, pace: ScrubPace): Promise<void> {
+    const core = this.#core;
+    await scrub(core, from, pace);
+    // The next batch could share a bad sector with the last one.
+    const endsDamaged = core.damage.some(({ until, status }) => status === "damaged" && until === core.endOffset);
+    if (endsDamaged && !core.closed && core.failure === null) await this.roll();
+  }
+
   /**
    * Replaces damaged batches by copies from another replica.
    * @param bytes whole batches
@@ -311,6 +325,7 @@ export class Log extends LogStatus {
     const core = this.#core;
     if (core.closed) return;
     core.closed = true;
+    core.recheckTimer?.cancel();
     core.runningCompaction?.stop();
     await this.#compacting;
     // Waits for the running jobs on this log, such as a truncation.

@@ -161,14 +161,13 @@ export class LogMaintenance {
       const core = this.#core;
       if (core.failure !== null) throw core.failure;
       // Copies of the same size as the damaged batches overwrite them in place. If either replica has compacted the range, the sizes may
-      // differ, and the whole segment is rewritten with the `replacement`.
+      // differ, and the whole segment is rewritten with the `replacement`. So is a segment with a sector that stays bad.
       const inPlace = findRepairTarget(core, bytes, from, lackingBytes);
-      const replacement = inPlace === null ? findReplacement(core, bytes, from) : null;
-      if (inPlace === null && replacement === null) return false;
+      const replacement = findReplacement(core, bytes, from, inPlace !== null);
       try {
-        if (inPlace !== null) await writeRepair(core, inPlace, bytes);
-        else if (replacement !== null) await this.#replaceDamage(replacement);
-        return true;
+        if (inPlace !== null && (await writeRepair(core, inPlace, bytes))) return true;
+        if (replacement !== null) await this.#replaceDamage(replacement);
+        return replacement !== null;
       } catch (error) {
         this.#fatal(`Cannot repair log ${core.name} in ${core.path}`, error);
         throw error;

@@ -1,3 +1,4 @@
+import { withFile } from "@ottla/host";
 import { type CompactionState, truncateCompactionState, neverCompacted } from "../compaction/compaction-state.ts";
 import { recoverSwapsWithoutState } from "../compaction/recover-swaps.ts";
 import { recoverSwap } from "../compaction/swap.ts";
@@ -274,13 +275,14 @@ class Recovery {
   async #forgetRestoredDamage(): Promise<void> {
     const { resources, name } = this.#options;
     const bases = new Set(this.#state?.damage.filter(isRestorable).map(({ segmentBase }) => segmentBase));
-    for (const segment of this.#segments.filter(({ base }) => bases.has(base))) {
-      const left = await damageAfterRestore(resources, this.#path, segment, this.#damage, this.#epochs);
+    for (const segment of this.#segments.filter(({ base, onDisk }) => onDisk && bases.has(base))) {
+      const path = `${this.#path}/${segmentName(segment.base)}`;
+      const left = await withFile(resources.disk, path, "read", (file) => damageAfterRestore(file, segment, this.#damage, this.#epochs));
       if (left === null) continue;
       this.#damage = left;
       this.#hasRestoredFiles = true;
       resources.logger.warn(
-        { log: name, file: `${this.#path}/${segmentName(segment.base)}` },
+        { log: name, file: path },
         "Offsets that were damaged can be read again, because their segment file now has intact records for them",
       );
     }

@@ -1,4 +1,5 @@
 import { batches } from "@ottla/protocol";
+import { isBadSector } from "../segment/unreadable.ts";
 import { verifyBatch } from "../segment/verify.ts";
 import type { LogCore } from "./core.ts";
 import type { DamageRange } from "./damage.ts";
@@ -40,17 +41,24 @@ export function findRepairTarget({ damage, epochs }: LogCore, bytes: Uint8Array,
   return fits ? { range, position, maxTimestamp, remainingDamage: [before, after].filter((part) => part.until > part.from) } : null;
 }
 
-/** Writes copied batches to their place, durably. A power failure during the write does no harm, because the place was damaged before. */
+/** Writes copied batches to their place, durably. A power failure during the write does no harm, because the place was damaged before.
+ * @returns false if the place has a bad sector that the write has not cured */
 export async function writeRepair(
   core: LogCore,
   { range, position, maxTimestamp, remainingDamage }: RepairTarget,
   bytes: Uint8Array,
-): Promise<void> {
+): Promise<boolean> {
   const { disk, files } = core.resources;
   const segment = core.segmentAt(range.from);
   const open = await files.acquire(core.filePath(segment), segment.onDisk ? "write" : "create");
   try {
-    await open.file.write([bytes], position);
+    try {
+      await open.file.write([bytes], position);
+      await open.file.read(new Uint8Array(bytes.length), position);
+    } catch (error) {
+      if (isBadSector(error)) return false;
+      throw error;
+    }
     await files.sync(open);
   } finally {
     files.release(open);
@@ -65,4 +73,5 @@ export async function writeRepair(
   await core.saveState();
   // Calls the `onProgress` callback of the log's owner.
   core.notifyProgress();
+  return true;
 }

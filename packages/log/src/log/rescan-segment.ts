@@ -1,21 +1,40 @@
-import { isMissing } from "@ottla/host";
-import { type DamagedBytes, inspectSegment } from "../segment/inspect.ts";
+import { delay, isMissing } from "@ottla/host";
+import { type DamagedBytes, inspectSegment, type SegmentMark } from "../segment/inspect.ts";
 import type { Segment } from "../segment/segment.ts";
 import { SegmentIndex } from "../segment/segment-index.ts";
+import type { ReadableFile } from "../segment/unreadable.ts";
 import { backUpDamagedFile } from "./damaged-file.ts";
 import type { LogCore } from "./core.ts";
 import { type DamageRange, logDamage, mergeDamage } from "./damage.ts";
+import { recheckDamageLater } from "./recheck-damage.ts";
+
+/** Bytes that the disk fails to read count as damaged only if it still fails after this time. */
+const PASSING_ERROR_MS = 2000;
 
 /**
  * Verifies a whole segment after a read found an error in it, and records the damaged ranges. It also rebuilds the index, because a wrong
  * index can cause the same error.
  * @param core the state of the log that has the segment
- * @returns whether new damage was found
+ * @param source what to read instead of the file that readers use
  */
-export async function rescanSegment(core: LogCore, segment: Segment): Promise<boolean> {
+export async function rescanSegment(core: LogCore, segment: Segment, source?: ReadableFile): Promise<void> {
+  if ((await scan(core, segment, { source, isFinal: false })) === "done") return;
+  await delay(core.resources.clock, PASSING_ERROR_MS);
+  if (core.has(segment)) await scan(core, segment, { source, isFinal: true });
+}
+
+/** The end of the batches of a segment that are written to the operating system. */
+export function writtenEnd(core: LogCore, segment: Segment): SegmentMark {
+  return { offset: Math.min(segment.endOffset, core.writtenOffset), position: segment.writtenBytes, headerCrc: null };
+}
+
+async function scan(
+  core: LogCore,
+  segment: Segment,
+  { source, isFinal }: { source: ReadableFile | undefined; isFinal: boolean },
+): Promise<"done" | "unreadable"> {
   const isRolled = segment !== core.active;
-  // The end of the written batches.
-  const mark = { offset: isRolled ? segment.endOffset : core.writtenOffset, position: segment.writtenBytes, headerCrc: null };
+  const mark = writtenEnd(core, segment);
   const index = new SegmentIndex(0, core.settings.indexIntervalBytes);
   // `version` increases with every change of the log other than an append. If it changes during the scan, the result is discarded.
   const { version } = core;
@@ -27,14 +46,16 @@ export async function rescanSegment(core: LogCore, segment: Segment): Promise<bo
   });
   // The file is missing. Unless the log has changed or was removed meanwhile, the whole segment counts as damaged.
   if (open === null) {
-    if (core.version !== version || core.closed) return false;
+    if (core.version !== version || core.closed) return "done";
     if (isRolled) segment.onDisk = false;
-    return recordDamage(core, segment, [{ from: segment.base, until: mark.offset, startPosition: 0, endPosition: mark.position }]);
+    recordDamage(core, segment, [{ from: segment.base, until: mark.offset, startPosition: 0, endPosition: mark.position }]);
+    return "done";
   }
   try {
-    const sizeBytes = Math.min(await open.file.size(), segment.writtenBytes);
+    const file = source ?? open.file;
+    const sizeBytes = Math.min(await file.size(), mark.position);
     const found = await inspectSegment({
-      file: open.file,
+      file,
       sizeBytes,
       from: { offset: segment.base, position: 0, lastEpoch: -1 },
       mark,
@@ -47,13 +68,14 @@ export async function rescanSegment(core: LogCore, segment: Segment): Promise<bo
         timestampBefore = Math.max(timestampBefore, header.maxTimestamp);
       },
     });
-    if (core.version !== version) return false;
+    if (core.version !== version || core.closed) return "done";
+    if (found.hasReadErrors && !isFinal) return "unreadable";
     segment.index = segment === core.active ? indexForGrownSegment(core, segment, index, mark.position) : index;
     // -1 means unknown, so the index files will be written again.
     segment.bytesCoveredByIndexFiles = -1;
     const changed = recordDamage(core, segment, found.damage);
     if (changed) await backUpDamagedFile(core.resources, open.file, core.filePath(segment), sizeBytes);
-    return changed;
+    return "done";
   } finally {
     core.resources.files.release(open);
   }
@@ -66,6 +88,7 @@ function recordDamage(core: LogCore, segment: Segment, damage: readonly DamagedB
   if (merged.length === core.damage.length && merged.every((range, at) => range === core.damage[at])) return false;
   for (const range of ranges) logDamage(core.resources.logger, core, range);
   core.setDamage(merged);
+  recheckDamageLater(core);
   return true;
 }
 

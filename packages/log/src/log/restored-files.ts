@@ -1,6 +1,6 @@
-import type { DirectoryResources } from "../directory/directory-resources.ts";
 import { inspectSegment } from "../segment/inspect.ts";
-import { type Segment, segmentName } from "../segment/segment.ts";
+import type { Segment } from "../segment/segment.ts";
+import type { ReadableFile } from "../segment/unreadable.ts";
 import { type DamageRange, mergeDamage } from "./damage.ts";
 import type { EpochCache } from "./epoch-cache.ts";
 
@@ -11,41 +11,34 @@ export function isRestorable({ status, startPosition, endPosition }: DamageRange
 
 /**
  * Verifies the damaged bytes of a segment again.
- * @param directory that of the segment's log
  * @returns the damage that is left of the whole log; null if no batch is back
  */
 export async function damageAfterRestore(
-  { files }: DirectoryResources,
-  directory: string,
+  file: ReadableFile,
   segment: Segment,
   damage: readonly DamageRange[],
   epochs: EpochCache,
 ): Promise<DamageRange[] | null> {
   const ranges = damage.filter(({ segmentBase, status }) => segmentBase === segment.base && status !== "accepted");
   const [first, last] = [ranges[0], ranges.at(-1)];
-  if (first === undefined || last === undefined || !segment.onDisk) return null;
+  if (first === undefined || last === undefined) return null;
   let isAnyBack = false;
-  const open = await files.acquire(`${directory}/${segmentName(segment.base)}`, "write");
-  try {
-    const found = await inspectSegment({
-      file: open.file,
-      sizeBytes: Math.min(await open.file.size(), last.endPosition),
-      from: { offset: first.from, position: first.startPosition, lastEpoch: -1 },
-      mark: { offset: last.until, position: last.endPosition, headerCrc: null },
-      epochs,
-      epochsKnownUntil: last.until,
-      onBatch({ baseOffset, maxTimestamp }) {
-        isAnyBack ||= ranges.some(({ from, until }) => from <= baseOffset && baseOffset < until);
-        segment.raiseMaxTimestamp(maxTimestamp);
-      },
-    });
-    if (!isAnyBack || found.endPosition !== last.endPosition) return null;
-    const left = found.damage.map((bytes): DamageRange => ({ ...bytes, segmentBase: segment.base, status: "damaged" }));
-    return mergeDamage(
-      damage.filter((range) => !ranges.includes(range)),
-      left,
-    );
-  } finally {
-    files.release(open);
-  }
+  const found = await inspectSegment({
+    file,
+    sizeBytes: Math.min(await file.size(), last.endPosition),
+    from: { offset: first.from, position: first.startPosition, lastEpoch: -1 },
+    mark: { offset: last.until, position: last.endPosition, headerCrc: null },
+    epochs,
+    epochsKnownUntil: last.until,
+    onBatch({ baseOffset, maxTimestamp }) {
+      isAnyBack ||= ranges.some(({ from, until }) => from <= baseOffset && baseOffset < until);
+      segment.raiseMaxTimestamp(maxTimestamp);
+    },
+  });
+  if (!isAnyBack || found.endPosition !== last.endPosition) return null;
+  const left = found.damage.map((bytes): DamageRange => ({ ...bytes, segmentBase: segment.base, status: "damaged" }));
+  return mergeDamage(
+    damage.filter((range) => !ranges.includes(range)),
+    left,
+  );
 }

@@ -6,6 +6,7 @@ import { removeIndexFiles } from "../segment/index-files.ts";
 import { Segment } from "../segment/segment.ts";
 import { headerCrcOf, verifyBatch } from "../segment/verify.ts";
 import { FileWindow } from "../segment/file-window.ts";
+import { withWrongBytesForErrors } from "../segment/unreadable.ts";
 import type { LogCore } from "./core.ts";
 import { deleteSegments } from "./deletion.ts";
 import { rescanSegment } from "./rescan-segment.ts";
@@ -108,7 +109,7 @@ async function findCut(core: LogCore, offset: number): Promise<Cut | null> {
   const open = await core.resources.files.acquire(core.filePath(segment), "write");
   try {
     // A buffer for reading the file from front to back.
-    const window = new FileWindow(open.file, segment.writtenBytes);
+    const window = new FileWindow(withWrongBytesForErrors(open.file), segment.writtenBytes);
     let { offset: next, position, timestampBefore } = from;
     let headerCrc: number | null = null;
     while (next < cutOffset && position < segment.writtenBytes) {

@@ -1,10 +1,10 @@
-import type { DiskFile } from "@ottla/host";
+import type { ReadableFile } from "./unreadable.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
 /** Reads a file from front to back through one buffer. The next call of `readAt` may overwrite a returned view. */
 export class FileWindow {
-  readonly #file: DiskFile;
+  readonly #file: ReadableFile;
   /** The position at which reading ends. */
   readonly #limit: number;
   #buffer = new Uint8Array(0);
@@ -13,7 +13,7 @@ export class FileWindow {
   /** How many bytes of the buffer are filled. */
   #length = 0;
 
-  constructor(file: DiskFile, limit: number) {
+  constructor(file: ReadableFile, limit: number) {
     this.#file = file;
     this.#limit = limit;
   }

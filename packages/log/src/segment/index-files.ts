@@ -3,6 +3,7 @@ import { FieldReader, FieldWriter } from "../format/fields.ts";
 import { type FileFormat, encodeFile, decodeFile } from "../format/file-header.ts";
 import type { IndexEntry } from "./segment-index.ts";
 import { offsetIndexName, timeIndexName } from "./segment.ts";
+import { isBadSector } from "./unreadable.ts";
 
 // Each segment has two index files, with one entry each for the same batches: relative offset to byte position, and timestamp to relative
 // offset. The timestamp (`timestampBefore`) is the largest one in the segment before that batch. `base` is the segment's base offset.
@@ -35,7 +36,7 @@ export async function writeIndexFiles(
   await writeWhole(disk, `${directory}/${timeIndexName(base)}`, encodeFile(timeFormat, times.toBytes()));
 }
 
-/** Reads both index files of a segment. Returns null if one is missing or damaged, or if they do not belong together.
+/** Reads both index files of a segment. Returns null if one is missing, damaged or unreadable, or if they do not belong together.
  * @throws NewerFormatError */
 export async function readIndexFiles(disk: Disk, directory: string, base: number): Promise<StoredIndex | null> {
   const offsets = await readPayload(disk, `${directory}/${offsetIndexName(base)}`, offsetFormat);
@@ -55,7 +56,10 @@ export async function removeIndexFiles(disk: Disk, directory: string, base: numb
 }
 
 async function readPayload(disk: Disk, path: string, format: FileFormat): Promise<Uint8Array | null> {
-  const bytes = await readWhole(disk, path);
+  const bytes = await readWhole(disk, path).catch((error: unknown) => {
+    if (isBadSector(error)) return null;
+    throw error;
+  });
   return bytes === null ? null : decodeFile(bytes, format, path);
 }
 

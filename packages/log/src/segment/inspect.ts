@@ -1,9 +1,13 @@
-import type { DiskFile } from "@ottla/host";
+import type { Clock } from "@ottla/host";
 import type { BatchHeader } from "@ottla/protocol";
 import type { EpochCache } from "../log/epoch-cache.ts";
 import { findNextValidBatch } from "./resync.ts";
 import { claimedSize, type ExpectedBatch, headerCrcOf, verifyBatch } from "./verify.ts";
 import { FileWindow } from "./file-window.ts";
+import { type ReadableFile, withWrongBytesForErrors } from "./unreadable.ts";
+
+/** Verifying this many small batches takes about a fifth of a millisecond. */
+const BATCHES_PER_TURN = 200;
 
 /**
  * The synced mark within a segment: the position up to which it was synced. Invalid bytes below it are damage; at or beyond it they are a
@@ -28,7 +32,7 @@ export interface DamagedBytes {
 }
 
 export interface InspectOptions {
-  readonly file: DiskFile;
+  readonly file: ReadableFile;
   readonly sizeBytes: number;
   /** Where the scan starts. */
   readonly from: { readonly offset: number; readonly position: number; readonly lastEpoch: number };
@@ -39,6 +43,8 @@ export interface InspectOptions {
    * have.
    */
   readonly epochsKnownUntil: number;
+  /** With a clock, the scan lets other work run after every few batches. */
+  readonly yieldsTo?: Clock;
   onBatch(header: BatchHeader, batch: Uint8Array, position: number): void;
 }
 
@@ -48,15 +54,23 @@ export interface SegmentInspection {
   readonly damage: readonly DamagedBytes[];
   /** The invalid bytes after the last valid batch, at or beyond the synced mark; null if there are none. */
   readonly torn: { readonly bytes: number; readonly reason: string } | null;
+  /** Whether the disk has failed to read some of the damaged bytes. */
+  readonly hasReadErrors: boolean;
 }
 
 /**
  * Verifies every batch of a segment from `from` on. Below the synced mark invalid bytes are recorded as damage, and the scan continues
  * after them. At or beyond the mark the log ends at the first invalid batch.
+ * @throws DiskError if bytes beyond the mark cannot be read. They may be acknowledged, and the error may pass, so they are no torn tail
  */
 export async function inspectSegment(options: InspectOptions): Promise<SegmentInspection> {
-  const { mark, sizeBytes } = options;
-  const window = new FileWindow(options.file, sizeBytes);
+  const { mark, sizeBytes, yieldsTo } = options;
+  let hasReadErrors = false;
+  const file = withWrongBytesForErrors(options.file, (_from, until) => {
+    hasReadErrors = true;
+    return until <= mark.position;
+  });
+  const window = new FileWindow(file, sizeBytes);
   const damage: DamagedBytes[] = [];
   let { offset, position, lastEpoch } = options.from;
   const skipDamageTo = (until: number, endPosition: number): void => {
@@ -64,7 +78,8 @@ export async function inspectSegment(options: InspectOptions): Promise<SegmentIn
     offset = until;
     position = endPosition;
   };
-  while (position < sizeBytes) {
+  for (let count = 1; position < sizeBytes; count++) {
+    if (yieldsTo !== undefined && count % BATCHES_PER_TURN === 0) await new Promise<void>((resolve) => yieldsTo.soon(resolve));
     const expected: ExpectedBatch = { offset, epochs: options.epochs, epochsKnownUntil: options.epochsKnownUntil, lastEpoch };
     const batch = await batchAt(window, position);
     // In `batch` and `header`, a string is the reason why there is no valid batch at this position.
@@ -76,7 +91,7 @@ export async function inspectSegment(options: InspectOptions): Promise<SegmentIn
       lastEpoch = header.leaderEpoch;
     } else if (offset >= mark.offset) {
       const reason = typeof header === "string" ? header : "";
-      return { endOffset: offset, endPosition: position, damage, torn: { bytes: sizeBytes - position, reason } };
+      return { endOffset: offset, endPosition: position, damage, torn: { bytes: sizeBytes - position, reason }, hasReadErrors };
     } else {
       // The invalid bytes are damage. It extends to the next valid batch, or to the mark if there is none before it.
       const next = await findNextValidBatch(window, {
@@ -91,7 +106,7 @@ export async function inspectSegment(options: InspectOptions): Promise<SegmentIn
   }
   // The file ends before the synced mark, so the batches up to the mark are missing.
   if (offset < mark.offset) skipDamageTo(mark.offset, Math.max(position, mark.position));
-  return { endOffset: offset, endPosition: position, damage, torn: null };
+  return { endOffset: offset, endPosition: position, damage, torn: null, hasReadErrors };
 }
 
 /** Reads the batch at a position. Returns a string with the reason if there is none. */

@@ -1,0 +1,59 @@
+import { inspectSegment } from "../segment/inspect.ts";
+import type { LogPosition, Segment } from "../segment/segment.ts";
+import type { ReadableFile } from "../segment/unreadable.ts";
+import type { LogCore } from "./core.ts";
+import { coversOffsets } from "./damage.ts";
+import { rescanSegment, writtenEnd } from "./rescan-segment.ts";
+import { uncachedFile } from "./uncached-file.ts";
+
+/** A smaller read counts as this large, because it makes the disk seek all the same. */
+export const MIN_SCRUBBED_BYTES = 64 << 10;
+
+/**
+ * Called before each read of a scrub, which waits for the promise, and ends if it rejects.
+ * @param reached the position from which another scrub could continue
+ */
+export type ScrubPace = (reached: LogPosition, bytes: number) => Promise<void>;
+
+/** Reads the batches that a log has now from the disk, verifies them, and records any damage. The log may change meanwhile. */
+export async function scrub(core: LogCore, from: LogPosition | null, pace: ScrubPace): Promise<void> {
+  for (const segment of core.segments.filter(({ base }) => base >= (from?.segmentBase ?? 0))) {
+    const start = segment.base === from?.segmentBase ? from : { segmentBase: segment.base, offset: segment.base, position: 0 };
+    if (!segment.onDisk || !(await looksDamaged(core, segment, start, pace))) continue;
+    // A truncation or a compaction during the scan looks like damage too. Neither can run during this second scan.
+    await core.exclusive(async () => {
+      if (!core.has(segment)) return;
+      const path = core.filePath(segment);
+      // Readers and repairs must not go on using a file that somebody has deleted.
+      if (!(await core.resources.disk.exists(path))) core.resources.files.closeAfterSync(path);
+      await rescanSegment(core, segment, uncachedFile(core, segment));
+    });
+  }
+}
+
+async function looksDamaged(core: LogCore, segment: Segment, start: LogPosition, pace: ScrubPace): Promise<boolean> {
+  const file = uncachedFile(core, segment);
+  const mark = writtenEnd(core, segment);
+  let { offset, position } = start;
+  const paced: ReadableFile = {
+    size: () => file.size(),
+    async read(into, at) {
+      await pace({ segmentBase: segment.base, offset, position }, Math.max(into.length, MIN_SCRUBBED_BYTES));
+      return file.read(into, at);
+    },
+  };
+  const { damage } = await inspectSegment({
+    file: paced,
+    sizeBytes: mark.position,
+    from: { offset, position, lastEpoch: -1 },
+    mark,
+    epochs: core.epochs,
+    epochsKnownUntil: mark.offset,
+    yieldsTo: core.resources.clock,
+    onBatch({ lastOffset, sizeBytes }, _batch, at) {
+      offset = lastOffset + 1;
+      position = at + sizeBytes;
+    },
+  });
+  return damage.some((range) => range.until > core.startOffset && !coversOffsets(core.damage, range));
+}
