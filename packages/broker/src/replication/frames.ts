@@ -24,7 +24,7 @@ interface Headers {
   producers: pb.ReplicationProducers;
   /** The leader names offsets of which no replica has a copy any more. The follower continues after them. */
   gap: pb.ReplicationGap;
-  /** The leader asks for records that are damaged in its own log. The follower answers with `repairRecords`. */
+  /** One side asks for records that are damaged in its own log. The other answers with `repairRecords`. */
   repairRequest: pb.ReplicationRepairRequest;
   repairRecords: pb.ReplicationRepairRecords;
 }

@@ -55,20 +55,6 @@ test.each([
   }
 });
 
-test("a follower that truncates its damaged log to fetch the records again does not log that they are lost", async () => {
-  const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
-  await cluster.createTopic([{ replicas: [1, 2] }]);
-  const sent = Array.from({ length: RECORDS }, () => produce(cluster.partition(1), "v", { valueBytes: 100 }));
-  await cluster.until(() => sent.every(({ outcome }) => outcome === "acknowledged") && cluster.partition(2).highWatermark === RECORDS);
-  const { log } = cluster.partition(2);
-  cluster.node(2).host.disk.flipBit(segment, Math.floor((3.5 * log.sizeBytes) / RECORDS));
-  await expect(cluster.run(log.read({ from: 3, until: 4, maxBytes: 1 }))).rejects.toThrow("damaged");
-  await cluster.until(() => !log.isDamaged && log.endOffset === RECORDS);
-  expect(cluster.logged.filter(({ message }) => message.startsWith("Truncated"))).toMatchObject([
-    { level: "warn", message: expect.stringContaining("to fetch these offsets again") },
-  ]);
-});
-
 test("a leader that gets a damaged abort marker back from a follower hides the aborted records again", async () => {
   const cluster = await ReplicationCluster.start(2, { logCacheBytes: 0 });
   await cluster.createTopic([{ replicas: [1, 2] }, { replicas: [1, 2] }]);

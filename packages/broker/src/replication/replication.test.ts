@@ -174,7 +174,7 @@ describe("the in-sync set", () => {
 });
 
 describe("damage", () => {
-  test("a damaged log is reported at registration, truncated at the damage once another replica leads, and fetched again", async () => {
+  test("a damaged log is reported at registration, and repaired once another replica leads", async () => {
     const cluster = await ReplicationCluster.start(3);
     await cluster.createTopic([{ replicas: [1, 2, 3] }]);
     const sent = Array.from({ length: 6 }, (_, at) => produce(cluster.partition(1), `v${at}`, { valueBytes: 100 }));

@@ -121,7 +121,7 @@ test("a log that cannot be opened once is opened a second later: its partition i
   }
 });
 
-test("a follower that finds damage leaves the in-sync set, fetches everything from there on again, and comes back, in the same epoch", async () => {
+test("a follower that finds damage leaves the in-sync set, fetches the records again, and comes back, in the same epoch", async () => {
   const cluster = await ReplicationCluster.start(3, { logCacheBytes: 0 });
   await cluster.createTopic([{ replicas: [1, 2, 3] }]);
   await withRecords(cluster, 6);

@@ -20,9 +20,9 @@ type Stage = "detached" | "attaching" | "attached" | "changing log";
 
 /**
  * The follower role of a replica, for one leader and one leader epoch. Everything that the leader sends for this partition is handled here,
- * in order. A log has *failed* after a disk error. A log is *damaged* if some stored batches are corrupt; the follower repairs it by
- * truncating at the damage and fetching the rest again. It must not truncate while the leader *relies on* it: while it could be elected, or
- * may have records that the leader has lost.
+ * in order. A log has *failed* after a disk error. A log is *damaged* if some stored batches are corrupt; the follower replaces them by
+ * the leader's, or else truncates at the damage and fetches the rest again. It must not truncate while the leader *relies on* it: while it
+ * could be elected, or may have records that the leader has lost.
  */
 export class Follower {
   readonly replica: Replica;
@@ -207,8 +207,9 @@ export class Follower {
     if (this.#stage === "attaching") this.#snapshot = { offset, bytes: bytes.slice() };
   }
 
-  /** Handles the response to the attach request when the two logs agree, or when this log must be reset. */
-  onAttached(answer: pb.AttachedPartition): void {
+  /** Handles the response to the attach request when the two logs agree, or when this log must be reset.
+   * @param askForRepair asks the leader for damaged batches, and returns false if it cannot supply any more of them */
+  onAttached(answer: pb.AttachedPartition, askForRepair: () => boolean): void {
     if (this.#stage !== "attaching") return;
     if (answer.startAnew) {
       const snapshot = this.#snapshot;
@@ -219,11 +220,16 @@ export class Follower {
     if (answer.offset !== this.replica.log.endOffset) return this.#attachAgain();
     this.#stage = "attached";
     this.#copiedFrom = Math.min(this.#copiedFrom, answer.offset);
-    if (this.#mayRefetch && this.#reportedDamaged && this.#truncateDamage(answer.outOfSync)) return;
+    if (this.#mayRefetch && this.#reportedDamaged && !askForRepair() && this.#truncateDamage(answer.outOfSync)) return;
     // The log may have been synced since the request. Tell the leader at once: it may be rejecting writes until this replica is in sync.
     this.replica.environment.peers.reportProgress(this);
     this.#attachAgainIfDamaged();
     this.updateWatermarks(answer.highWatermark, answer.logStartOffset);
+  }
+
+  /** Call this when the leader's answer to a request for damaged batches has been applied. Attaching again decides the next step. */
+  onRepairAnswered(): void {
+    if (this.#stage === "attached") this.#attachAgain();
   }
 
   /**

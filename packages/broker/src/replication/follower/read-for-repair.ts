@@ -4,7 +4,7 @@ import type { Replica } from "../../partition/replica.ts";
 
 const READ_BYTES = 1 << 20;
 
-/** Records from this follower's log that its leader has lost. */
+/** Records from this log that another replica has lost. */
 export interface RepairRecords {
   /** Whole record batches, in order. */
   readonly parts: readonly Uint8Array[];
@@ -17,8 +17,20 @@ export interface RepairRecords {
 }
 
 /**
- * Reads, for a leader that repairs its log, the first records that this follower has in the requested range. Returns no records if the
- * whole range is damaged here too, or if this follower should become the leader instead ({@link wouldReviveDeleted}).
+ * Like {@link readForRepair}, at a leader for its follower. The follower gets nothing where compaction may have made the logs differ,
+ * because a mixture of both could bring deleted keys back. It then truncates its log, and fetches the rest again.
+ * @param replica undefined if this broker does not lead the partition in the follower's epoch
+ */
+export async function readForFollower(replica: Replica | undefined, request: pb.ReplicationRepairRequest): Promise<RepairRecords> {
+  const { fromOffset } = request;
+  const nothing = { parts: [], lackingFromOffset: fromOffset, lackingBytes: 0 };
+  const found = replica === undefined ? nothing : await readForRepair(replica, request).catch(() => nothing);
+  return fromOffset < (replica?.log.sparseTo ?? 0) ? nothing : found;
+}
+
+/**
+ * Reads, for a replica that repairs its log, the first records that this one has in the requested range. Returns no records if the whole
+ * range is damaged here too, or if this replica should become the leader instead ({@link wouldReviveDeleted}).
  */
 export async function readForRepair({ log }: Replica, request: pb.ReplicationRepairRequest): Promise<RepairRecords> {
   const { fromOffset, untilOffset: until } = request;

@@ -1,18 +1,23 @@
 import { type Log, LogFailedError } from "@ottla/log";
 import { batches, isRecoveredMarker, ProtocolError, type pb, uuidToBytes } from "@ottla/protocol";
-import type { Leader } from "../../partition/leader/leader.ts";
+import type { Replica } from "../../partition/replica.ts";
 
 const READ_BYTES = 1 << 20;
 
+/** The leader or the follower whose log is repaired. */
+interface Role {
+  readonly replica: Replica;
+  readonly epoch: number;
+}
+
 /**
- * Repairs the log of a leader with records from one follower's log. When both logs are damaged, but in different places, each has what the
- * other has lost. So the leader first copies its lost records from the follower. Only then does the follower truncate its own log at the
- * damage and fetch the rest again. In all methods `key` identifies the partition.
+ * Repairs damaged logs with records from the peer at the other end of one replication session: a follower's log from its leader, and a
+ * leader's log from a follower that is damaged too, before that one may truncate its log. In all methods `key` identifies the partition.
  */
 export class LogRepair {
   readonly #sendRequest: (request: pb.ReplicationRepairRequest) => void;
   /**
-   * For each partition, the damaged ranges that were requested from the follower, by first offset. "asked": the answer is outstanding.
+   * For each partition, the damaged ranges that were requested from the peer, by first offset. "asked": the answer is outstanding.
    * "missing": the answer did not repair that offset, so the range is not requested again.
    */
   readonly #asked = new Map<string, Map<number, "asked" | "missing">>();
@@ -22,17 +27,17 @@ export class LogRepair {
   }
 
   /**
-   * Call this when the follower has stopped replicating the partition. It will not answer any more, and may have other records when it
+   * Call this when the follower has stopped replicating the partition. The peer will not answer any more, and may have other records when it
    * resumes.
    */
   forget(key: string): void {
     this.#asked.delete(key);
   }
 
-  /** Asks the follower for the first damaged range of the leader that it may have, unless that request is already outstanding.
-   * @param endOffset the end of the follower's log
-   * @returns whether the follower may still have something that the leader has lost */
-  askForNext(key: string, { replica, epoch: leaderEpoch }: Leader, endOffset: number): boolean {
+  /** Asks the peer for the first damaged range that it may have, unless that request is already outstanding.
+   * @param endOffset the end of the peer's log
+   * @returns whether the peer may still have something that this log has lost */
+  askForNext(key: string, { replica, epoch: leaderEpoch }: Role, endOffset: number): boolean {
     let asked = this.#asked.get(key);
     const wanted = replica.log.damagedRanges.find(({ from }) => from < endOffset && asked?.get(from) !== "missing");
     if (wanted === undefined) return false;
@@ -41,7 +46,7 @@ export class LogRepair {
     asked.set(wanted.from, "asked");
     const { from: fromOffset, until } = wanted;
     const untilOffset = Math.min(until, endOffset);
-    // From `compactedTo` the follower can tell whether its records would bring deleted keys back.
+    // From `compactedTo` the peer can tell whether its records would bring deleted keys back.
     const { compactedTo } = replica.log;
     this.#sendRequest({
       topicId: uuidToBytes(replica.topicId),
@@ -54,9 +59,9 @@ export class LogRepair {
     return true;
   }
 
-  /** Puts the records that the follower has sent into the leader's log. `bytes` is copied.
-   * @throws if the log cannot be repaired at present. The range is then requested from the follower again */
-  async applyRecords(key: string, { replica }: Leader, records: pb.ReplicationRepairRecords, bytes: Uint8Array): Promise<void> {
+  /** Puts the records that the peer has sent into the log. `bytes` is copied.
+   * @throws if the log cannot be repaired at present. The range is then requested from the peer again */
+  async applyRecords(key: string, { replica }: Role, records: pb.ReplicationRepairRecords, bytes: Uint8Array): Promise<void> {
     const { fromOffset } = records;
     const asked = this.#asked.get(key);
     if (asked?.get(fromOffset) !== "asked") return;
@@ -66,13 +71,13 @@ export class LogRepair {
     if (repaired)
       environment.logger.warn(
         { partition: name, fromOffset, bytes: bytes.length },
-        `Repaired damaged offsets of ${name} from a follower's log`,
+        `Repaired damaged offsets of ${name} from another replica`,
       );
     if (!repaired || log.damageAt(fromOffset) !== null) asked.set(fromOffset, "missing");
   }
 }
 
-/** Writes the follower's batches into the damaged range at `fromOffset`.
+/** Writes the peer's batches into the damaged range at `fromOffset`.
  * @returns whether the log has accepted them */
 async function repairLog(
   log: Log,
@@ -83,15 +88,15 @@ async function repairLog(
     // A recovered marker fits only a log that has given up the same offsets. In another its offset stays damaged.
     const { skippedBytes, usable } = fromOffset < log.sparseTo ? { skippedBytes: 0, usable: bytes } : firstOriginals(bytes);
     if (usable.length === 0) return false;
-    // `repair` needs the byte position of the batches within the leader's damaged range. It is 0 unless the follower lacks the start of
-    // that range too. The follower then skips its own gap, which begins at `lackingFromOffset` and has `lackingBytes` bytes. That gap may
-    // begin before the leader's range, so subtract the part of the gap that lies before the range.
+    // `repair` needs the byte position of the batches within this log's damaged range. It is 0 unless the peer lacks the start of
+    // that range too. The peer then skips its own gap, which begins at `lackingFromOffset` and has `lackingBytes` bytes. That gap may
+    // begin before this log's range, so subtract the part of the gap that lies before the range.
     const gapBytesBeforeRange = await bytesBetween(log, lackingFromOffset, fromOffset);
     // Null means that the two logs have different batches here, after a compaction. The position is then unknown (-1), and offsets alone
     // place the batches.
     return await log.repair(usable, fromOffset, gapBytesBeforeRange === null ? -1 : lackingBytes + skippedBytes - gapBytesBeforeRange);
   } catch (error) {
-    // A ProtocolError means that the follower's bytes cannot be used. The exception is LogFailedError: the leader's own log refuses writes.
+    // A ProtocolError means that the peer's bytes cannot be used. The exception is LogFailedError: this log refuses writes.
     if (error instanceof ProtocolError && !(error instanceof LogFailedError)) return false;
     throw error;
   }
