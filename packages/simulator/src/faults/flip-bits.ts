@@ -9,6 +9,7 @@ interface StoredData {
 
 /**
  * Flips one or two random bits under the data directory of a simulated node: each in a non-empty file, or in a value of a key-value store.
+ * In a segment file, one flip in four makes the whole sector unreadable instead.
  * @returns the paths of the damaged files
  */
 export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom): Promise<string[]> {
@@ -27,7 +28,9 @@ export async function flipBits({ disk, stores }: MemoryHost, random: SeededRando
     }
     const chosen = found.files[random.below(Math.max(1, found.files.length))];
     if (chosen === undefined) continue;
-    disk.flipBit(chosen.path, random.below(chosen.size), random.below(8));
+    const [at, bit] = [random.below(chosen.size), random.below(8)];
+    if (bit < 2 && chosen.path.endsWith(".log")) disk.makeUnreadable(chosen.path, at);
+    else disk.flipBit(chosen.path, at, bit);
     damaged.push(chosen.path);
   }
   return damaged;
