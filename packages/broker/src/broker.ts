@@ -262,6 +262,7 @@ export class Broker implements AsyncDisposable {
     let fail: (error: Error) => void = options.onFatal;
     const disk = new TimedDisk(host.disk, host.clock);
     const directory = await openLogDirectory(options, disk, (error) => fail(error));
+    directory.startScrubbing();
     const broker = new Broker(options, disk, directory, store);
     fail = (error) => broker.fail(error);
     try {

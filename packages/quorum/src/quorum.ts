@@ -5,6 +5,7 @@ import type { Effects, Input, Suspension, Voter, Voters } from "./raft/index.ts"
 import { Discovery } from "./discovery.ts";
 import { Engine } from "./engine.ts";
 import type { Handshake } from "./handshake.ts";
+import type { EntryLog } from "./entry-log.ts";
 import { trimLog } from "./log-retention.ts";
 import { decodeMessage } from "./messages.ts";
 import { openStorage, type Storage } from "./storage.ts";
@@ -107,6 +108,11 @@ export class Quorum {
 
   get nodeId(): number {
     return this.#options.nodeId;
+  }
+
+  /** The state of the log's files. */
+  get files(): Pick<EntryLog, "isDamaged" | "isDiskLow" | "lastScrubMs" | "startScrubbing"> {
+    return this.#engine.log;
   }
 
   get status(): QuorumStatus {

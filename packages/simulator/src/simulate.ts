@@ -8,6 +8,7 @@ import { LateMarkers } from "./faults/late-markers.ts";
 import { Operator } from "./faults/operator.ts";
 import { checkSickNode } from "./faults/sick-node.ts";
 import { Demotions } from "./invariants/demotions.ts";
+import { checkHiddenDamage } from "./faults/hidden-damage.ts";
 import { checkSlowDisks } from "./faults/slow-disks.ts";
 import { HEALED_WITHIN_MS, Healing } from "./healing.ts";
 import { Health } from "./health.ts";
@@ -348,6 +349,7 @@ class Simulation {
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));
     if (this.#processors.length > 0) await this.#finishResults();
     await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);
+    if (damage === null) await checkHiddenDamage(this.#options.seed, { cluster: this.#cluster, trace: this.#trace, health: this.#health });
     if (this.#schemas !== null) await this.#schemas.finish();
     await this.#checkHistory();
     if (this.#remote !== null) await this.#remote.finish();

@@ -73,6 +73,11 @@ export function brokerSamples(components: SampledComponents): Metric[] {
       all.reduce((sum, { log }) => sum + log.unreadableRanges.length, 0),
     ),
     gauge(
+      "ottla_broker_last_scrub_timestamp_seconds",
+      "When the broker last finished checking its logs for damage; 0 if it never has",
+      (directory.lastScrubMs ?? 0) / 1000,
+    ),
+    gauge(
       "ottla_broker_transactions_in_doubt",
       "Transactions that wait for an operator, because their outcome is lost",
       all.reduce((sum, { leader }) => sum + (leader?.inheritedTransactions.inDoubt.length ?? 0), 0),

@@ -32,7 +32,7 @@ export async function describeLogDirs(
     nearLimits: components.nearLimits(),
     shareGroupHolds: components.retentionHolds.all(),
     directory: components.directory.path,
-    lastScrubMs: undefined,
+    lastScrubMs: components.directory.lastScrubMs ?? undefined,
     totalBytes,
     freeBytes,
     partitions: described,
