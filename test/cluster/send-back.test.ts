@@ -182,3 +182,46 @@ test("a user who may not read what was sent back can still reset a group", { tag
   );
   expect(await drain("billing")).toEqual(["tea"]);
 });
+
+describe.each([
+  ["gRPC", "node-1:9093"],
+  ["Kafka's protocol", "node-1:9092"],
+])("a user who may read only a group and its topic, over %s", { tags: "slow" }, (_, bootstrap) => {
+  async function shopOfMailTeam() {
+    const { nodes, ottla, run, drain } = await shop(["tea"], SECURED);
+    const resources = [
+      { resourceType: "topic", resource: "orders" },
+      { resourceType: "group", resource: "mail" },
+    ] as const;
+    await run(ottla.admin().createAcls(resources.map((each) => ({ ...each, principal: "User:support", operation: "read" }))));
+    return { ottla, run, drain, admin: nodes.client(bootstrap, { user: "support", password: "crayon" }).admin() };
+  }
+
+  test("cannot make the group read an original and its copy, except by force", async () => {
+    const { ottla, run, drain, admin } = await shopOfMailTeam();
+    await run(send(ottla));
+    await run(ottla.producer().send("orders", { value: "jam" }));
+    expect(await drain("mail")).toEqual(["tea", "jam"]);
+    await expect(run(admin.resetGroupOffsets("mail", ["orders"], "beginning"))).rejects.toThrow(
+      /"mail" may process.*twice.*offset 1 of orders-0/,
+    );
+    expect(await drain("mail")).toEqual([]);
+    await run(admin.resetGroupOffsets("mail", ["orders"], 2));
+    expect(await drain("mail")).toEqual(["jam"]);
+    await run(admin.resetGroupOffsets("mail", ["orders"], "beginning", { force: true }));
+    expect(await drain("mail")).toEqual(["tea", "tea", "jam"]);
+  });
+
+  test("resets the group if nothing was ever sent back, which is all that the cluster tells of other topics", async () => {
+    const { ottla, run, drain, admin } = await shopOfMailTeam();
+    const errorOf = (topic: string) => run(admin.describeTopics([topic])).catch(({ error }: { error: string }) => error);
+    expect([await errorOf("ottla-send-back"), await errorOf("absent")]).toEqual([
+      "UNKNOWN_TOPIC_OR_PARTITION",
+      "TOPIC_AUTHORIZATION_FAILED",
+    ]);
+    await run(admin.resetGroupOffsets("mail", ["orders"], "beginning"));
+    expect(await drain("mail")).toEqual(["tea"]);
+    await run(send(ottla));
+    expect(await errorOf("ottla-send-back")).toBe("TOPIC_AUTHORIZATION_FAILED");
+  });
+});

@@ -5,6 +5,9 @@
  */
 export const ONLY_FOR = "ottla-only-for";
 
+/** The topic that remembers what was sent back. */
+export const SEND_BACK_TOPIC = "ottla-send-back";
+
 /** What the command and the console tell somebody who sends dead letters back. */
 export const COPY_STAYS_NOTICE =
   "Each copy stays in its topic, so a Kafka client other than Ottla's that reads the topic later gets both the original and the copy";

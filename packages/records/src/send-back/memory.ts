@@ -1,9 +1,9 @@
 // Which dead letters have been sent back. A compacted topic remembers it, because committed offsets can expire, and cannot describe single
 // records (docs/internals/formats/send-back.md).
 import type { Ottla, OutgoingRecord } from "@ottla/client";
-import { LAST_ORIGINAL_PREFIX, type LastOriginal, lastOriginalOf, SEND_BACK_TOPIC } from "@ottla/client/internal";
+import { LAST_ORIGINAL_PREFIX, type LastOriginal, lastOriginalOf } from "@ottla/client/internal";
 import { stallDeadline } from "@ottla/host";
-import { ProtocolError } from "@ottla/protocol";
+import { ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
 import { InputError } from "../errors.ts";
 import { findTopic } from "../find-topic.ts";
 import { mergeRanges, type OffsetRange } from "./offset-ranges.ts";

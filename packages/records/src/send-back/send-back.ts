@@ -1,7 +1,7 @@
 // Sends dead letters back to their topics, for `ottla topic send-back` and the console (ADR 0033).
 import type { Ottla, OutgoingRecord, Producer, ReceivedRecord } from "@ottla/client";
-import { ensureTopic, type LastOriginal, SEND_BACK_TOPIC } from "@ottla/client/internal";
-import { limits, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError } from "@ottla/protocol";
+import { ensureTopic, type LastOriginal } from "@ottla/client/internal";
+import { limits, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
 import { advice, option } from "../advice.ts";
 import { InputError, UsageError } from "../errors.ts";
 import { type DeadLetter, deadLetterOf, type HeaderPair, originalOf } from "./dead-letter.ts";

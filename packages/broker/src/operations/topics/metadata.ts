@@ -1,5 +1,15 @@
 import { minInSync, type Topic, requiredRights } from "@ottla/metadata";
-import { errorName, type pb, ProtocolError, type Uuid, uuidFromBytes, uuidToBytes, uuidToText, errorFields } from "@ottla/protocol";
+import {
+  errorName,
+  type pb,
+  ProtocolError,
+  type Uuid,
+  uuidFromBytes,
+  uuidToBytes,
+  uuidToText,
+  errorFields,
+  SEND_BACK_TOPIC,
+} from "@ottla/protocol";
 import { checkTopicName, isInternalTopic } from "@ottla/settings";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
 import { effectiveSettings } from "../../partition/settings.ts";
@@ -36,6 +46,10 @@ export async function metadata(
   const asked = [...new Set(call.names)];
   const denied = await authorizationErrors(components, context, asked);
   const names = asked.filter((name) => !denied.has(name));
+  // Everybody may learn that no dead letter was ever sent back, which spares a reset of a group the search for one (ADR 0033).
+  const lacksSendBack = (): boolean => denied.has(SEND_BACK_TOPIC) && image.topicByName(SEND_BACK_TOPIC) === undefined;
+  if (lacksSendBack() && (await components.controllerLink.waitUntilCaughtUp()) && lacksSendBack())
+    denied.set(SEND_BACK_TOPIC, new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `Topic "${SEND_BACK_TOPIC}" does not exist`));
   const authorizationErrorById = topicAuthorizer(components, context, requiredRights.metadata);
   const topicIds = [...new Set(call.topicIds.map(uuidFromBytes))];
   const missing = names.filter((name) => image.topicByName(name) === undefined);

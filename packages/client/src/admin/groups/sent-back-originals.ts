@@ -1,16 +1,16 @@
 // A dead letter that was sent back is in its topic twice, as the original and as the copy. So a reset must not move the group that failed
 // back before the original (ADR 0033). The sender notes where the originals are, as docs/internals/formats/send-back.md describes.
-import { ProtocolError } from "@ottla/protocol";
+import { ONLY_FOR, onlyForValue, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
 import { stallDeadline } from "@ottla/runtime";
 import type { ClientContext } from "../../client-context.ts";
+import type { Assignable } from "../../consumer/api.ts";
 import { Consumer } from "../../consumer/consumer.ts";
 import type { ReceivedRecord, TopicPartitionOffset } from "../../records.ts";
 import { checkedName } from "../../topic/topic.ts";
 import { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 
-/** The topic that remembers what was sent back. */
-export const SEND_BACK_TOPIC = "ottla-send-back";
+export { SEND_BACK_TOPIC };
 export const LAST_ORIGINAL_PREFIX = "last-original/";
 const MAX_NAMED_PARTITIONS = 10;
 
@@ -44,7 +44,20 @@ export interface Replay {
 /** @throws ProtocolError POLICY_VIOLATION if the group would read both the original of a dead letter and the copy that was sent back */
 export async function checkReplay(client: ClientContext, { group, offsets, howToForce }: Replay, limits: CallOptions): Promise<void> {
   for (const { topic } of offsets) checkedName(topic);
-  const repeated = await findRepeatedOriginals(client, group, offsets, limits);
+  // A negative offset deletes the progress of a share group.
+  const wanted = offsets.filter(({ offset }) => offset >= 0);
+  if (wanted.length === 0) return;
+  const lastOffsets = await readLastOffsets(client, group, limits);
+  if (lastOffsets?.size === 0) return;
+  const admin = new Admin(client.cluster);
+  const committed = new Map(
+    (await admin.fetchGroupOffsets(group, [], limits)).map((each) => [`${each.topic}-${each.partition}`, each.offset]),
+  );
+  // A group without a commit may have been deleted, or be a share group. Either may have processed any record.
+  const rewinds = wanted.filter(({ topic, partition, offset }) => offset < (committed.get(`${topic}-${partition}`) ?? Infinity));
+  if (rewinds.length === 0) return;
+  if (lastOffsets === null) return await checkForCopies(client, { group, offsets: rewinds, howToForce }, limits);
+  const repeated = await findRepeatedOriginals(admin, rewinds, lastOffsets, limits);
   if (repeated.length === 0) return;
   const places = repeated
     .slice(0, MAX_NAMED_PARTITIONS)
@@ -53,47 +66,17 @@ export async function checkReplay(client: ClientContext, { group, offsets, howTo
   throw new ProtocolError(
     "POLICY_VIOLATION",
     `Cannot replay: group "${group}" would process dead letters that were sent back to it twice, as the original and as the copy. ` +
-      `It can go back as far as ${places.join(", ")}${more}. ` +
-      "To process everything once, give the program a new group or id, which reads the originals and skips the copies. " +
-      `If a repeat does no harm, or the originals fail again, ${howToForce}`,
+      `It can go back as far as ${places.join(", ")}${more}. ${waysOut(howToForce)}`,
   );
 }
 
 /** For each partition in which the group would read an original again, the last original. */
 async function findRepeatedOriginals(
-  client: ClientContext,
-  group: string,
-  offsets: readonly TopicPartitionOffset[],
+  admin: Admin,
+  rewinds: readonly TopicPartitionOffset[],
+  lastOffsets: ReadonlyMap<string, number>,
   limits: CallOptions,
 ): Promise<TopicPartitionOffset[]> {
-  const admin = new Admin(client.cluster);
-  // A negative offset deletes the progress of a share group.
-  const wanted = offsets.filter(({ offset }) => offset >= 0);
-  if (wanted.length === 0) return [];
-  let lastOffsets: Map<string, number> | null;
-  try {
-    await admin.describeTopics([SEND_BACK_TOPIC], limits);
-    lastOffsets = await readLastOffsets(client, group, limits);
-  } catch (error) {
-    if (error instanceof ProtocolError && error.error === "UNKNOWN_TOPIC_OR_PARTITION") return [];
-    if (!(error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED")) throw error;
-    lastOffsets = null;
-  }
-  if (lastOffsets?.size === 0) return [];
-  const committed = new Map(
-    (await admin.fetchGroupOffsets(group, [], limits)).map((each) => [`${each.topic}-${each.partition}`, each.offset]),
-  );
-  // A group without a commit may have been deleted, or be a share group. Either may have processed any record.
-  const rewinds = wanted.filter(({ topic, partition, offset }) => offset < (committed.get(`${topic}-${partition}`) ?? Infinity));
-  if (rewinds.length === 0) return [];
-  if (lastOffsets === null) {
-    // The cluster gives this error also if the topic does not exist. A refusal would thus stop resets where nothing was ever sent back.
-    client.cluster.logger.warn(
-      { group },
-      `Cannot tell whether group "${group}" will process dead letters twice that were sent back to it: you lack the permission Read on topic "${SEND_BACK_TOPIC}"`,
-    );
-    return [];
-  }
   const topics = await admin.describeTopics([...new Set(rewinds.map(({ topic }) => topic))], limits);
   const ids = new Map(topics.map(({ name, id }) => [name, id]));
   const originals = rewinds.flatMap(({ topic, partition, offset }) => {
@@ -110,31 +93,95 @@ async function findRepeatedOriginals(
   return originals.filter(({ topic, partition, offset }) => offset >= (startOf.get(`${topic}-${partition}`) ?? 0));
 }
 
-/** The offset of the group's last original, by topic id and partition. */
-async function readLastOffsets(client: ClientContext, group: string, limits: CallOptions): Promise<Map<string, number>> {
-  const { cluster } = client;
-  const what = `Reading "${SEND_BACK_TOPIC}"`;
-  const { signal, cancel, onProgress } = stallDeadline(
-    cluster.host.clock,
-    limits.timeoutMs ?? cluster.requestTimeoutMs,
-    what,
-    limits.signal,
+/**
+ * The check for a user who may not read {@link SEND_BACK_TOPIC}. A copy follows its original, so the group reads both only if a copy for it
+ * is among the records that it is to read. A copy does not say where its original is, so any such copy refuses the reset.
+ */
+async function checkForCopies(client: ClientContext, { group, offsets, howToForce }: Replay, limits: CallOptions): Promise<void> {
+  const lacks = `you lack the permission Read on topic "${SEND_BACK_TOPIC}"`;
+  for (const [topic, places] of Map.groupBy(offsets, (each) => each.topic)) {
+    const address = onlyForValue(topic, group);
+    const assign = places.map(({ partition, offset }) => ({ topic, partition, offset }));
+    client.cluster.logger.info({ group }, `Searching "${topic}" for dead letters that were sent back to the group, because ${lacks}`);
+    try {
+      for await (const { partition, offset, headers } of readToEnd(client, topic, assign, limits))
+        if (String(headers.findLast(({ key }) => key === ONLY_FOR)?.value) === address)
+          throw new ProtocolError(
+            "POLICY_VIOLATION",
+            `Cannot replay: group "${group}" may process a dead letter twice, as the original and as the copy that was sent back to it at offset ${offset} of ${topic}-${partition}. ` +
+              `A reset to after the original is safe, but to find the original ${lacks}. ${waysOut(howToForce)}`,
+          );
+    } catch (error) {
+      // This user can only plan a reset: committing an offset needs the permission Read on its topic too.
+      if (!isDenial(error)) throw error;
+    }
+  }
+}
+
+function waysOut(howToForce: string): string {
+  return (
+    "To process everything once, give the program a new group or id, which reads the originals and skips the copies. " +
+    `If a repeat does no harm, or the originals fail again, ${howToForce}`
   );
+}
+
+function isDenial(error: unknown): boolean {
+  return error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED";
+}
+
+/** The offset of the group's last original, by topic id and partition.
+ * @returns null if the user may not read {@link SEND_BACK_TOPIC} */
+async function readLastOffsets(client: ClientContext, group: string, limits: CallOptions): Promise<Map<string, number> | null> {
+  const lastOffsets = new Map<string, number>();
   try {
-    // The open transaction of one sender must not hide what others have sent since.
-    const options = { assign: [{ topic: SEND_BACK_TOPIC, partition: 0 }], until: "end", isolation: "read_uncommitted", signal } as const;
-    await using consumer = new Consumer<ReceivedRecord>({ ...client, telemetry: null }, options, () => {});
-    const lastOffsets = new Map<string, number>();
-    for await (const record of consumer) {
-      onProgress();
+    await new Admin(client.cluster).describeTopics([SEND_BACK_TOPIC], limits);
+    for await (const record of readToEnd(
+      client,
+      SEND_BACK_TOPIC,
+      [{ topic: SEND_BACK_TOPIC, partition: 0, offset: "beginning" }],
+      limits,
+    )) {
       const original = lastOriginalOf(record);
       if (original?.group !== group) continue;
       const place = `${original.topicId}-${original.partition}`;
       lastOffsets.set(place, Math.max(original.offset, lastOffsets.get(place) ?? 0));
     }
+  } catch (error) {
+    if (isDenial(error)) return null;
+    // Ottla tells every user that the topic does not exist. Apache Kafka tells only those who may describe it.
+    if (!(error instanceof ProtocolError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+  }
+  return lastOffsets;
+}
+
+async function* readToEnd(
+  client: ClientContext,
+  topic: string,
+  assign: readonly Assignable[],
+  limits: CallOptions,
+): AsyncGenerator<ReceivedRecord> {
+  const { cluster } = client;
+  const timeoutMs = limits.timeoutMs ?? cluster.requestTimeoutMs;
+  const { signal, cancel, onProgress } = stallDeadline(cluster.host.clock, timeoutMs, `Reading "${topic}"`, limits.signal);
+  try {
+    const options = {
+      assign,
+      until: "end",
+      // The open transaction of one sender must not hide what others have sent since.
+      isolation: "read_uncommitted",
+      // There is nothing to read after an offset that is beyond the end.
+      offsetReset: "latest",
+      expectsDeletedRecords: true,
+      includesSentBack: true,
+      signal,
+    } as const;
+    await using consumer = new Consumer<ReceivedRecord>({ ...client, telemetry: null }, options, () => {});
+    for await (const { records } of consumer.batches()) {
+      onProgress();
+      yield* records;
+    }
     signal.throwIfAborted();
     cluster.closing.throwIfAborted();
-    return lastOffsets;
   } finally {
     cancel();
   }
