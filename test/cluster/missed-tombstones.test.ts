@@ -1,8 +1,10 @@
+import { PGlite } from "@electric-sql/pglite";
 import { type Assignable, json, string } from "@ottla/client";
 import { type Logger, silentLogger } from "@ottla/host";
+import { fromPGlite } from "@ottla/sql";
 import { globalTable, type Program, run, type RunOptions, stream, table } from "@ottla/streams";
 import { Gate } from "@ottla/testbed";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 import { freezable } from "./freezable.test.kit.ts";
 
@@ -11,12 +13,12 @@ const COMPACTED = { "cleanup.policy": "compact", "max.compaction.lag.ms": "1000"
 const SLOW = { tags: "slow" };
 
 /** Starts a node whose compacted topic `users` has a value for the key `ann`. */
-async function start(nodes: SimulatedNodes) {
+async function start(nodes: SimulatedNodes, bootstrap = "node-1:9093") {
   await nodes.start([1], [1]);
   const { clock } = nodes;
   const errors: string[] = [];
   const logger: Logger = { ...silentLogger, error: (_, text) => void errors.push(text) };
-  const ottla = nodes.client("node-1:9093", { logger });
+  const ottla = nodes.client(bootstrap, { logger });
   const others = ["visits", "out"].map((name) => ({ name, partitions: 1 }));
   await clock.run(ottla.admin().createTopics([{ name: "users", partitions: 1, configs: COMPACTED }, ...others]));
   const producer = ottla.producer();
@@ -33,7 +35,7 @@ async function start(nodes: SimulatedNodes) {
     await compactAfter(0);
     await compactAfter(days);
   };
-  const readAll = async (options: { group?: string; assign?: Assignable[] } = {}): Promise<string[]> => {
+  const readAll = async (options: { group?: string; assign?: Assignable[]; count?: number } = {}): Promise<string[]> => {
     const found: string[] = [];
     const assign: Assignable[] = options.assign ?? ["users"];
     const consumer = ottla.consumer({ ...options, assign, until: "end" });
@@ -79,10 +81,128 @@ test("new readers, and a group that has got its tombstone, log nothing", SLOW, a
   expect(await readAll({ group: "cache" })).toContain("ann=null");
   await compactAfter(0);
   expect(await readAll({ group: "new" })).not.toContain("ann=null");
-  await readAll({ assign: [{ topic: "users", offset: 1 }] });
+  await readAll({ assign: [{ topic: "users", offset: 1 }], count: 1 });
   await readAll({ group: "cache" });
   expect(errors).toEqual([]);
 });
+
+describe.each([
+  ["gRPC", "node-1:9093"],
+  ["Kafka's protocol", "node-1:9092"],
+])("over %s", SLOW, (_, bootstrap) => {
+  const USERS = { topic: "users", partition: 0 };
+  const MISSED = [expect.stringMatching(/may have missed tombstones in offsets 1 to 1 of users-0/)];
+
+  test("a group that was away for too long logs an error, and a new group does not", async () => {
+    await using nodes = new SimulatedNodes();
+    const { errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    await readAll({ group: "cache" });
+    await deleteAndWait(8);
+    await readAll({ group: "new" });
+    await readAll({ group: "cache" });
+    expect(errors).toEqual(MISSED);
+  });
+
+  test("a program that assigns its stored offset logs an error", async () => {
+    await using nodes = new SimulatedNodes();
+    const { errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    await deleteAndWait(2);
+    await readAll({ assign: [{ ...USERS, offset: 1 }] });
+    expect(errors).toEqual(MISSED);
+  });
+
+  test("a program that seeks to its stored offset logs an error, although the consumer has fetched from the beginning", async () => {
+    await using nodes = new SimulatedNodes();
+    const { clock, ottla, errors, deleteAndWait } = await start(nodes, bootstrap);
+    await deleteAndWait(2);
+    const consumer = ottla.consumer({ assign: ["users"], offsetReset: "earliest" });
+    await clock.run(consumer.assignment());
+    await clock.advance(1_000);
+    await clock.run(consumer.seek(USERS, 1));
+    void consumer.run({ eachRecord: () => {} });
+    await clock.advance(10_000);
+    expect(errors).toEqual(MISSED);
+  });
+
+  test("a member of a group that seeks to its stored offset logs an error", async () => {
+    await using nodes = new SimulatedNodes();
+    const { clock, ottla, errors, deleteAndWait } = await start(nodes, bootstrap);
+    await deleteAndWait(2);
+    const consumer = ottla.consumer({ group: "cache", topics: ["users"], onAssigned: (_, member) => member.seek(USERS, 1) });
+    void consumer.run({ eachRecord: () => {} });
+    await clock.advance(20_000);
+    expect(errors).toEqual(MISSED);
+  });
+
+  test("programs that look at some records, or read again what they have read, log nothing", async () => {
+    await using nodes = new SimulatedNodes();
+    const { clock, ottla, errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    await deleteAndWait(2);
+    for (const offset of [0, "beginning", { timestamp: 1 }] as const) await readAll({ assign: [{ ...USERS, offset }] });
+    const lookUp = async (): Promise<string> => {
+      await using consumer = ottla.consumer({ assign: [{ ...USERS, offset: 1 }] });
+      for await (const { key } of consumer) return String(key);
+      return "";
+    };
+    expect(await clock.run(lookUp())).toBe("bob");
+    const readTwice = async (): Promise<number[]> => {
+      await using consumer = ottla.consumer({ assign: ["users"], until: "end" });
+      const first = await Array.fromAsync(consumer);
+      await consumer.seek(USERS, 1);
+      return [first.length, (await Array.fromAsync(consumer)).length];
+    };
+    expect(await clock.run(readTwice())).toEqual([1, 1]);
+    expect(errors).toEqual([]);
+  });
+});
+
+test("a consumer whose offset is in a database logs an error, although its group has no offset any more", SLOW, async () => {
+  await using pglite = await PGlite.create();
+  await using nodes = new SimulatedNodes();
+  const { clock, ottla, errors, deleteAndWait } = await start(nodes);
+  const database = fromPGlite(pglite);
+  await database.createTables();
+  const catchUp = async (): Promise<void> => {
+    await using consumer = ottla.consumer({ group: "cache", topics: ["users"], until: "end" });
+    await consumer.runExactlyOnce({ database, eachRecord: () => {} });
+  };
+  await clock.run(catchUp());
+  await clock.run(ottla.admin().deleteGroups(["cache"]));
+  await deleteAndWait(2);
+  await clock.run(catchUp());
+  expect(errors).toEqual([expect.stringMatching(/^group "cache" may have missed tombstones in offsets 1 to 1 of users-0/)]);
+});
+
+test(
+  "a process discards recent local state if delete.retention.ms was short for a while, and it has missed a tombstone",
+  SLOW,
+  async () => {
+    await using nodes = new SimulatedNodes();
+    const { clock, ottla, send, readAll, startProgram } = await start(nodes);
+    const program = stream("visits", json())
+      .join(table("users", string()), (_, name) => name)
+      .to("out");
+    const host = nodes.machine("one");
+    await clock.run((await startProgram("one", program, { host })).app.close());
+    const other = await startProgram("other", program);
+    const topic = (await clock.run(ottla.admin().listTopics())).find((name) => name.endsWith("-changelog")) ?? "";
+    const configure = (set: Record<string, string>) => clock.run(ottla.admin().alterConfigs([{ resource: { topic }, set }]));
+    await configure({ "max.compaction.lag.ms": "1000", "delete.retention.ms": "1000" });
+    await send("ann", null);
+    await send("bob", "Bob");
+    for (let n = 0; n < 4; n++) {
+      await send("eve", String(n));
+      await clock.advance(40_000);
+    }
+    await configure({ "delete.retention.ms": String(DAY_MS) });
+    await clock.run(other.app.close());
+    const { app } = await startProgram("one", program, { host });
+    for (const key of ["ann", "bob"]) await send(key, "1", "visits");
+    await clock.advance(10_000);
+    await clock.run(app.close());
+    expect(await readAll({ assign: [{ topic: "out", offset: 0 }] })).toEqual(['bob="Bob"']);
+  },
+);
 
 test("a running consumer logs an error if a tombstone was written and removed while it stood still", SLOW, async () => {
   await using nodes = new SimulatedNodes();

@@ -55,6 +55,10 @@ interface ReadOptions {
    * this returns true, reading fails with OFFSET_OUT_OF_RANGE. Nothing is logged in either case.
    * @internal */
   readonly failsOnMissedTombstones?: (partition: TopicPartition) => boolean;
+  /** For a reader that has no state from the records before its start offset, so that it needs none of their tombstones. `includesSentBack`
+   * implies it, and so does `count` without a group.
+   * @internal */
+  readonly onlyLooks?: boolean;
   /** For a reader that needs only what the log still has: a start offset whose record is deleted is not logged as an error.
    * @internal */
   readonly expectsDeletedRecords?: boolean;

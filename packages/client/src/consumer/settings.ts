@@ -33,6 +33,7 @@ export interface ConsumerSettings {
   readonly offsetReset: "earliest" | "latest" | "none";
   readonly failsOnLostRecords: boolean;
   readonly failsOnMissedTombstones: ((partition: TopicPartition) => boolean) | null;
+  readonly onlyLooks: boolean;
   readonly expectsDeletedRecords: boolean;
   readonly expectsOpenTransactions: boolean;
   /** Records that are addressed to another group than this one are skipped. The empty name skips them all, and null skips none. */
@@ -94,6 +95,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   const {
     failsOnLostRecords = false,
     failsOnMissedTombstones = null,
+    onlyLooks = false,
     expectsDeletedRecords = false,
     expectsOpenTransactions = false,
     includesSentBack = false,
@@ -123,6 +125,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     offsetReset: enumOption("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     failsOnLostRecords,
     failsOnMissedTombstones,
+    onlyLooks: onlyLooks || includesSentBack || (group === null && options.count !== undefined),
     expectsDeletedRecords,
     expectsOpenTransactions,
     addressee: group ?? (includesSentBack ? null : ""),

@@ -120,6 +120,7 @@ export class PlanLog implements AsyncDisposable {
           offsetReset: "earliest",
           until: "end",
           expectsOpenTransactions: true,
+          onlyLooks: true,
           signal,
         } as const;
         await using consumer = new Consumer<ReceivedRecord>({ ...this.#client, telemetry: null }, options, () => {});

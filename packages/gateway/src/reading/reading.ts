@@ -164,6 +164,7 @@ export async function* readBatches(
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,
     includesSentBack,
+    onlyLooks: true,
     signal,
     ...until,
   });

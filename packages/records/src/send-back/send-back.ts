@@ -179,7 +179,7 @@ class Sending {
       const offsets = [...(chosen ?? [])].toSorted((one, other) => one - other);
       const [first = firstUnsentOffset(this.#sent.get(partition) ?? [])] = offsets;
       const assign = [{ topic: this.#topic.name, partition, offset: first === 0 ? ("beginning" as const) : first }];
-      await using consumer = this.#ottla.consumer({ assign, until: "end", offsetReset: "earliest", signal });
+      await using consumer = this.#ottla.consumer({ assign, until: "end", offsetReset: "earliest", onlyLooks: true, signal });
       for await (const { records } of consumer.batches()) {
         const wanted = records.filter(({ offset }) => chosen?.has(offset) !== false && !this.#isSent(partition, offset));
         const letters = wanted.map((record) => ({ record, letter: deadLetterOf(record) }));

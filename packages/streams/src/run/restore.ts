@@ -36,11 +36,20 @@ export async function restore(options: {
       until: "end",
       expectsOpenTransactions: true,
       failsOnLostRecords: true,
+      failsOnMissedTombstones: () => copy.onTombstonesRemoved(),
       expectsDeletedRecords: true,
       signal,
     });
     copy.isReceiving = () => consumer.isReceiving(source);
-    await forEachPipelined(consumer.batches(), ({ records }) => copy.applyRecords(records));
+    try {
+      await forEachPipelined(consumer.batches(), ({ records }) => copy.applyRecords(records));
+    } catch (error) {
+      if (!copy.isOutdated) throw error;
+      // The state may have keys that were deleted. Storing its position marks it as outdated, so that `begin` clears it.
+      await copy.advanceTo(copy.offset);
+      await copy.begin(await listEnd());
+      continue;
+    }
     signal.throwIfAborted();
     copy.offset = await consumer.position(source);
     if (copy.offset >= copy.end) break;

@@ -53,6 +53,8 @@ export class StoreRestorer {
   #history = { leaderEpoch: -1, endOffset: 0 };
   /** The time that positions before {@link end} carry. The tombstones that the state has yet to apply may be as old as this. */
   #behindSinceMs = 0;
+  /** Whether {@link begin} found a local state that had once caught up with its changelog. */
+  #wasComplete = false;
 
   constructor(options: StoreRestorerOptions) {
     const { clock, state, part, changelog, admin, signal } = options;
@@ -90,6 +92,8 @@ export class StoreRestorer {
     this.offset = isUsable ? localPosition.offset : 0;
     this.end = end;
     this.isOutdated = false;
+    // The history of an unfinished restore reaches to the end of the changelog. Otherwise it reaches only to the marker of the last record.
+    this.#wasComplete = isUsable && this.#history.endOffset <= this.offset + 1;
     this.#behindSinceMs = isUsable ? localPosition.writtenMs : this.#clock.wallMs();
     // A restore from offset 0: the state learns how far it will go, so that it can choose a layout for a large store. The records follow in
     // `applyRecords`.
@@ -99,7 +103,7 @@ export class StoreRestorer {
   /** Called when compaction has removed tombstones that were not read.
    * @returns whether the state may have their keys. It has not while it is in a first pass that began recently. */
   onTombstonesRemoved(): boolean {
-    this.isOutdated = this.offset >= this.end || !this.#isRecent(this.#behindSinceMs);
+    this.isOutdated = this.#wasComplete || this.offset >= this.end || !this.#isRecent(this.#behindSinceMs);
     return this.isOutdated;
   }
 

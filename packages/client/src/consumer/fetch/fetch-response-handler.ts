@@ -4,7 +4,7 @@ import type { Cluster } from "../../connection/cluster.ts";
 import { type ConsumeError } from "../../errors.ts";
 import { bufferBatches, reactionToFetchError } from "./fetched-partition.ts";
 import type { LogChange } from "./log-identity.ts";
-import { checkForMissedTombstones, type TombstoneSettings } from "./missed-tombstones.ts";
+import type { MissedTombstones } from "./missed-tombstones.ts";
 import type { Partition } from "../partitions/partition.ts";
 import type { ConsumerSettings } from "../settings.ts";
 
@@ -21,7 +21,8 @@ export interface SentPartition {
 
 export interface FetchResponseHandlerOptions {
   readonly cluster: Cluster;
-  readonly settings: Pick<ConsumerSettings, "isolation"> & TombstoneSettings;
+  readonly settings: Pick<ConsumerSettings, "isolation">;
+  readonly missedTombstones: MissedTombstones;
   /** Called when the partition has records to deliver, or has reached its end. */
   readonly onPartitionReady: (partition: Partition) => void;
   readonly onOutOfRange: (partition: Partition) => void;
@@ -126,7 +127,7 @@ export class FetchResponseHandler {
       partition.startsBeyondEnd = false;
       return this.#options.onPartitionReady(partition);
     }
-    const missed = checkForMissedTombstones(partition, answer, this.#options.settings, this.#options.cluster.logger);
+    const missed = this.#options.missedTombstones.onFetched(partition, answer);
     if (missed !== null) return this.#options.onFailed(partition, missed);
     const { bytes, error } = bufferBatches(partition, answer, this.#options.settings.isolation, host.clock.monotonicMs());
     this.#options.onBuffered(bytes);

@@ -7,6 +7,7 @@ import { FetchResponseHandler, type SentPartition } from "./fetch-response-handl
 import { fetchRequest } from "./fetch-request.ts";
 import { type FetchSize, FetchWindow } from "./fetch-window.ts";
 import type { LogChange } from "./log-identity.ts";
+import type { MissedTombstones } from "./missed-tombstones.ts";
 import type { Partition } from "../partitions/partition.ts";
 import { BLOCKED_AFTER_MS, PrefetchBudget } from "./prefetch-budget.ts";
 import type { ConsumerSettings } from "../settings.ts";
@@ -37,6 +38,7 @@ interface Fetch {
 export interface FetcherOptions {
   readonly cluster: Cluster;
   readonly settings: ConsumerSettings;
+  readonly missedTombstones: MissedTombstones;
   /** Called when the partition has records to deliver, or has reached its end. */
   readonly onPartitionReady: (partition: Partition) => void;
   readonly onOutOfRange: (partition: Partition) => void;

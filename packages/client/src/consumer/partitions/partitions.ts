@@ -11,6 +11,7 @@ import { DroppedRecords } from "../offsets/dropped-records.ts";
 import { Fetcher } from "../fetch/fetcher.ts";
 import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.ts";
 import type { LogChange } from "../fetch/log-identity.ts";
+import { MissedTombstones, readUntilOf } from "../fetch/missed-tombstones.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import { ReadyPartitions } from "../deliver/ready-partitions.ts";
 import { type ConsumerSettings, offsetResetOf } from "../settings.ts";
@@ -34,6 +35,7 @@ const MAX_REMOVED_LABELS = 10_000;
 export class Partitions {
   readonly #options: PartitionsOptions;
   readonly #fetcher: Fetcher;
+  readonly #missedTombstones: MissedTombstones;
   /** The partitions that may have records or an error to deliver. It picks the next one and decodes its records. */
   readonly #ready: ReadyPartitions;
   #all: Partition[] = [];
@@ -59,9 +61,11 @@ export class Partitions {
     this.#options = options;
     const { cluster, settings, signal } = options;
     this.droppedRecords = new DroppedRecords(settings.group ?? "", cluster.logger);
+    this.#missedTombstones = new MissedTombstones(settings, cluster.logger);
     this.#fetcher = new Fetcher({
       cluster,
       settings,
+      missedTombstones: this.#missedTombstones,
       onPartitionReady: (partition) => {
         this.#ready.add(partition);
         // Wakes the reader only in the next turn of the event loop, so that the next fetch is sent before the reader occupies the thread.
@@ -110,12 +114,13 @@ export class Partitions {
     return this.#predecessors !== null;
   }
 
-  /** Gives the partition the end offset of its predecessor, which it returns only once. */
+  /** Gives the partition the end offset and the progress of its predecessor, which it returns only once. */
   #inherit(partition: Partition): Partition | undefined {
     const predecessor = this.#predecessors?.get(partition.label);
     this.#predecessors?.delete(partition.label);
     if (predecessor?.topic.id !== partition.topic.id) return undefined;
     partition.endOffset = predecessor.endOffset;
+    partition.readUntilLastSeek = readUntilOf(predecessor);
     return predecessor;
   }
 
@@ -216,6 +221,7 @@ export class Partitions {
       // This may abort either signal.
       this.#ready.fill?.finishEarlyDeliveries();
       if (this.#options.signal.aborted || signal?.aborted) return null;
+      this.#missedTombstones.onReadingContinues();
       this.#ready.fill?.update(this.#all, this.#failure !== null);
       const decoding = this.#ready.next(this.#all);
       if (decoding !== null) {
@@ -257,6 +263,7 @@ export class Partitions {
 
   /** Delivers the records of the partition again from `offset` on, because the reader did not process them. */
   rewind(partition: Partition, offset: number): void {
+    partition.readUntilLastSeek = readUntilOf(partition);
     this.#fetcher.onBufferFreed(partition.rewind(offset));
   }
 
@@ -299,11 +306,12 @@ export class Partitions {
   }
 
   /** Discards the fetched records of the partitions, and continues at the targets.
+   * @param options.isStored the targets are the reader's stored progress, and it has used none of the records delivered so far
    * @throws ConsumeError */
-  async seek(targets: readonly PartitionTarget[]): Promise<void> {
-    for (const { partition } of targets) {
+  async seek(targets: readonly PartitionTarget[], { isStored = false }: { readonly isStored?: boolean } = {}): Promise<void> {
+    for (const { partition, target } of targets) {
       this.#inherit(partition);
-      partition.needsTombstonesFrom = null;
+      this.#missedTombstones.onSeek(partition, target, isStored);
       this.#fetcher.onBufferFreed(partition.clearPosition());
     }
     await this.moveToTargets(targets);

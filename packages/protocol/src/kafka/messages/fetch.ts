@@ -81,6 +81,9 @@ const response = struct({
           abortedTransactions: since(4, nullable(array(struct({ producerId: int64, firstOffset: int64 })))),
           preferredReadReplica: since(11, int32, -1),
           records: nullable(records),
+          // Ottla's own fields, with tags far above Kafka's: see `FetchedPartition` in client.proto.
+          tombstonesRemovedTo: tagged(10_000, 12, int64),
+          compactedTo: tagged(10_001, 12, int64),
         }),
       ),
     }),
