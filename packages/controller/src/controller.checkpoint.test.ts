@@ -1,4 +1,4 @@
-import { DiskError, memoryHost, silentLogger, type Logger, type MemoryHost } from "@ottla/host";
+import { DiskError, memoryHost, silentLogger, type Logger, type MemoryHost, withFile } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { CheckpointDirectory } from "./checkpoint/directory.ts";
@@ -248,4 +248,34 @@ test("a rejected write of a checkpoint ends the process", async () => {
   await host.clock.advance(100);
   expect(fatal.map(({ message }) => message)).toEqual([expect.stringContaining("Cannot write a checkpoint of the controller")]);
   broker.close();
+});
+
+test.each(["flipBit", "makeUnreadable"] as const)("a single running controller repairs its log: %s", { tags: "slow" }, async (fault) => {
+  const cluster = await oldCluster();
+  const { host, topicId } = cluster;
+  const { controller, fatal } = await startController(host, { config });
+  const segment = `${DIRECTORY}/raft/entries/${"0".repeat(20)}.log`;
+  await host.clock.advance(1000);
+  host.disk[fault](segment, (await withFile(host.disk, segment, "read", (file) => file.size())) - 1);
+  await host.clock.advance(30_000);
+  // The last entry stays in the log until another follows it.
+  const broker = new TestBroker(host, controller);
+  await broker.join(++incarnation);
+  await broker.run(commit(topicId, 61));
+  await host.clock.advance(1000);
+  broker.close();
+  await host.clock.run(controller.close());
+  expect(fatal).toEqual([]);
+  expect(await committedOffset({ host: host.restart(), topicId })).toEqual({ offset: 61, fatal: [] });
+});
+
+test("an idle controller replaces both checkpoints within a week", { tags: "slow" }, async () => {
+  const { host, topicId } = await oldCluster();
+  const { controller } = await startController(host, { config });
+  await host.clock.advance(30_000);
+  for (const directory of [A, B]) host.stores.flipBit(directory, 3, 40);
+  host.clock.shiftWall(6 * 86_400_000);
+  await host.clock.advance(601_000);
+  await host.clock.run(controller.close());
+  expect(await committedOffset({ host: host.restart(), topicId })).toEqual({ offset: 60, fatal: [] });
 });

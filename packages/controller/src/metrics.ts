@@ -5,7 +5,11 @@ import type { Replica } from "./replica.ts";
  * The metrics of the controller's state. Where Kafka has the same metric it has Kafka's name, so that dashboards for Kafka work. The first
  * argument is this controller's replica of the state. Its `proposer` queues commands and proposes their records to Raft while it leads.
  */
-export function stateMetrics({ state, proposer, appliedIndex, damagedCheckpoints }: Replica, sessions: number, fencings: number): Metric[] {
+export function stateMetrics(
+  { state, proposer, quorum, appliedIndex, damagedCheckpoints }: Replica,
+  sessions: number,
+  fencings: number,
+): Metric[] {
   const brokers = [...state.brokers.values()];
   let offline = 0;
   for (const { partitions } of state.topics.all()) {
@@ -54,5 +58,10 @@ export function stateMetrics({ state, proposer, appliedIndex, damagedCheckpoints
     gauge("ottla_controller_sessions", "Sessions of brokers with this controller", sessions),
     gauge("ottla_controller_queued_commands", "Commands that wait to be decided", proposer.queued),
     gauge("ottla_controller_damaged_checkpoints", "Checkpoints that could not be used at the start of this process", damagedCheckpoints),
+    gauge(
+      "ottla_controller_last_scrub_timestamp_seconds",
+      "When the controller last finished checking its log for damage; 0 if it never has",
+      (quorum.files.lastScrubMs ?? 0) / 1000,
+    ),
   ];
 }

@@ -13,6 +13,9 @@ import { Proposer } from "./commands/proposer.ts";
 import { logEvents, writeEvent } from "./cluster/events.ts";
 import { State } from "./state/state.ts";
 
+/** Nothing reads the checkpoints of a running controller, so they are written anew this often, after a scrub of the log. */
+const RENEW_EVERY_MS = 6 * 86_400_000;
+
 /**
  * This controller's copy of the replicated state. It replays the entries that Raft commits, and writes checkpoints. While this controller
  * leads, the {@link Proposer} applies its new entries to the same state at once, before they are committed. The state consists of facts:
@@ -35,6 +38,8 @@ export class Replica {
   #appliedTerm: number;
   #clusterId: string | null;
   #stopped = false;
+  /** The wall-clock time at which the checkpoints were last verified or renewed. */
+  #renewedMs: number;
 
   private constructor(
     options: ReplicaOptions,
@@ -49,6 +54,7 @@ export class Replica {
   ) {
     const { host } = options;
     this.#options = options;
+    this.#renewedMs = host.clock.wallMs();
     this.state = parts.state;
     this.quorum = parts.quorum;
     this.restoredFrom = parts.restoredFrom;
@@ -132,6 +138,10 @@ export class Replica {
 
   start(): void {
     this.quorum.start();
+    this.quorum.files.startScrubbing(() => {
+      const sinceMs = this.#options.host.clock.wallMs() - this.#renewedMs;
+      if (this.quorum.files.isDamaged || sinceMs < 0 || sinceMs >= RENEW_EVERY_MS) this.#renewFiles();
+    });
   }
 
   async close(): Promise<void> {
@@ -204,6 +214,18 @@ export class Replica {
     listener.onBatchCommitted();
     this.proposer.onCommitted(this.#appliedIndex);
     if (this.#checkpoints.isWriteDue) void this.#checkpoint();
+    else if (this.quorum.files.isDamaged) this.#renewFiles();
+  }
+
+  /**
+   * Writes both checkpoints anew, and then removes the entries that they cover from the log. The state in memory has all that these files
+   * hold, so this repairs them without another controller.
+   */
+  #renewFiles(): void {
+    if (this.#stopped || this.#appliedIndex === 0 || this.quorum.files.isDiskLow) return;
+    this.#renewedMs = this.#options.host.clock.wallMs();
+    this.#checkpoints.renew();
+    if (this.#checkpoints.isWriteDue) void this.#checkpoint();
   }
 
   /** Applies a committed entry to the state, and returns its records and the changes that they made. */
@@ -256,6 +278,7 @@ export class Replica {
       });
       // Both checkpoints include the entries up to `checkpointedIndex`, so the log needs only the later ones.
       if (checkpointedIndex > 0 && !this.#stopped) await this.quorum.trim(checkpointedIndex + 1);
+      if (this.#checkpoints.isRenewing && this.#checkpoints.isWriteDue && !this.#stopped) await this.#checkpoint();
     } catch (error) {
       this.#fail(
         new Error("Cannot write a checkpoint of the controller; the process exits, and the next start verifies the checkpoints on disk", {

@@ -58,6 +58,8 @@ export class Checkpoints {
   readonly #everyChanges: number;
   #changesSinceWrite = 0;
   #writing: Promise<void> | null = null;
+  /** How many checkpoints {@link renew} has yet to rewrite. */
+  #renewals = 0;
   /** Checkpoints that could not be used at the start, and why. */
   readonly damaged: { readonly directory: string; readonly reason: string }[] = [];
 
@@ -112,7 +114,21 @@ export class Checkpoints {
 
   /** Whether it is time to call {@link write}. */
   get isWriteDue(): boolean {
-    return this.#changesSinceWrite >= this.#everyChanges && !this.#writing;
+    return (this.#changesSinceWrite >= this.#everyChanges || this.isRenewing) && !this.#writing;
+  }
+
+  /** Makes two writes due, which replace all files of both checkpoints, and with them any damage. */
+  renew(): void {
+    if (this.isRenewing || this.#writing) return;
+    this.#renewals = this.#checkpoints.length;
+    for (const checkpoint of this.#checkpoints) {
+      checkpoint.appliedIndex = null;
+      checkpoint.changed.clear();
+    }
+  }
+
+  get isRenewing(): boolean {
+    return this.#renewals > 0;
   }
 
   /** Brings the older checkpoint up to date.
@@ -132,6 +148,7 @@ export class Checkpoints {
     older.changed = new Set();
     older.appliedIndex = appliedIndex;
     this.#changesSinceWrite = 0;
+    this.#renewals = Math.max(0, this.#renewals - 1);
     const startedMs = this.#clock.monotonicMs();
     this.#writing = writesOnlyChanges ? older.directory.update(committed) : older.directory.rewrite(committed);
     try {
