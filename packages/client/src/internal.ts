@@ -6,13 +6,7 @@ export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.
 export { needsPreferredElection, troubleOf, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";
 export { describeSegments } from "./admin/cluster/segments.ts";
 export { DATABASE_RESET_MARK, findDatabaseAdvice } from "./admin/groups/reset-rules.ts";
-export {
-  checkReplay,
-  LAST_ORIGINAL_PREFIX,
-  type LastOriginal,
-  lastOriginalOf,
-  SEND_BACK_TOPIC,
-} from "./admin/groups/sent-back-originals.ts";
+export { checkReplay, LAST_ORIGINAL_PREFIX, type LastOriginal, lastOriginalOf } from "./admin/groups/sent-back-originals.ts";
 export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
 export { openTransactionNotice, waitForStableEnds } from "./consumer/partitions/stable-ends.ts";

@@ -10,7 +10,6 @@ import { checkedName } from "../../topic/topic.ts";
 import { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 
-export { SEND_BACK_TOPIC };
 export const LAST_ORIGINAL_PREFIX = "last-original/";
 const MAX_NAMED_PARTITIONS = 10;
 
