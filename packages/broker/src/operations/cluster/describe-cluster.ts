@@ -41,6 +41,7 @@ function describeNode(
     version: broker?.version ?? "",
     draining: broker?.draining ?? false,
     shuttingDown: broker?.shuttingDown ?? false,
+    demoted: broker?.demotion?.evidence,
     endpoints: broker?.endpoints ?? nodeEndpoint,
   };
 }

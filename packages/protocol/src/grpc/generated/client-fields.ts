@@ -113,7 +113,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   ConsumerHeartbeatAnswer: { memberId: "string", memberEpoch: "sint32", heartbeatIntervalMs: "uint32", assignment: "HeldPartitions?" },
   DescribeClusterCall: {  },
   DescribeClusterAnswer: { clusterId: "string", controllerId: "sint32", controllerTerm: "uint32", nodes: "ClusterNode[]", features: "Feature[]", metadataIndex: "uint64" },
-  ClusterNode: { nodeId: "int32", host: "string", port: "uint32", rack: "string", broker: "bool", voter: "bool", fenced: "bool", brokerEpoch: "uint64", version: "string", draining: "bool", shuttingDown: "bool", endpoints: "NodeEndpoint[]" },
+  ClusterNode: { nodeId: "int32", host: "string", port: "uint32", rack: "string", broker: "bool", voter: "bool", fenced: "bool", brokerEpoch: "uint64", version: "string", draining: "bool", shuttingDown: "bool", endpoints: "NodeEndpoint[]", demoted: "string?" },
   NodeEndpoint: { listener: "string", host: "string", port: "uint32" },
   Feature: { name: "string", level: "uint32", supportedMin: "uint32", supportedMax: "uint32" },
   DescribeLogDirsCall: { partitions: "TopicPartition[]", withSegments: "SegmentsWanted?" },

@@ -4857,9 +4857,11 @@ export interface ClusterNode {
   shuttingDown: boolean;
   /** All its addresses that the controllers know. */
   endpoints: NodeEndpoint[];
+  /** Present while the broker is demoted: the evidence that it is sick, for people. */
+  demoted: string | undefined;
 }
 export const ClusterNode: MessageType<ClusterNode> = messageType<ClusterNode>({
-  empty: () => ({ nodeId: 0, host: "", port: 0, rack: "", broker: false, voter: false, fenced: false, brokerEpoch: 0, version: "", draining: false, shuttingDown: false, endpoints: [] }),
+  empty: () => ({ nodeId: 0, host: "", port: 0, rack: "", broker: false, voter: false, fenced: false, brokerEpoch: 0, version: "", draining: false, shuttingDown: false, endpoints: [], demoted: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ClusterNode");
@@ -4900,12 +4902,16 @@ export const ClusterNode: MessageType<ClusterNode> = messageType<ClusterNode>({
         case 98:
           r.push(m.endpoints, r.message(NodeEndpoint, "ClusterNode.endpoints"), "ClusterNode.endpoints");
           break;
+        case 106:
+          m.demoted = r.string("ClusterNode.demoted");
+          break;
         default:
           r.skip(tag, "ClusterNode");
       }
     }
   },
   write: (w, m) => {
+    if (m.demoted !== undefined) w.string(m.demoted).tag(106);
     w.messages(m.endpoints, NodeEndpoint, 98, "ClusterNode.endpoints");
     if (m.shuttingDown) w.bool(m.shuttingDown).tag(88);
     if (m.draining) w.bool(m.draining).tag(80);
