@@ -57,6 +57,7 @@ tests:
       - { series: 'ottla_broker_damaged_ranges{instance="a:9094"}', values: 1x400 }
       - { series: 'ottla_broker_transactions_in_doubt{instance="a:9094"}', values: 1x400 }
       - { series: 'ottla_broker_failed_logs{instance="a:9094"}', values: 1x400 }
+      - { series: 'ottla_broker_demoted{instance="a:9094"}', values: 1x400 }
       - { series: 'ottla_broker_free_bytes{instance="a:9094"}', values: 1073741824x400 }
       - { series: 'ottla_broker_free_bytes_limit{instance="a:9094"}', values: 1073741824x400 }
       - { series: 'ottla_broker_writes_refused{instance="a:9094"}', values: 1x400 }
@@ -82,7 +83,7 @@ tests:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 26 }]
+        exp_samples: [{ labels: "{}", value: 27 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m

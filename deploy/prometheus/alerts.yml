@@ -78,6 +78,14 @@ groups:
         annotations:
           summary: "{{ $value }} brokers are dead, frozen or cut off"
 
+      - alert: OttlaBrokerDemoted
+        expr: ottla_broker_demoted > 0
+        for: 2m
+        keep_firing_for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is slow or unreachable, so others lead its partitions; `ottla cluster status` has the evidence"
+
       - alert: OttlaLeadersUneven
         expr: max by () (kafka_controller_kafkacontroller_preferredreplicaimbalancecount) > 0
         for: 30m

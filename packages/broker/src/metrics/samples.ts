@@ -66,6 +66,11 @@ export function brokerSamples(components: SampledComponents): Metric[] {
       "Logs on the disk that belong to no topic",
       components.isReady ? partitions.strayPartitions().length : 0,
     ),
+    gauge(
+      "ottla_broker_demoted",
+      "1 while this broker is demoted because it is slow or unreachable",
+      components.image.brokers.get(components.nodeId)?.demotion === undefined ? 0 : 1,
+    ),
     gauge("ottla_broker_failed_logs", "Logs that reject writes because an earlier write failed", all.filter(({ failed }) => failed).length),
     gauge(
       "ottla_broker_damaged_ranges",

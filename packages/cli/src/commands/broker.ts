@@ -143,7 +143,7 @@ function describeProgress(nodeId: number, cancelled: boolean, { replicasLeft, st
   return `${summary}${listed("cannot move", stuck)}${listed("are held up", hindered)}`;
 }
 
-export function nodeState(node: { fenced: boolean; draining: boolean; shuttingDown: boolean }): string {
-  const state = node.fenced ? "fenced" : node.shuttingDown ? "stopping" : "live";
+export function nodeState(node: { fenced: boolean; draining: boolean; shuttingDown: boolean; demoted?: string | undefined }): string {
+  const state = node.fenced ? "fenced" : node.shuttingDown ? "stopping" : node.demoted === undefined ? "live" : "demoted";
   return node.draining ? `${state}, draining` : state;
 }

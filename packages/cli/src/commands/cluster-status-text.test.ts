@@ -141,3 +141,32 @@ test.each<[string, Partial<ClusterView>, boolean | null]>([
   const status = summarizeCluster(view, Date.now());
   expect([statusText(status, view, []).split("\n")[0], status.healthy]).toEqual([line, healthy]);
 });
+
+test("the status names a demoted broker with the evidence, a balance that waits, and when each node has checked its files", () => {
+  const node = { host: "a", port: 9093, rack: "", version: "", broker: true, voter: true, fenced: false, draining: false };
+  const registered = { ...node, brokerEpoch: 1, shuttingDown: false, endpoints: [] };
+  const nodes = [
+    { nodeId: 1, ...registered },
+    { nodeId: 2, ...registered, demoted: "its disk hangs" },
+  ];
+  const disk = { directory: "/data", totalBytes: 9, freeBytes: 9, leastFreeBytes: 1, partitions: [] };
+  const view: ClusterView = {
+    cluster: { ...cluster, nodes },
+    topics: [],
+    quorum,
+    directories: [
+      { nodeId: 1, ...disk, lastScrubMs: Date.now() - 3_725_000 },
+      { nodeId: 2, ...disk },
+    ],
+    balance: { phase: "running", automatic: true, rate: 1, movesDone: 3, movesLeft: 5, waiting: "broker 2 is demoted", moving: [] },
+    silent: [],
+    transactions: [],
+    missingRights: [],
+    mayDescribeNodes: true,
+    isKafka: false,
+  };
+  const text = statusText(summarizeCluster(view, Date.now()), view, []);
+  expect(text).toMatch(/^Unhealthy: broker 2 is demoted \(its disk hangs\)\n/);
+  expect(text).toContain("Under way: a balance (3 of 8 moves done; it waits because broker 2 is demoted)\n");
+  expect(text).toMatch(/ 1 .* live .* 1 h 2 min ago\n +2 .* demoted .* not yet\n/);
+});

@@ -16,11 +16,12 @@ const troubleOrder = ["offline", "below-min-isr", "under-replicated"];
 
 /** The legend of the tables, for `ottla cluster status --help`. */
 export const statusColumns = `Nodes:
-  STATE            live: it serves requests; fenced: the controllers get no heartbeats from it, other brokers lead its partitions; draining: its replicas move away
+  STATE            live: it serves requests; fenced: the controllers get no heartbeats from it, other brokers lead its partitions; demoted: it is slow or unreachable, other brokers lead its partitions; draining: its replicas move away
   LEADS            partitions that clients write to and read from there
   REPLICAS         partitions of which it holds a copy, those that it leads included
   RECORDS ON DISK  bytes of all its logs
   DISK FREE        below log.min.free.bytes it refuses records
+  FILES CHECKED    when it last finished reading all its logs to find damage
 Controllers:
   ROLE             leader: the active controller; voter: elects the leader, a majority of voters must run; learner: replicates the metadata but has no vote
   INDEX            the last entry of the cluster's metadata that it holds
@@ -39,6 +40,7 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
     `${verdictLine(status)}\n`,
     // One line for each right that the user lacks to see the whole status.
     ...view.missingRights.map((missing) => `${missing}\n`),
+    ...demotionNotices(view),
     ...fullDiskNotices(view, connectionFlags),
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
     ...(status.nearLimits ?? []).map(({ message }) => `${message}\n`),
@@ -55,6 +57,15 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
       : `Controller ${quorum.leaderId} leads term ${quorum.term}\n${memberTable(quorum.members, quorum)}`,
     troubledPartitionTable(view),
   ].join("");
+}
+
+function demotionNotices({ cluster }: ClusterView): string[] {
+  return cluster.nodes
+    .filter(({ demoted, fenced }) => demoted !== undefined && !fenced)
+    .map(
+      ({ nodeId }) =>
+        `Other brokers lead in place of broker ${nodeId} where they can. Fix the cause on its machine: it then returns by itself\n`,
+    );
 }
 
 function shareGroupNotices({ shareGroupHolds: holds = [] }: ClusterSummary, connectionFlags: readonly string[]): string[] {
@@ -97,7 +108,7 @@ function certificateNotices({ endingCertificates }: ClusterSummary): string[] {
   });
 }
 
-function nodeTable({ cluster, topics, directories, silent }: Pick<ClusterView, "cluster" | "topics" | "directories" | "silent">): string {
+function nodeTable({ cluster, topics, directories, silent, isKafka }: ClusterView): string {
   const partitions = topics.flatMap((topic) => topic.partitions);
   return table(
     [
@@ -110,6 +121,7 @@ function nodeTable({ cluster, topics, directories, silent }: Pick<ClusterView, "
       { title: "RACK" },
       { title: "VERSION" },
       ...diskColumns,
+      ...(isKafka ? [] : [{ title: "FILES CHECKED" }]),
     ],
     cluster.nodes.map((node) => [
       node.nodeId,
@@ -121,8 +133,15 @@ function nodeTable({ cluster, topics, directories, silent }: Pick<ClusterView, "
       node.rack === "" ? null : node.rack,
       node.version === "" ? null : node.version,
       ...diskCells(node, directories),
+      ...(isKafka ? [] : [scrubCell(node, directories)]),
     ]),
   );
+}
+
+function scrubCell({ nodeId }: ClusterNode, directories: ClusterView["directories"]): Cell {
+  const directory = directories.find((each) => each.nodeId === nodeId);
+  if (directory === undefined) return null;
+  return directory.lastScrubMs === undefined ? "not yet" : `${formatAge(Math.max(0, Date.now() - directory.lastScrubMs))} ago`;
 }
 
 export function rolesCell({ voter, broker }: ClusterNode): string {

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { callAdminWithin } from "../api.ts";
 import { CommandLine, ErrorMessage, Loading } from "../components.tsx";
-import { bytes, count } from "../format.ts";
+import { bytes, count, durationText } from "../format.ts";
 import { linkTo } from "../route.ts";
 import { isKafkaListener } from "../snippets.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
@@ -83,7 +83,8 @@ function Nodes({ health, samples }: { health: ClusterHealth; samples: readonly S
   const { cluster, brokers, silent, controllerOutage } = health;
   // During an outage of the controllers, the active controller and the leaders are only the last known ones.
   const isCurrent = controllerOutage === undefined;
-  const title = useTarget().kind === "kafka" ? "Brokers" : "Nodes";
+  const isKafka = useTarget().kind === "kafka";
+  const title = isKafka ? "Brokers" : "Nodes";
   const usage = new Map(brokers.map((broker) => [broker.nodeId, broker]));
   const number = (
     name: string,
@@ -110,6 +111,15 @@ function Nodes({ health, samples }: { health: ClusterHealth; samples: readonly S
         { title: "gRPC address", hidesOnPhone: true, cell: addressOf },
       ]
     : [{ title: "Address", hidesOnPhone: true, cell: addressOf }];
+  const filesChecked: Column<ClusterNode> = {
+    title: "Files checked",
+    hidesOnPhone: true,
+    cell: ({ nodeId }) => {
+      const { sizeBytes = -1, lastScrubMs } = usage.get(nodeId) ?? {};
+      if (sizeBytes < 0) return "";
+      return lastScrubMs === undefined ? "not yet" : `${durationText(Math.max(0, Date.now() - lastScrubMs))} ago`;
+    },
+  };
   const columns: Column<ClusterNode>[] = [
     {
       title: title.slice(0, -1),
@@ -130,6 +140,7 @@ function Nodes({ health, samples }: { health: ClusterHealth; samples: readonly S
     number("Records in/s", (nodeId) => ratesOf(samples, "recordsIn", nodeId).at(-1), count),
     number("Size", (nodeId) => usage.get(nodeId)?.sizeBytes, bytes),
     number("Disk free", (nodeId) => usage.get(nodeId)?.freeBytes, bytes),
+    ...(isKafka ? [] : [filesChecked]),
     ...optional("Version", "version"),
   ];
   return (

@@ -10,7 +10,7 @@ export interface EventGroup {
 }
 
 /** The events that change partitions. */
-const CAUSES = new Set(["fenced", "shutdown", "registered", "unfenced", "draining", "space"]);
+const CAUSES = new Set(["fenced", "shutdown", "registered", "unfenced", "draining", "space", "demoted", "recovered"]);
 /** The changes of partitions, with their names. An unclean election may lose records, so it is never folded away. */
 const EFFECTS = new Map([
   ["elected", "leader election"],

@@ -9,7 +9,7 @@ import { type EventGroup, groupEvents, titleOf } from "./event-groups.ts";
 /** About as many as the cluster keeps. */
 const EVENTS_KEPT = 1000;
 const GROUPS_AT_FIRST = 8;
-const WARNINGS = new Set(["fenced", "forgotten", "unclean"]);
+const WARNINGS = new Set(["demoted", "fenced", "forgotten", "unclean"]);
 
 /** The cluster's history, newest first. Shows nothing to a user who may not see it. */
 export function Events(): JSX.Element | null {

@@ -30,6 +30,8 @@ export interface ClusterNode {
   /** Whether the replicas of the broker are being moved away. It gets no new ones then. */
   readonly draining: boolean;
   readonly shuttingDown: boolean;
+  /** The evidence that the broker is sick, such as a slow disk, while other brokers lead its partitions for that reason. */
+  readonly demoted?: string | undefined;
   /**
    * The advertised addresses, by listener: GRPC for Ottla's clients, HTTP, NODE for other nodes, and the Kafka listeners under their own
    * names.
@@ -47,6 +49,8 @@ export interface LogDirDescription {
    * certificates.
    */
   readonly certificateEndsMs?: number | undefined;
+  /** When the broker last finished checking all its logs for damage, in milliseconds since the Unix epoch. Left out if it never has. */
+  readonly lastScrubMs?: number | undefined;
   /** The limits of this node that need attention. Left out if there is none. */
   readonly nearLimits?: readonly NearLimit[];
   /** For the partitions that this broker leads, as of its last retention check. Left out if there is none. */
@@ -204,7 +208,7 @@ export interface ClusterEvent {
   readonly timeMs: number;
   /**
    * One of: founded, voters, controller, registered, unfenced, fenced, shutdown, removed, draining, elected, isr, unclean, truncated,
-   * reassigned, feature, backup, forgotten.
+   * reassigned, feature, backup, forgotten, demoted, recovered, balance.
    */
   readonly kind: string;
   /** null if the event does not concern a particular node. */
@@ -366,6 +370,8 @@ export interface BrokerUsage {
   readonly sizeBytes: number;
   /** The free space of its fullest log directory; -1 if unknown. */
   readonly freeBytes: number;
+  /** See {@link LogDirDescription.lastScrubMs}. */
+  readonly lastScrubMs?: number | undefined;
 }
 
 /**

@@ -7,7 +7,7 @@ import type { BackupDescription, BackupProblem } from "./api.ts";
 const MIN_UPLOAD_MS = 30_000;
 
 export async function describeBackup(cluster: Cluster, limits: CallLimits): Promise<BackupDescription> {
-  if (!limits.native) await requireExtensions(cluster, "describeBackup", limits);
+  await requireExtensions(cluster, "describeBackup", limits);
   return toBackupDescription(await cluster.call("describeBackup", { case: "describeBackup", value: {} }, limits));
 }
 

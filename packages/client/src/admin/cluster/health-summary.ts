@@ -1,8 +1,9 @@
 import { distinctHolds, holdNeedsAttention } from "@ottla/protocol";
 import type { TransactionListing } from "../transactions/api.ts";
 import type { BrokerUsage, ClusterDescription, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
+import type { BalanceProgress } from "./balance.ts";
 import { outageVerdict } from "./controller-outage.ts";
-import type { ClusterView } from "./health-view.ts";
+import { type ClusterView, hasOlderNode } from "./health-view.ts";
 import {
   countTroubles,
   findUnreplicatedTopics,
@@ -20,8 +21,6 @@ const FLAPPING_WITHIN_MS = 60_000;
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 /** The alert OttlaCertificateEnds uses the same time. */
 const CERTIFICATE_ATTENTION_MS = 14 * 86_400_000;
-/** Nodes that support this `metadata.version` measure their disks and check their files. */
-const SELF_CHECKING_LEVEL = 17;
 const LONG_OPEN_MS = 60_000;
 /**
  * A transaction that is committing or aborting for this long is reported. Normally its markers are written within milliseconds, unless a
@@ -65,6 +64,10 @@ export function summarizeCluster(
   const troubles = [
     // Kafka with ZooKeeper, and some managed services, never describe a quorum.
     ...(quorum === null && mayDescribeNodes && !isKafka ? ["no controller leads, or none answers"] : []),
+    // A demotion comes before the partitions, because it is the reason why they are under-replicated.
+    ...cluster.nodes.flatMap((node) =>
+      node.demoted === undefined || node.fenced ? [] : `broker ${node.nodeId} is demoted (${node.demoted})`,
+    ),
     ...troubleTexts(troubleCounts),
     ...partitionCountTexts(
       unready.size,
@@ -137,6 +140,7 @@ export function summarizeCluster(
     imbalancePercent,
     troubles,
     underWay: [
+      ...(view.balance?.phase === "running" ? [balanceUnderWay(view.balance)] : []),
       ...partitionCountTexts(reassigning, "is being moved", "are being moved"),
       ...(draining.length > 0 ? [`draining broker ${draining.join(", ")}`] : []),
       ...(imbalancePercent > 0 ? [`${imbalancePercent} % of leaderships are not on their preferred replica`] : []),
@@ -165,9 +169,15 @@ export function healthOf(view: ClusterView, nowMs: number): ClusterHealth {
         replicas: partitions.filter(({ replicas }) => replicas.includes(nodeId)).length,
         sizeBytes: own.length === 0 ? -1 : own.flatMap((one) => one.partitions).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
         freeBytes: own.length === 0 ? -1 : Math.min(...own.map(({ freeBytes }) => freeBytes)),
+        lastScrubMs: own[0]?.lastScrubMs,
       };
     });
   return { ...summarizeCluster(view, nowMs), missingRights, cluster, brokers };
+}
+
+function balanceUnderWay({ movesDone, movesLeft, waiting }: BalanceProgress): string {
+  const progress = movesDone + movesLeft === 0 ? "no move is planned yet" : `${movesDone} of ${movesDone + movesLeft} moves done`;
+  return `a balance (${progress}${waiting === null ? "" : `; it waits because ${waiting}`})`;
 }
 
 function flappingBrokers(events: readonly ClusterEvent[], nowMs: number): number[] {
@@ -182,10 +192,11 @@ function flappingBrokers(events: readonly ClusterEvent[], nowMs: number): number
 }
 
 /** What the cluster cannot report, however often it is asked. */
-function unreportable({ features }: ClusterDescription, isKafka: boolean): string[] {
+function unreportable(cluster: ClusterDescription, isKafka: boolean): string[] {
   if (isKafka) return ["Kafka's protocol does not report full disks, damaged records or limits"];
-  const hasOlderNode = features.some(({ name, supportedMax }) => name === "metadata.version" && supportedMax < SELF_CHECKING_LEVEL);
-  return hasOlderNode ? ["a node runs an earlier release, which reports neither a slow disk nor damage in files that nobody reads"] : [];
+  return hasOlderNode(cluster)
+    ? ["a node runs an earlier release, which reports neither a slow disk nor damage in files that nobody reads"]
+    : [];
 }
 
 function verdictOf(found: { healthy: boolean | null; needsAttention: boolean; isComplete: boolean }): ClusterSummary["verdict"] {

@@ -5,6 +5,7 @@ import { type CallOptions, withMaxSilence } from "../call-options.ts";
 import type { TopicDescription } from "../topics/api.ts";
 import type { TransactionListing } from "../transactions/api.ts";
 import type { BackupDescription, ClusterDescription, ClusterEvent, ControllerOutage, LogDirDescription, QuorumDescription } from "./api.ts";
+import type { BalanceProgress } from "./balance.ts";
 import { findControllerOutage } from "./find-outage.ts";
 
 interface BrokerDisk extends LogDirDescription {
@@ -25,6 +26,8 @@ export interface ClusterView {
   readonly transactions: readonly TransactionListing[];
   /** Null or left out on Kafka, and if the request failed. */
   readonly backup?: BackupDescription | null;
+  /** The latest balance. Null or left out if there has been none, or it could not be described. */
+  readonly balance?: BalanceProgress | null;
   /** The newest events, oldest first. Left out on Kafka, and empty if the request failed. */
   readonly events?: readonly ClusterEvent[];
   /** The rights that the user lacks to see the whole status, each as a sentence that says how to get it. */
@@ -51,6 +54,8 @@ const PART_SILENCE_MS = 3_000;
 const KAFKA_PART_SILENCE_MS = 10_000;
 /** Enough for several fencings of a broker, each with the elections and ISR changes that it causes. */
 const RECENT_EVENTS = 100;
+/** Nodes that support this `metadata.version` measure their disks, check their files and balance their partitions. */
+const SELF_CARE_LEVEL = 17;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 const theCluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE } as const;
 
@@ -72,12 +77,19 @@ async function fetchView(admin: Admin, options: CallOptions): Promise<ClusterVie
   // Over Kafka's protocol, `controllerId` is set only if the controllers have just responded. There is then no outage to look for.
   const earlyOutage = isKafka && cluster.controllerId >= 0 ? null : await findControllerOutage(admin, options, cluster);
   const limits = withMaxSilence(options, isKafka && earlyOutage === null ? KAFKA_PART_SILENCE_MS : PART_SILENCE_MS);
-  const details = await (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, limits);
+  const [details, balance] = await Promise.all([
+    (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, limits),
+    isKafka || hasOlderNode(cluster) ? null : orNull(admin.describeBalance(limits), limits),
+  ]);
   // A broker notices an outage only after some seconds, so the first check misses an outage that has just begun. If the controllers have
   // not described the quorum in the meantime, we check again.
   const outage =
     earlyOutage ?? (details.quorum === null && details.mayDescribeNodes ? await findControllerOutage(admin, options, cluster) : null);
-  return { cluster, isKafka, ...details, ...(outage !== null && { outage }) };
+  return { cluster, isKafka, balance, ...details, ...(outage !== null && { outage }) };
+}
+
+export function hasOlderNode({ features }: ClusterDescription): boolean {
+  return features.some(({ name, supportedMax }) => name === "metadata.version" && supportedMax < SELF_CARE_LEVEL);
 }
 
 async function ottlaDetails(

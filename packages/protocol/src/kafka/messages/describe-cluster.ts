@@ -9,6 +9,7 @@ import { NO_OPERATIONS, throttleTimeMs } from "./shared.ts";
  */
 export const NATIVE_CALLS: ReadonlySet<string> = new Set([
   "describeBackup",
+  "describeBalance",
   "describeCluster",
   "describeEvents",
   "describeLogDirs",
