@@ -71,6 +71,9 @@ describe("errors of one partition", () => {
       servesConsumers: true,
       open: [],
       mayHaveGivenUp: false,
+      committedOffset: 0,
+      committedEpoch: 0,
+      extendsLeader: false,
     }));
     void session.send(encodeFrame("attach", { partitions: wishes }));
     await cluster.until(() => heard.filter(({ kind }) => kind === "attached").length === 2);

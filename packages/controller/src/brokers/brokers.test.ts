@@ -219,7 +219,7 @@ test("the report of an unclean replica is dropped once a leader acts, because th
   expect(only(decisions).reports.map(({ nodeId }) => nodeId)).toEqual([c]);
   const { leader, leaderEpoch, partitionEpoch } = only(decisions);
   const isr = [a].map((nodeId) => ({ nodeId, brokerEpoch: present(decisions, nodeId).brokerEpoch }));
-  const asked = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, damaged: [], reason: "" };
+  const asked = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, damaged: [], handsOver: false, reason: "" };
   decisions.command(leader, { case: "alterPartitions", value: { partitions: [asked] } });
   expect(only(decisions)).toMatchObject({ isr: [a], elr: [b], reports: [] });
 });
@@ -308,7 +308,7 @@ function rejoin(decisions: Decisions, partition: number, isr: number[]): void {
   const members = isr.map((nodeId) => ({ nodeId, brokerEpoch: epochOf(decisions, nodeId) }));
   decisions.command(leader, {
     case: "alterPartitions",
-    value: { partitions: [{ topicId, partition, leaderEpoch, partitionEpoch, isr: members, damaged: [], reason: "" }] },
+    value: { partitions: [{ topicId, partition, leaderEpoch, partitionEpoch, isr: members, damaged: [], handsOver: false, reason: "" }] },
   });
 }
 
@@ -329,7 +329,7 @@ test("a broker with a full disk hands over the partitions that a healthy replica
   const asked = () => {
     const { reply } = decisions.command(1, {
       case: "electLeaders",
-      value: { partitions: [{ topicId: decisions.topicId("t"), partition: 0 }], unclean: false },
+      value: { partitions: [{ topicId: decisions.topicId("t"), partition: 0 }], unclean: false, leader: undefined },
     });
     return reply.case === "electLeaders" ? errorName(reply.value.partitions[0]?.errorCode ?? -1) : "refused";
   };
@@ -411,7 +411,7 @@ test("empty replicas wait for a broker that is down and may have the only copy o
 
 test("an operator can elect an empty replica while the only other one is down", () => {
   const { decisions, emptied } = loseCandidates({ isBehindLive: false });
-  decisions.command(emptied[0] ?? 0, { case: "electLeaders", value: { partitions: [], unclean: true } });
+  decisions.command(emptied[0] ?? 0, { case: "electLeaders", value: { partitions: [], unclean: true, leader: undefined } });
   expect(emptied).toContain(only(decisions).leader);
 });
 
@@ -421,6 +421,6 @@ test("an operator's unclean election prefers a replica that was out of sync to a
   for (const nodeId of [behind, a, b]) fenceNode(decisions, nodeId);
   startAgain(decisions, a, 71, { directoryId: idOf(901) });
   for (const nodeId of [a, behind]) unfenceNode(decisions, nodeId);
-  decisions.command(a, { case: "electLeaders", value: { partitions: [], unclean: true } });
+  decisions.command(a, { case: "electLeaders", value: { partitions: [], unclean: true, leader: undefined } });
   expect(only(decisions).leader).toBe(behind);
 });

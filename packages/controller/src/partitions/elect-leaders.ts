@@ -1,7 +1,7 @@
 import { errors, ProtocolError, type pb } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
-import { partitionName } from "../cluster/events.ts";
+import { formatNodeIds, partitionName, writeEvent } from "../cluster/events.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find-topic.ts";
 import { changePartition, hasLeader, type PartitionChange } from "./partition-change.ts";
@@ -15,11 +15,14 @@ const MAX_FAILURES = 1000;
  * Elects the preferred leader of each partition. With `unclean` it elects any live replica, for partitions that would otherwise stay
  * without a leader. An empty list stands for all partitions that need an election.
  */
-export function electLeaders(context: Context, { partitions, unclean }: pb.ElectLeadersCall): pb.ElectLeadersAnswer {
+export function electLeaders(context: Context, { partitions, unclean, leader }: pb.ElectLeadersCall): pb.ElectLeadersAnswer {
   const { entry } = context;
   const { state } = entry;
+  if (leader !== undefined && (!unclean || partitions.length === 0))
+    throw new ProtocolError("INVALID_REQUEST", "A leader can be chosen only in an unclean election of partitions that the call names");
   const changes: PartitionChange[] = [];
   const elect = (before: pb.PartitionRecord): void => {
+    if (leader !== undefined) return electChosen(context, before, leader);
     if (unclean) return electAny(context, before);
     changes.push(electPreferred(context, before));
   };
@@ -84,5 +87,27 @@ function electAny(context: Context, before: pb.PartitionRecord): void {
     throw new ProtocolError(
       "ELIGIBLE_LEADERS_NOT_AVAILABLE",
       `None of the replicas [${before.replicas.join(", ")}] of ${name} is live; start one of these brokers`,
+    );
+}
+
+/** Settles which log stays when two replicas each have committed records that the other lacks (P25 in docs/internals/invariants.md). */
+function electChosen(context: Context, before: pb.PartitionRecord, nodeId: number): void {
+  const { entry } = context;
+  const { replicas, isr } = before;
+  const name = partitionName(entry, before);
+  if (!replicas.includes(nodeId) || !entry.state.brokers.isActive(nodeId))
+    throw new ProtocolError(
+      "ELIGIBLE_LEADERS_NOT_AVAILABLE",
+      `Broker ${nodeId} cannot lead ${name}: choose a live broker among its replicas ${formatNodeIds(replicas)}`,
+    );
+  if (isr.length === replicas.length)
+    throw new ProtocolError("INVALID_REQUEST", `All replicas of ${name} are in sync, so it needs no unclean election`);
+  const change = changePartition(entry, context, before, { forced: nodeId });
+  if (change)
+    writeEvent(
+      entry,
+      "unclean",
+      { nodeId, partition: change.after },
+      `Broker ${nodeId} leads ${name} in leader epoch ${change.after.leaderEpoch}: an operator chose it in an unclean election. Acknowledged records that it lacks may be lost`,
     );
 }

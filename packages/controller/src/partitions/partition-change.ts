@@ -50,7 +50,7 @@ export function changePartition(
   const { state } = entry;
   const derived = completeReassignment(state, environment, derive(state, environment, before, wanted));
   const sameLeader = derived.leader === before.leader && derived.leaderBrokerEpoch === before.leaderBrokerEpoch;
-  if (sameLeader && sameReplicaState(before, derived)) return null;
+  if (sameLeader && wanted.forced === undefined && sameReplicaState(before, derived)) return null;
   // Removing a replica starts a new leader epoch, so that the leader (if there is one) forgets how far that replica had got. The replica
   // deletes its log some time later. If it were added again, the leader could otherwise count on records that are gone.
   const someRemoved = derived.leader !== -1 && !before.replicas.every((nodeId) => derived.replicas.includes(nodeId));

@@ -63,7 +63,7 @@ const argumentFields: { readonly [Method in PublicMethod]: FieldsOfEach<Required
   describeTransactions: [unchecked, call],
   drainBroker: [unchecked, throttled],
   drainingBroker: [unchecked, { ...throttled, intervalMs: true }],
-  electLeaders: [unchecked, { ...call, unclean: true }],
+  electLeaders: [unchecked, { ...call, unclean: true, broker: true }],
   explainAccess: [question, call],
   fetchGroupOffsets: [unchecked, unchecked, call],
   groupHistory: [unchecked, call],

@@ -42,6 +42,8 @@ export class Follower {
   #reportedRefusal = false;
   /** The lowest log end at which the leader has accepted this log. The rest is a copy of the leader's, and needs no comparison. */
   #copiedFrom = Infinity;
+  /** Whether this log was found to contain the leader's whole log and more, so that this replica may lead instead (P25). */
+  #extendsLeader = false;
   /** The producers' state that the leader has sent ahead of its response to the attach request. */
   #snapshot: ProducerSnapshotAt | null = null;
   /** Reassembles a batch that arrives in several frames. */
@@ -149,6 +151,8 @@ export class Follower {
     const open = producers.matchesLog && log.endOffset < this.#copiedFrom ? producers.transactionsOpenBefore(Infinity) : [];
     return {
       ...this.#report(),
+      ...this.#lastCommitted(),
+      extendsLeader: this.#extendsLeader,
       lastEpoch: log.lastBatchEpoch,
       brokerEpoch,
       tombstonesRemovedTo: log.tombstonesRemovedTo,
@@ -237,13 +241,17 @@ export class Follower {
    * which compares epochs and open transactions, decides where the log is truncated.
    * @see KIP-101, KIP-320
    */
-  onDiverged({ epoch, endOffset, isRefetch }: pb.DivergedPartition): void {
+  onDiverged({ epoch, endOffset, isRefetch, wouldHandOver }: pb.DivergedPartition): void {
     if (this.#stage !== "attaching") return;
     const { log } = this.replica;
     // In the leader's log, `epoch` ends at `endOffset`. If this log has that epoch too, the logs agree up to the lower of the two end
     // offsets. If not, `own` is the latest epoch of this log before `epoch`: truncate at its end, and the next attach request compares that
     // epoch.
     const own = log.epochEnd(epoch);
+    if (wouldHandOver && own.epoch === epoch && own.endOffset >= endOffset) {
+      this.#extendsLeader = true;
+      return this.#attachAgain();
+    }
     const agreed = own.epoch === epoch ? Math.min(own.endOffset, endOffset) : own.endOffset;
     const offset = Math.max(log.startOffset, agreed);
     if (offset >= log.endOffset) {
@@ -314,6 +322,14 @@ export class Follower {
   get #diskFullReason(): string | null {
     const { path, freeSpace } = this.replica.environment.directory;
     return freeSpace.full ? `the disk is full: ${freeSpace.freeBytes} bytes are free at ${path}` : null;
+  }
+
+  /** Names the last record that is known to be committed, by which a leader can find out that its own log is an old copy. */
+  #lastCommitted(): Pick<pb.AttachPartition, "committedOffset" | "committedEpoch"> {
+    const { log, highWatermark } = this.replica;
+    const offset = Math.min(highWatermark, log.endOffset);
+    const epoch = offset > log.startOffset ? log.epochAt(offset - 1) : null;
+    return epoch === null || epoch < 0 ? { committedOffset: 0, committedEpoch: 0 } : { committedOffset: offset, committedEpoch: epoch };
   }
 
   /** Describes this replica's log for the leader, and remembers whether the report says that writes are refused. */

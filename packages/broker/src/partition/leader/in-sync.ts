@@ -18,6 +18,8 @@ export interface InSyncProposal {
   readonly isr: readonly pb.InSyncReplica[];
   /** The removed replicas that have lost records. */
   readonly damaged: readonly number[];
+  /** Whether the first replica of `isr` is to lead instead of this one. */
+  readonly handsOver: boolean;
   readonly reason: string;
   /** False once the outcome of the proposal no longer matters. */
   isOpen(): boolean;
@@ -242,6 +244,21 @@ export class InSync {
     this.#propose(isr, damaged, reasons.join(", "));
   }
 
+  /**
+   * Proposes that a follower with a newer log takes this leader's place (P25), unless another proposal is pending or put off. Meanwhile the
+   * high watermark cannot rise, because the maximal set has a member whose log is unknown.
+   */
+  proposeSuccessor(successor: pb.InSyncReplica): void {
+    const { clock, nodeId: ownId, peers } = this.#replica.environment;
+    if (this.#ended || this.#pending !== null || clock.monotonicMs() < this.#pausedUntilMs) return;
+    this.#remotes.delete(successor.nodeId);
+    const staying = this.#record.isr.flatMap((nodeId) => {
+      const brokerEpoch = peers.brokerEpoch(nodeId);
+      return brokerEpoch === null || nodeId === ownId || nodeId === successor.nodeId ? [] : { nodeId, brokerEpoch };
+    });
+    this.#propose([successor, ...staying], [], `broker ${successor.nodeId} has records that broker ${ownId} lacks`, { handsOver: true });
+  }
+
   #updateLagsBehindFastest(nowMs: number): void {
     const heldOffsets = this.#record.isr.map((nodeId) => this.heldOffset(nodeId) ?? 0).sort((a, b) => b - a);
     const neededCount = minInSync(this.#replica.settings.minInsyncReplicas, this.#record);
@@ -249,7 +266,7 @@ export class InSync {
     for (const remote of this.#remotes.values()) remote.lagBehindFastest.update(this.#rules.heldBy(remote), heldByFastest, nowMs);
   }
 
-  #propose(isr: pb.InSyncReplica[], damaged: number[], reason: string): void {
+  #propose(isr: pb.InSyncReplica[], damaged: number[], reason: string, { handsOver } = { handsOver: false }): void {
     const { leaderEpoch, partitionEpoch } = this.#record;
     const proposal: InSyncProposal = {
       replica: this.#replica,
@@ -257,6 +274,7 @@ export class InSync {
       partitionEpoch,
       isr,
       damaged,
+      handsOver,
       reason,
       isOpen: () => !this.#ended && this.#pending === proposal,
       settle: (refusal) => this.#settle(proposal, refusal),

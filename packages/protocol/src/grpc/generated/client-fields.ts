@@ -134,7 +134,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   Reassignment: { topicId: "bytes", partition: "uint32", replicas: "int32[]", cancel: "bool" },
   ReassignPartitionsAnswer: { partitions: "PartitionOutcome[]" },
   PartitionOutcome: { topicId: "bytes", partition: "uint32", errorCode: "int32", errorMessage: "string" },
-  ElectLeadersCall: { partitions: "TopicPartition[]", unclean: "bool" },
+  ElectLeadersCall: { partitions: "TopicPartition[]", unclean: "bool", leader: "int32?" },
   ElectLeadersAnswer: { partitions: "PartitionOutcome[]" },
   DrainBrokerCall: { nodeId: "int32", rate: "uint64", cancel: "bool" },
   DrainBrokerAnswer: { replicasLeft: "uint32", stuck: "PartitionOutcome[]" },

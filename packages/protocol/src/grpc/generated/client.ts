@@ -5639,9 +5639,11 @@ export interface ElectLeadersCall {
   partitions: TopicPartition[];
   /** Also elects replicas that are not in sync, where no other can lead. Acknowledged records may be lost; an event records that. */
   unclean: boolean;
+  /** With `unclean`: the replica that is to lead the named partitions, even if they have a leader. The other replicas drop what it lacks. */
+  leader: number | undefined;
 }
 export const ElectLeadersCall: MessageType<ElectLeadersCall> = messageType<ElectLeadersCall>({
-  empty: () => ({ partitions: [], unclean: false }),
+  empty: () => ({ partitions: [], unclean: false, leader: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ElectLeadersCall");
@@ -5652,12 +5654,16 @@ export const ElectLeadersCall: MessageType<ElectLeadersCall> = messageType<Elect
         case 16:
           m.unclean = r.bool("ElectLeadersCall.unclean");
           break;
+        case 24:
+          m.leader = r.int32("ElectLeadersCall.leader");
+          break;
         default:
           r.skip(tag, "ElectLeadersCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.leader !== undefined) w.int32(m.leader, "ElectLeadersCall.leader").tag(24);
     if (m.unclean) w.bool(m.unclean).tag(16);
     w.messages(m.partitions, TopicPartition, 10, "ElectLeadersCall.partitions");
   },

@@ -72,9 +72,14 @@ export interface AttachPartition {
   open: TransactionStart[];
   /** Offsets may have been given up since the first of them began. */
   mayHaveGivenUp: boolean;
+  /** The follower's high watermark, and the leader epoch of the record before it. 0 if the follower knows of no committed record in its log. */
+  committedOffset: number;
+  committedEpoch: number;
+  /** The answer to `would_hand_over`: the follower has the leader's whole log. */
+  extendsLeader: boolean;
 }
 export const AttachPartition: MessageType<AttachPartition> = messageType<AttachPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, lastEpoch: 0, endOffset: 0, durableOffset: 0, startOffset: 0, brokerEpoch: 0, relaxed: false, damaged: false, tombstonesRemovedTo: 0, refusesWrites: false, servesConsumers: false, open: [], mayHaveGivenUp: false }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, lastEpoch: 0, endOffset: 0, durableOffset: 0, startOffset: 0, brokerEpoch: 0, relaxed: false, damaged: false, tombstonesRemovedTo: 0, refusesWrites: false, servesConsumers: false, open: [], mayHaveGivenUp: false, committedOffset: 0, committedEpoch: 0, extendsLeader: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AttachPartition");
@@ -124,12 +129,24 @@ export const AttachPartition: MessageType<AttachPartition> = messageType<AttachP
         case 120:
           m.mayHaveGivenUp = r.bool("AttachPartition.mayHaveGivenUp");
           break;
+        case 128:
+          m.committedOffset = r.uint64("AttachPartition.committedOffset");
+          break;
+        case 136:
+          m.committedEpoch = r.uint32("AttachPartition.committedEpoch");
+          break;
+        case 144:
+          m.extendsLeader = r.bool("AttachPartition.extendsLeader");
+          break;
         default:
           r.skip(tag, "AttachPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.extendsLeader) w.bool(m.extendsLeader).tag(144);
+    if (m.committedEpoch !== 0) w.uint32(m.committedEpoch, "AttachPartition.committedEpoch").tag(136);
+    if (m.committedOffset !== 0) w.uint64(m.committedOffset, "AttachPartition.committedOffset").tag(128);
     if (m.mayHaveGivenUp) w.bool(m.mayHaveGivenUp).tag(120);
     w.messages(m.open, TransactionStart, 114, "AttachPartition.open");
     if (m.servesConsumers) w.bool(m.servesConsumers).tag(104);
@@ -420,9 +437,11 @@ export interface DivergedPartition {
   endOffset: number;
   /** The epochs agree. `end_offset` is instead where a transaction begins that the follower must fetch again. */
   isRefetch: boolean;
+  /** `epoch` and `end_offset` are the end of the leader's log. A follower that has all of it does not truncate, but attaches again with `extends_leader`. */
+  wouldHandOver: boolean;
 }
 export const DivergedPartition: MessageType<DivergedPartition> = messageType<DivergedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, epoch: 0, endOffset: 0, isRefetch: false }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, epoch: 0, endOffset: 0, isRefetch: false, wouldHandOver: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DivergedPartition");
@@ -445,12 +464,16 @@ export const DivergedPartition: MessageType<DivergedPartition> = messageType<Div
         case 48:
           m.isRefetch = r.bool("DivergedPartition.isRefetch");
           break;
+        case 56:
+          m.wouldHandOver = r.bool("DivergedPartition.wouldHandOver");
+          break;
         default:
           r.skip(tag, "DivergedPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.wouldHandOver) w.bool(m.wouldHandOver).tag(56);
     if (m.isRefetch) w.bool(m.isRefetch).tag(48);
     if (m.endOffset !== 0) w.uint64(m.endOffset, "DivergedPartition.endOffset").tag(40);
     if (m.epoch !== 0) w.sint32(m.epoch, "DivergedPartition.epoch").tag(32);

@@ -1569,9 +1569,11 @@ export interface AlterPartition {
   reason: string;
   /** Replicas that left because their logs are damaged. They are no candidates for leadership either. A leader that names itself resigns. */
   damaged: number[];
+  /** The first replica of `isr` has a newer log than the leader, and is to lead instead. Since metadata.version 17. */
+  handsOver: boolean;
 }
 export const AlterPartition: MessageType<AlterPartition> = messageType<AlterPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, partitionEpoch: 0, isr: [], reason: "", damaged: [] }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, partitionEpoch: 0, isr: [], reason: "", damaged: [], handsOver: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AlterPartition");
@@ -1600,12 +1602,16 @@ export const AlterPartition: MessageType<AlterPartition> = messageType<AlterPart
         case 58:
           r.packed(m.damaged, "AlterPartition.damaged", (packed, item) => packed.int32(item));
           break;
+        case 64:
+          m.handsOver = r.bool("AlterPartition.handsOver");
+          break;
         default:
           r.skip(tag, "AlterPartition");
       }
     }
   },
   write: (w, m) => {
+    if (m.handsOver) w.bool(m.handsOver).tag(64);
     w.packed(m.damaged, (packed, value, item) => packed.int32(value, item), 58, "AlterPartition.damaged");
     if (m.reason !== "") w.string(m.reason).tag(50);
     w.messages(m.isr, InSyncReplica, 42, "AlterPartition.isr");
