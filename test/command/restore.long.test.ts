@@ -69,7 +69,7 @@ test("a cluster that lost every disk comes back from the newest copy, with the c
   await mkdir(nodes.dataDir(1));
   for (const nodeId of [2, 3]) await cp(join(directory.path, String(nodeId)), nodes.dataDir(nodeId), { recursive: true });
   await rm(join(nodes.dataDir(2), "controller"), { recursive: true });
-  const starts = [[3], [1, 2]];
+  const starts = [[1, 2, 3]];
   for (const line of await commandsBelow("Restore a cluster from one node's copy")) {
     if (line.startsWith("start ")) await Promise.all((starts.shift() ?? []).map((nodeId) => nodes.startNode(nodeId)));
     else {

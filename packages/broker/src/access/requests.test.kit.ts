@@ -418,7 +418,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     describeCluster: [{}],
     describeLogDirs: [{ partitions: [partition] }],
     reassignPartitions: [{ partitions: [{ ...partition, replicas: [1], cancel: false }], rate: 0 }],
-    electLeaders: [{ partitions: [partition], unclean: false }],
+    electLeaders: [{ partitions: [partition], unclean: false, leader: undefined }],
     describeBalance: [{ plan: true }],
     alterBalance: [{ rate: 0, cancel: true }],
     drainBroker: [{ nodeId: 1, rate: 0, cancel: false }],

@@ -21,6 +21,8 @@ export class Replica {
   /** The fetches that wait for records. */
   readonly waitingFetches = new Set<WaitingFetch>();
   readonly requestReview: PartitionOptions["requestReview"];
+  /** Where the log ended when this process opened it. */
+  readonly openedEndOffset: number;
   topicName: string;
   settings: TopicSettings;
   metrics: TopicMetrics;
@@ -42,6 +44,7 @@ export class Replica {
     this.producerAccount = producerAccount;
     this.environment = environment;
     this.requestReview = options.requestReview;
+    this.openedEndOffset = log.endOffset;
     this.topicName = options.topicName;
     this.settings = options.settings;
     this.metrics = options.metrics;

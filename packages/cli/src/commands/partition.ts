@@ -106,6 +106,8 @@ async function printReplicas(ottla: Ottla, { topic, partition }: TopicPartition,
   });
 }
 
+type ElectFlags = ClusterFlags & { all: boolean; unclean: boolean; broker?: string };
+
 function electCommand(context: CommandContext): Command {
   return new Command("elect-leader")
     .description("make the preferred replica the leader, or with --unclean any remaining replica")
@@ -113,28 +115,28 @@ function electCommand(context: CommandContext): Command {
     .argument("[partition]")
     .option("--all", "every partition whose preferred replica does not lead; with --unclean every partition without a leader", false)
     .option("--unclean", "elect a replica that is not in sync where no other can lead: acknowledged records may be lost", false)
-    .action(
-      async (topic: string | undefined, partitionText: string | undefined, options: ClusterFlags & { all: boolean; unclean: boolean }) => {
-        const cluster = clusterOptions(options, context);
-        if (options.all === (topic !== undefined)) throw new UsageError("Give either TOPIC PARTITION or --all");
-        if (options.unclean && topic !== undefined && partitionText === undefined)
-          throw new UsageError(
-            "--unclean may lose records: give TOPIC PARTITION for one partition, or --all for every one without a leader",
-          );
-        const { signal, terminal } = context;
-        await withClient(cluster, async (ottla) => {
-          const admin = ottla.admin();
-          // An empty list means all partitions.
-          const wanted = topic === undefined ? [] : await partitionsOf(admin, topic, partitionText, signal);
-          const elected = await admin.electLeaders(wanted, { unclean: options.unclean, signal });
-          await printItems(terminal, cluster.json, elected, {
-            emptyMessage: options.unclean ? "Every partition has a leader" : "Every partition has its preferred leader",
-            columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "" }],
-            row: (one) => [one.topic, one.partition, one.failure ?? (one.changed ? "elected" : "has this leader already")],
-          });
+    .option("--broker <id>", "with --unclean: elect this replica even if another leads; the others drop the records that it lacks")
+    .action(async (topic: string | undefined, partitionText: string | undefined, options: ElectFlags) => {
+      const cluster = clusterOptions(options, context);
+      if (options.all === (topic !== undefined)) throw new UsageError("Give either TOPIC PARTITION or --all");
+      if (options.unclean && topic !== undefined && partitionText === undefined)
+        throw new UsageError("--unclean may lose records: give TOPIC PARTITION for one partition, or --all for every one without a leader");
+      if (options.broker !== undefined && (options.all || !options.unclean))
+        throw new UsageError("--broker may lose records: give it with TOPIC PARTITION and --unclean");
+      const choice = options.broker === undefined ? {} : { broker: parseWholeNumber("--broker", options.broker, 0) };
+      const { signal, terminal } = context;
+      await withClient(cluster, async (ottla) => {
+        const admin = ottla.admin();
+        // An empty list means all partitions.
+        const wanted = topic === undefined ? [] : await partitionsOf(admin, topic, partitionText, signal);
+        const elected = await admin.electLeaders(wanted, { unclean: options.unclean, ...choice, signal });
+        await printItems(terminal, cluster.json, elected, {
+          emptyMessage: options.unclean ? "Every partition has a leader" : "Every partition has its preferred leader",
+          columns: [{ title: "TOPIC" }, { title: "PARTITION", align: "right" }, { title: "" }],
+          row: (one) => [one.topic, one.partition, one.failure ?? (one.changed ? "elected" : "has this leader already")],
         });
-      },
-    );
+      });
+    });
 }
 
 /** The partition that the command line names, or all partitions of the topic if it names none. */

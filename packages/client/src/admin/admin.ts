@@ -390,14 +390,20 @@ export class Admin {
    * elections are returned with their reason, and no error is thrown.
    *
    * With `unclean`, a replica that is not in sync becomes the leader if no other can. Acknowledged records may be lost, which is recorded
-   * as an event.
+   * as an event. With `broker` too, that broker leads the given partitions even if they have a leader, and the other replicas drop the
+   * records that it lacks. Kafka's protocol cannot choose the broker.
    * @throws AdminError PREFERRED_LEADER_NOT_AVAILABLE, ELIGIBLE_LEADERS_NOT_AVAILABLE
    */
   async electLeaders(
     partitions: readonly TopicPartition[] = [],
-    options: CallOptions & { unclean?: boolean } = {},
+    options: CallOptions & { unclean?: boolean; broker?: number } = {},
   ): Promise<ElectedPartition[]> {
-    return await electLeaders(this.#cluster, partitions, options.unclean ?? false, callLimits(options));
+    return await electLeaders(
+      this.#cluster,
+      partitions,
+      { unclean: options.unclean ?? false, leader: options.broker },
+      callLimits(options),
+    );
   }
 
   /** Starts to move every replica off a broker, live or dead. Call it again to see the progress. The broker gets no new replicas until

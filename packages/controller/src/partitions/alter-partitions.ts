@@ -23,6 +23,7 @@ import { changePartition, type PartitionChange } from "./partition-change.ts";
 export function alterPartitions(context: Context, command: pb.AlterPartitionsCommand): pb.AlterPartitionsReply {
   const { entry } = context;
   const changes: PartitionChange[] = [];
+  const handovers = new Set<PartitionChange>();
   const events: PartitionEvent[] = [];
   const partitions = command.partitions.map((request): pb.AlteredPartition => {
     const { topicId, partition } = request;
@@ -31,9 +32,12 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
       const isr = checkedIsr(context, before, request);
       // Replicas with damaged logs may lack acknowledged records. Passing them as `unclean` keeps them out of the eligible leader replicas
       // (KIP-966).
-      const change = changePartition(entry, context, before, { isr, unclean: request.damaged, byLeader: true });
+      const successor = request.handsOver ? isr[0] : undefined;
+      const wanted = { isr, unclean: request.damaged, byLeader: true, ...(successor !== undefined && { leader: successor }) };
+      const change = changePartition(entry, context, before, wanted);
       if (change) {
         changes.push(change);
+        if (request.handsOver) handovers.add(change);
         events.push({
           nodeId: change.after.leader,
           partition: change.after,
@@ -54,7 +58,9 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
     );
     writeEvent(entry, "isr", {}, `The in-sync replicas of ${partitionList} changed${reason === undefined ? "" : `: ${reason}`}`);
   });
-  for (const [why, changed] of Map.groupBy(changes, whyNewLeaderEpoch)) writeLeaderEvents(entry, changed, why);
+  const whyOf = (change: PartitionChange): string =>
+    handovers.has(change) ? `broker ${change.before.leader} resigned because another replica has a newer log` : whyNewLeaderEpoch(change);
+  for (const [why, changed] of Map.groupBy(changes, whyOf)) writeLeaderEvents(entry, changed, why);
   return { partitions };
 }
 
@@ -94,7 +100,10 @@ function checkedIsr({ entry, nodeId }: Context, before: pb.PartitionRecord, requ
   if (damagedInIsr !== undefined)
     throw new ProtocolError("INVALID_REQUEST", `Broker ${damagedInIsr} cannot be in sync with ${name} and damaged at once`);
   for (const member of request.isr) checkMember(state, name, member);
-  // The leader may leave the in-sync replicas only to resign: it names itself as damaged, and a replica that was already in sync remains.
+  // The leader has checked that its successor has every committed record (P25).
+  if (request.handsOver && isr.length > 0) return isr;
+  // Otherwise the leader may leave the in-sync replicas only to resign: it names itself as damaged, and a replica that was already in
+  // sync remains.
   if (!isr.includes(nodeId) && !(request.damaged.includes(nodeId) && isr.some((member) => before.isr.includes(member))))
     throw new ProtocolError(
       "INELIGIBLE_REPLICA",

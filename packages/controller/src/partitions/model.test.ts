@@ -139,9 +139,9 @@ class Model {
         return void decisions.entry((entry) => void electLongestLog(entry, environment, partition, { isWaitOver: true }));
       }
       case "prefer":
-        return void asBroker({ case: "electLeaders", value: { partitions: [], unclean: false } });
+        return void asBroker({ case: "electLeaders", value: { partitions: [], unclean: false, leader: undefined } });
       case "force":
-        return void asBroker({ case: "electLeaders", value: { partitions: [this.#at(each.at)], unclean: true } });
+        return void asBroker({ case: "electLeaders", value: { partitions: [this.#at(each.at)], unclean: true, leader: undefined } });
       case "home":
         return void decisions.entry((entry) => void electPreferredLeaders(entry, environment, () => true, 100));
       case "goOn":
@@ -223,6 +223,7 @@ class Model {
               brokerEpoch: (decisions.state.brokers.get(nodeId)?.brokerEpoch ?? 0) - (stale === "member" ? 1 : 0),
             })),
             damaged,
+            handsOver: false,
             reason: "",
           },
         ],

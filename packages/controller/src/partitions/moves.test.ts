@@ -43,7 +43,11 @@ function inSync(decisions: Decisions, isr: number[], partition = 0, change: Part
   const members = isr.map((nodeId) => ({ nodeId, brokerEpoch: epochOf(decisions, nodeId) }));
   const { reply } = decisions.command(leader, {
     case: "alterPartitions",
-    value: { partitions: [{ topicId, partition, leaderEpoch, partitionEpoch, isr: members, damaged: [], reason: "caught up", ...change }] },
+    value: {
+      partitions: [
+        { topicId, partition, leaderEpoch, partitionEpoch, isr: members, damaged: [], handsOver: false, reason: "caught up", ...change },
+      ],
+    },
   });
   if (reply.case !== "alterPartitions") throw new Error("refused");
   return errorName(reply.value.partitions[0]?.errorCode ?? -1);
@@ -298,7 +302,7 @@ test("a lowered replication factor takes the replica of a broker that is being d
 test("a preferred election for all partitions reports those whose preferred leader is unavailable, and omits those that need no election", () => {
   const decisions = cluster(3, { name: "t", ...assigned([1, 2], [2, 3]) });
   decisions.entry((entry) => void fence(entry, decisions.environment, 1, epochOf(decisions, 1), "gone"));
-  const { reply } = decisions.command(2, { case: "electLeaders", value: { partitions: [], unclean: false } });
+  const { reply } = decisions.command(2, { case: "electLeaders", value: { partitions: [], unclean: false, leader: undefined } });
   const outcomes = reply.case === "electLeaders" ? reply.value.partitions : [];
   expect(outcomes.map(({ partition, errorCode }) => [partition, errorName(errorCode)])).toEqual([[0, "PREFERRED_LEADER_NOT_AVAILABLE"]]);
 });
@@ -308,7 +312,7 @@ test("a requested election picks the preferred leader, or any live replica if th
   const elect = (unclean: boolean): string => {
     const { reply } = decisions.command(1, {
       case: "electLeaders",
-      value: { partitions: [{ topicId: decisions.topicId("t"), partition: 0 }], unclean },
+      value: { partitions: [{ topicId: decisions.topicId("t"), partition: 0 }], unclean, leader: undefined },
     });
     return reply.case === "electLeaders" ? errorName(reply.value.partitions[0]?.errorCode ?? -1) : "refused";
   };

@@ -47,11 +47,20 @@ export class Elections {
       this.#takeBack(log, record.leader);
     }
     // When a reassignment completes, the last replica to be added may join the in-sync replicas and become the leader in the same entry.
-    else if (!eligible.includes(record.leader) && record.replicas.includes(former.leader))
+    else if (!eligible.includes(record.leader) && record.replicas.includes(former.leader) && !this.#isHandover(record, former))
       throw new Violation(
         "P21",
         `${ledger.nameOf(log)}: node ${record.leader} was elected although it was not eligible, and no loss was recorded; ${recordText(record)}, before ${recordText(former)}`,
       );
+  }
+
+  /**
+   * Whether a leader that still runs has left the ISR for a follower with a longer log (P25). `checkCandidates` checks that the successor
+   * has all committed records.
+   */
+  #isHandover(record: pb.PartitionRecord, { leader, leaderBrokerEpoch }: pb.PartitionRecord): boolean {
+    const broker = this.#ledger.metadata.brokers.get(leader);
+    return broker?.brokerEpoch === leaderBrokerEpoch && !broker.fenced && !broker.shuttingDown && !record.isr.includes(leader);
   }
 
   /** Checks that an election lost committed records only because the disks of a majority of the eligible replicas had lost them before. */

@@ -72,6 +72,7 @@ export class FollowerSessions {
       rates: this.#rates,
       find,
       brokerEpoch: () => image.brokers.get(nodeId)?.brokerEpoch ?? null,
+      metadataVersion: () => image.metadataVersion,
     });
     this.#sessions.set(nodeId, { incarnation, followerSession });
     void followerSession.run().finally(() => {

@@ -75,9 +75,9 @@ export class InSyncChanges {
   }
 }
 
-function encode({ replica, leaderEpoch, partitionEpoch, isr, damaged, reason }: InSyncProposal): pb.AlterPartition {
+function encode({ replica, leaderEpoch, partitionEpoch, isr, damaged, handsOver, reason }: InSyncProposal): pb.AlterPartition {
   const topicId = uuidToBytes(replica.topicId);
-  return { topicId, partition: replica.index, leaderEpoch, partitionEpoch, isr: [...isr], damaged: [...damaged], reason };
+  return { topicId, partition: replica.index, leaderEpoch, partitionEpoch, isr: [...isr], damaged: [...damaged], handsOver, reason };
 }
 
 function settle(proposal: InSyncProposal, altered: pb.AlteredPartition | undefined): void {

@@ -83,13 +83,13 @@ async function allTopics(cluster: Cluster, limits: CallLimits): Promise<pb.Topic
 export function electLeaders(
   cluster: Cluster,
   chosen: readonly TopicPartition[],
-  unclean: boolean,
+  election: Pick<pb.ElectLeadersCall, "unclean" | "leader">,
   limits: CallLimits,
 ): Promise<ElectedPartition[]> {
   const action = "elect a leader of";
   return withTopics(cluster, action, chosen, limits, async (topics) => {
     const partitions = chosen.map(({ topic, partition }) => ({ topicId: resolvedTopic(topics, topic).idBytes, partition }));
-    const answer = await cluster.call("electLeaders", { case: "electLeaders", value: { partitions, unclean } }, limits);
+    const answer = await cluster.call("electLeaders", { case: "electLeaders", value: { partitions, ...election } }, limits);
     const label = await partitionLabeler(cluster, answer.partitions, limits);
     const isFailure = ({ errorCode }: pb.PartitionOutcome): boolean => errorCode !== 0 && errorName(errorCode) !== "ELECTION_NOT_NEEDED";
     // In an election for all partitions, failures are returned rather than thrown, because often some partitions wait for an offline

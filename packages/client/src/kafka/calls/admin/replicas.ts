@@ -48,6 +48,7 @@ export async function listReassignments(attempt: KafkaAttempt): Promise<pb.Topic
 }
 
 export async function electLeaders(attempt: KafkaAttempt, call: pb.ElectLeadersCall): Promise<pb.ElectLeadersAnswer> {
+  if (call.leader !== undefined) throw needsExtensionsError("the option broker of electLeaders");
   const route = { ...(await toController(attempt)), minVersion: 1 };
   const { topics, unknown } = byTopic(attempt.cluster.topicIds, call.partitions);
   const chosen = Array.from(topics.values(), ({ name, partitions }) => ({

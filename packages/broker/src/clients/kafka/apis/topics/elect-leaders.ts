@@ -47,7 +47,7 @@ async function handle(
     // `partitions` is undefined if the request is for all partitions, and empty if it names no valid one. In the second case the operation
     // must not be called, because it treats an empty list as all partitions.
     if (partitions?.length !== 0) {
-      const call = { partitions: partitions ?? [], unclean: electionType === UNCLEAN };
+      const call = { partitions: partitions ?? [], unclean: electionType === UNCLEAN, leader: undefined };
       partitionResults.add(
         (await broker.operations.call("electLeaders", withTimeout(broker.components, context, timeoutMs), call)).partitions,
       );

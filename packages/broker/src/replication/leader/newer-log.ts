@@ -1,0 +1,62 @@
+// A snapshot of a running node's disk that is put back looks like the disk of a node that has just crashed, so the controllers may elect
+// it. Only the log of another replica shows that it is old. Invariant P25 in docs/internals/invariants.md says what happens then.
+
+import { needsLevel16Forms, type pb, ProtocolError } from "@ottla/protocol";
+import type { Leader } from "../../partition/leader/leader.ts";
+
+/**
+ * What becomes of a follower whose log does not fit the leader's.
+ * - follows: it drops what the leader does not have.
+ * - leads: it has every committed record of the leader and more, so the leader hands the partition over to it.
+ * - may lead: it leads if it confirms that it has the leader's whole log.
+ * - keeps its log: each of the two has committed records that the other lacks. The follower stays out of sync until an operator chooses.
+ */
+type Verdict = "follows" | "leads" | "may lead" | "keeps its log";
+
+/** Decides whether a follower may drop the records that its leader lacks. */
+export function judgeNewerLog(leader: Leader, nodeId: number, request: pb.AttachPartition, metadataVersion: number): Verdict {
+  const canHandOver = !needsLevel16Forms(metadataVersion);
+  if (!lacksCommitted(leader, request)) {
+    if (!canHandOver || !mayExtendRecoveredLog(leader, nodeId, request)) return "follows";
+    return request.extendsLeader ? "leads" : "may lead";
+  }
+  // Epochs follow the clock (ADR 0022), so what was written since the old copy came back has a later epoch than the follower's records.
+  const { log, highWatermark } = leader.replica;
+  const maybeCommittedTo = Math.max(highWatermark, leader.startOffset);
+  const lastEpoch = log.epochAt(maybeCommittedTo - 1) ?? -1;
+  const isNewer = (request.committedEpoch - lastEpoch || request.committedOffset - maybeCommittedTo) > 0;
+  return canHandOver && isNewer ? "leads" : "keeps its log";
+}
+
+/** Whether the leader lacks a record that the follower knows to be committed, although no election since has been unclean. */
+function lacksCommitted({ record, replica: { log } }: Leader, { committedOffset, committedEpoch }: pb.AttachPartition): boolean {
+  if (committedOffset <= log.startOffset || committedEpoch < (record.completeSinceEpoch ?? Infinity)) return false;
+  const { epoch, endOffset } = log.epochEnd(committedEpoch);
+  return epoch !== committedEpoch || endOffset < committedOffset;
+}
+
+/**
+ * Whether the leader's log is still as this process found it, and the follower's is longer. Its further records may be committed without
+ * proof: a high watermark is saved only every few seconds, and a snapshot with a torn end leads by an unclean election. Keeping them does
+ * no harm if they are not.
+ */
+function mayExtendRecoveredLog({ inSync, replica }: Leader, nodeId: number, request: pb.AttachPartition): boolean {
+  const { log, openedEndOffset } = replica;
+  // A follower that is in sync has a longer log after many an ordinary failover.
+  if (log.endOffset !== openedEndOffset || inSync.committed.includes(nodeId)) return false;
+  const isLonger = log.lastBatchEpoch >= 0 && request.lastEpoch >= log.lastBatchEpoch && request.endOffset > log.endOffset;
+  // The follower must be fit to join the ISR (P8). Where offsets were given up, equal epochs do not prove equal transactions.
+  const isFit = !request.damaged && !request.refusesWrites && request.durableOffset >= log.endOffset;
+  const hasGaps = request.mayHaveGivenUp || log.hasGapWithin(log.startOffset, log.endOffset);
+  return isLonger && isFit && !hasGaps && request.startOffset >= log.startOffset;
+}
+
+/** The refusal for a follower that keeps its log. Its broker logs it, and `ottla cluster status` prints it. */
+export function keptRecordsError({ replica }: Leader, nodeId: number, { committedOffset }: pb.AttachPartition): ProtocolError {
+  const { name, topicName, index, environment } = replica;
+  const elect = `ottla partition elect-leader ${topicName} ${index} --unclean --broker`;
+  return new ProtocolError(
+    "KAFKA_STORAGE_ERROR",
+    `Broker ${nodeId} keeps committed records of ${name}, before offset ${committedOffset}, that its leader lacks. Probably an old copy of a data directory was put back. To keep them and give up what was written since, run "${elect} ${nodeId}". To give them up, run "${elect} ${environment.nodeId}"`,
+  );
+}
