@@ -125,6 +125,11 @@ test("one slow disk of five is demoted, although its peers have little to write"
   sicknesses["syncs take 500 ms"](nodes.host(4));
   expect(await nodes.sendFor(9000)).toBeLessThan(100);
   expect(await nodes.demotions()).toEqual([expect.stringMatching(/^Broker 4 is demoted: its disk is slow: a sync takes 500 ms/)]);
+  const metric = nodes.running
+    .get(4)
+    ?.samples()
+    .find(({ name }) => name === "ottla_broker_disk_sync_seconds");
+  expect(metric).toMatchObject({ values: [{ value: expect.closeTo(0.5) }] });
 });
 
 test("a follower that can connect to no other broker is demoted, and its leaders are not", slow, async () => {

@@ -33,6 +33,7 @@ const CLUSTER_GUARDS = [
   "P13",
   "P16",
   "P22",
+  "P23",
   "release-a-frame-before-its-write",
   "C1",
   "C2",

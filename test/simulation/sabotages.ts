@@ -38,6 +38,19 @@ export const sabotages = {
       broken: "if (named.size >= 0) return null;\n    const damage = named.size === 0 ?",
     },
   ],
+  /** A broker is demoted for slow syncs, although those of the others are as slow. */
+  P23: [
+    {
+      file: "packages/controller/src/brokers/judge-broker.ts",
+      intact: "Math.max(1, ...peerTimesMs)",
+      broken: "1",
+    },
+    {
+      file: "packages/controller/src/brokers/sickness-watch.ts",
+      intact: "alsoSick.length === 0",
+      broken: "alsoSick.length >= 0",
+    },
+  ],
   /** A follower truncates its log to its own high watermark. */
   P13: [
     {
