@@ -60,7 +60,8 @@ test.each(profiles)("on %s links, a power failure of the active controller fence
 test("a broker stays live while a large command and a large reply cross its edge link", async () => {
   await using nodes = new SimulatedNodes();
   link(nodes, linkProfiles.edge, [4], VOTERS);
-  await nodes.start(VOTERS);
+  // A balance would change the ISRs too.
+  await nodes.start(VOTERS, VOTERS, { "auto.balance.enable": false });
   const near = nodes.client().admin();
   await nodes.clock.run(near.createTopic({ name: "orders", partitions: 200, replicationFactor: 1 }));
   await nodes.start([4], [], joining);

@@ -138,6 +138,19 @@ test("a broker whose replicas others can take is drained until it is safe to sto
   expect(await cluster.run("broker drain 1 --cancel")).toMatchObject(shows("Broker 1 accepts replicas again and holds 0"));
 });
 
+test("a balance shows its moves first, fills an empty broker, and then has nothing to move", async () => {
+  await cluster.run("broker drain 1 --wait");
+  await cluster.run("topic create uneven -p 6 -r 1");
+  await cluster.run("broker drain 1 --cancel");
+  expect(await cluster.run("cluster balance --dry-run")).toMatchObject(
+    shows(/^PARTITION +FROM +TO +COPIES\n[^]*uneven-\d +\d +1 +0 B\n[^]*moves would copy 0 B/),
+  );
+  await cluster.refuses({ "cluster balance --dry-run --wait": "--dry-run and --cancel start no balance" }, 2);
+  expect(await cluster.run("cluster balance --rate 1MiB --wait")).toMatchObject(shows(/The balance has finished after \d moves/));
+  expect(await cluster.json("cluster balance --dry-run")).toEqual([]);
+  expect(await cluster.json("cluster balance --cancel")).toMatchObject({ phase: "finished", rate: 1024 ** 2 });
+});
+
 test("controllers are listed; features are shown, and raised no further than every node supports", async () => {
   const newest = metadataVersions.max;
   expect(await cluster.run("controller list")).toMatchObject(shows(/^Controller \d leads term \d+; committed up to \d+/));

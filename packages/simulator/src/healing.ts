@@ -88,6 +88,8 @@ export class Healing {
     election?.cancel();
     trace.note(`all replicas are in sync ${Math.round(ms)} ms after healing`);
     this.timings.push({ target: `L11 all replicas in sync once ${outcome}`, limitMs: HEALED_WITHIN_MS, ms });
+    // A balance waits for a lost node until an operator drains it.
+    if (!isNodeLost) await operator.awaitBalance();
     // In other runs no marker is lost, so a transaction in doubt breaks T3.
     if (acknowledgesUnsynced) await this.#resolveInDoubt();
   }

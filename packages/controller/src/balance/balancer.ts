@@ -179,7 +179,7 @@ function whyNotMovable(entry: PendingEntry, record: pb.PartitionRecord): string 
 }
 
 function finishedText({ topics }: State, { automatic, movesDone }: pb.Balance): string {
-  const text = `The balance has finished after ${movesDone} moves`;
+  const text = `The balance has finished after ${movesDone} ${movesDone === 1 ? "move" : "moves"}`;
   const hasUnknown = [...topics.all()].some(({ partitions }) => partitions.some(({ placedBy }) => placedBy === pb.PlacedBy.UNKNOWN_PLACER));
   return automatic && hasUnknown
     ? `${text}. Partitions from before metadata.version 17 have stayed, because an operator may have placed them; "ottla cluster balance" moves them too`

@@ -3,6 +3,7 @@ import { type Clock, delay, messageOf, type SeededRandom, silentLogger } from "@
 import { type ErrorName, ProtocolError } from "@ottla/protocol";
 import type { Cluster } from "../cluster/cluster.ts";
 import { limitOnLinksMs } from "../cluster/link-scenario.ts";
+import { awaitShare, BALANCED_WITHIN_MS } from "./balance-check.ts";
 
 export interface OperatorContext {
   readonly cluster: Cluster;
@@ -28,6 +29,11 @@ export class Operator {
   #busy = false;
   #removingVoter = false;
   #topicsCreated = 0;
+  /** Whether the spare node has joined, and is left to get its share. */
+  #spareStays = false;
+  /** False while the cluster may still know the spare node from an earlier drain, after which it gets no replicas. */
+  #spareIsNew = true;
+  #hasMovedByHand = false;
 
   constructor(context: OperatorContext) {
     this.#context = context;
@@ -103,17 +109,26 @@ export class Operator {
 
   /**
    * Starts the spare node, which is not in the cluster at first, and moves replicas to it. After `forMs` it moves all replicas off that
-   * node (drains it) and removes the node from the cluster.
+   * node (drains it) and removes the node from the cluster. Half of the time the node stays until the next call instead, and a balance
+   * fills it while further faults are injected.
    */
   joinAndDrain(forMs: number): Promise<void> {
     return this.#perform("let a node join and drain it", async (ottla) => {
-      const { cluster, clock } = this.#context;
+      const { cluster, clock, random } = this.#context;
       const { spare } = cluster;
-      if (spare.running) return;
-      await cluster.start(spare.nodeId);
-      for (let count = 0; count < 100 && !spare.serving; count += 1) await delay(clock, 100);
-      for (let count = 0; count < 2; count += 1) await this.#move(ottla, cluster.initialNodeIds, spare.nodeId).catch(() => {});
-      await delay(clock, forMs);
+      if (!this.#spareStays) {
+        if (spare.running) return;
+        await cluster.start(spare.nodeId);
+        for (let count = 0; count < 100 && !spare.serving; count += 1) await delay(clock, 100);
+        this.#spareStays = this.#spareIsNew && spare.serving && random.below(2) === 0;
+        this.#spareIsNew = false;
+        // Unlike the automatic balance, that of an operator does not wait for a calm cluster.
+        if (this.#spareStays && random.below(3) > 0) await ottla.admin().startBalance({ timeoutMs: this.#callTimeoutMs });
+        if (this.#spareStays) return;
+        for (let count = 0; count < 2; count += 1) await this.#move(ottla, cluster.initialNodeIds, spare.nodeId).catch(() => {});
+        await delay(clock, forMs);
+      }
+      this.#spareStays = false;
       // Repeat the drain request until the spare node has no replicas. -1 means that no request has been made yet, or that the last one
       // failed.
       let replicasLeft = -1;
@@ -131,7 +146,20 @@ export class Operator {
       if (replicasLeft !== 0) return;
       await spare.stop();
       await this.#retry(() => ottla.admin().removeBroker(spare.nodeId, { timeoutMs: this.#callTimeoutMs }), "BROKER_ID_NOT_REGISTERED");
+      this.#spareIsNew = true;
     });
+  }
+
+  /** If the spare node has stayed, waits until it has its share.
+   * @throws Violation when that takes too long */
+  async awaitBalance(): Promise<void> {
+    const { cluster, clock, note } = this.#context;
+    const [host] = cluster.clients;
+    if (!this.#spareStays || host === undefined) return;
+    await using ottla = this.#connect(host);
+    const evenOn = this.#hasMovedByHand ? null : cluster.allMachines.map(({ nodeId }) => nodeId);
+    await awaitShare(ottla.admin(), { clock, limitMs: limitOnLinksMs(BALANCED_WITHIN_MS, cluster.roundTripMs), evenOn });
+    note(`node ${cluster.spare.nodeId} has its share`);
   }
 
   /**
@@ -163,6 +191,7 @@ export class Operator {
    * @param first a node that becomes the first replica, in place of one of the members */
   async #move(ottla: Ottla, members: readonly number[], first?: number): Promise<void> {
     const { random, topic, partitions } = this.#context;
+    this.#hasMovedByHand = true;
     const others = members.filter((node) => node !== first);
     // A Fisher-Yates shuffle.
     for (let at = others.length - 1; at > 0; at -= 1) {
@@ -177,13 +206,17 @@ export class Operator {
     return limitOnLinksMs(CALL_TIMEOUT_MS, this.#context.cluster.roundTripMs);
   }
 
+  #connect(host: Cluster["clients"][number]): Ottla {
+    const clientOptions = { clientId: "operator", logger: silentLogger, requestTimeoutMs: this.#callTimeoutMs };
+    return new Ottla({ host, ...this.#context.cluster.grpcAccess, ...clientOptions });
+  }
+
   async #perform(what: string, act: (ottla: Ottla) => Promise<void>): Promise<void> {
     const { cluster, note } = this.#context;
     const [host] = cluster.clients;
     if (this.#busy || host === undefined) return;
     this.#busy = true;
-    const clientOptions = { clientId: "operator", logger: silentLogger, requestTimeoutMs: this.#callTimeoutMs };
-    const ottla = new Ottla({ host, ...cluster.grpcAccess, ...clientOptions });
+    const ottla = this.#connect(host);
     try {
       await act(ottla);
     } catch (error) {
