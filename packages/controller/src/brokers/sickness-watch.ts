@@ -19,7 +19,7 @@ export class SicknessWatch {
   readonly #proposer: Pick<Proposer, "decide">;
   readonly #environment: Environment;
   /** The recent reports of each live broker. A new active controller begins without any. */
-  readonly #reports = new Map<number, DatedReport[]>();
+  readonly #reports = new Map<number, { readonly brokerEpoch: number | undefined; readonly reports: DatedReport[] }>();
   /** Since when each verdict on a broker has been "well". */
   readonly #wellSinceMs = new Map<number, number>();
   #wantsProbes = false;
@@ -39,7 +39,7 @@ export class SicknessWatch {
   onReport(nodeId: number, report: pb.HealthReport, nowMs: number): void {
     const reports = [...this.#unbrokenReports(nodeId, nowMs), { ...report, atMs: nowMs }];
     while ((reports[1]?.atMs ?? Infinity) <= nowMs - DISK_WINDOW_MS) reports.shift();
-    this.#reports.set(nodeId, reports);
+    this.#reports.set(nodeId, { brokerEpoch: this.#state.brokers.get(nodeId)?.brokerEpoch, reports });
   }
 
   tick(nowMs: number): void {
@@ -72,7 +72,9 @@ export class SicknessWatch {
   }
 
   #unbrokenReports(nodeId: number, nowMs: number): readonly DatedReport[] {
-    const reports = this.#reports.get(nodeId) ?? [];
+    const { brokerEpoch, reports = [] } = this.#reports.get(nodeId) ?? {};
+    // A broker can restart between two ticks, and the reports of its former process say nothing about the new one.
+    if (brokerEpoch !== this.#state.brokers.get(nodeId)?.brokerEpoch) return [];
     const gapMs = nowMs - (reports.at(-1)?.atMs ?? -Infinity);
     return gapMs > MAX_GAP_IN_HEARTBEATS * this.#environment.config.brokerHeartbeatIntervalMs ? [] : reports;
   }
