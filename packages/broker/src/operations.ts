@@ -3,6 +3,7 @@ import { type pb, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "./access/checks.ts";
 import { withoutStackTracesIfMany } from "./bulk.ts";
 import { describeAcls, describeQuotas, describeUsers, explainAccess } from "./operations/cluster/access.ts";
+import { describeBalance } from "./operations/cluster/describe-balance.ts";
 import { describeCluster } from "./operations/cluster/describe-cluster.ts";
 import { checkFeature, checkReassignments, checkReplicationFactor } from "./operations/cluster/invalid-calls.ts";
 import { configEntries } from "./operations/configs/config-entries.ts";
@@ -124,7 +125,7 @@ const calls = {
     answer: relayOperation("alterReplicationFactor", checkReplicationFactor),
   },
   electLeaders: { needs: requiredRights.electLeaders, answer: relayOperation("electLeaders") },
-  describeBalance: { needs: requiredRights.describeBalance, answer: relayOperation("describeBalance") },
+  describeBalance: { needs: requiredRights.describeBalance, answer: describeBalance },
   alterBalance: { needs: requiredRights.alterBalance, answer: relayOperation("alterBalance") },
   drainBroker: { needs: requiredRights.drainBroker, answer: relayOperation("drainBroker") },
   removeBroker: { needs: requiredRights.removeBroker, answer: relayOperation("removeBroker") },

@@ -63,10 +63,11 @@ async function waitUntilEnded(admin: Admin, { signal, terminal }: CommandContext
 }
 
 /** Describes a balance in one line. */
-export function balanceText({ phase, movesDone, movesLeft, moving, waiting }: BalanceProgress): string {
+function balanceText({ phase, movesDone, movesLeft, moving, waiting }: BalanceProgress): string {
   if (phase === "finished") return `The balance has finished after ${counted(movesDone, "move")}`;
   if (phase === "cancelled") return `The balance was cancelled after ${counted(movesDone, "move")}`;
-  const parts = [`Balancing: ${formatCount(movesDone)} of ${counted(movesDone + movesLeft, "move")} done`];
+  const total = movesDone + movesLeft;
+  const parts = [total === 0 ? "The balance has started" : `Balancing: ${formatCount(movesDone)} of ${counted(total, "move")} done`];
   if (moving.length > 0)
     parts.push(`copying ${counted(moving.length, "partition")}, ${totalOf(moving, "copiedBytes")} of ${totalOf(moving, "bytes")}`);
   if (waiting !== null) parts.push(`waiting because ${waiting}`);

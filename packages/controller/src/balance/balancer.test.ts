@@ -226,6 +226,19 @@ test.each([
   expect(cluster.state.balance?.phase).toBe(FINISHED);
 });
 
+test("a plan that takes several steps is carried out although topics keep being created", { tags: "slow" }, () => {
+  const cluster = new Cluster();
+  cluster.create({ name: "large", partitions: 4000, replicationFactor: 3 });
+  cluster.broker(4, 4);
+  cluster.step();
+  expect(cluster.moving).toEqual([]);
+  for (const name of ["a", "b", "c"]) {
+    cluster.create({ name });
+    cluster.step();
+  }
+  expect(cluster.moving).toHaveLength(50);
+});
+
 test("a balance ends although its topic is deleted meanwhile, and covers a topic that has grown", () => {
   const cluster = new Cluster();
   cluster.create({ name: "u", partitions: 4, replicationFactor: 3 });

@@ -1,3 +1,4 @@
+import { type PlannedMove, planMoves, siteOf } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import { partitionName } from "../cluster/events.ts";
 import type { Environment } from "../commands/context.ts";
@@ -5,8 +6,6 @@ import { sameList } from "../partitions/partition-change.ts";
 import { cancelMoves, startReassignment, targetReplicas, writeMoveEvents } from "../partitions/reassign-partitions.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
-import { siteOf } from "../topics/placement.ts";
-import { planBalance } from "./plan.ts";
 import { endBalance, movesInProgress, runningBalance, updateBalance } from "./progress.ts";
 
 /** The moves start in rounds of at most this many. */
@@ -14,26 +13,11 @@ const MOVES_PER_ROUND = 50;
 /** An automatic balance starts moves only once every broker has been live for this long, so that brokers that join together share a plan. */
 const SETTLED_AFTER_MS = 10_000;
 
-interface PlannedMove {
-  readonly record: pb.PartitionRecord;
-  readonly from: readonly number[];
-  readonly to: readonly number[];
-}
-
-/** The moves that would balance the cluster, once the reassignments in progress are complete. */
-export function plannedMoves(state: State, { automatic }: Pick<pb.Balance, "automatic">): PlannedMove[] {
-  const topics = [...state.topics.all()].map(({ partitions }) =>
-    partitions.map((record) => ({
-      record,
-      replicas: targetReplicas(record),
-      // An assignment of unknown origin may be an operator's, so only an operator's command moves it.
-      isFixed: record.placedBy === pb.PlacedBy.OPERATOR || (automatic && record.placedBy === pb.PlacedBy.UNKNOWN_PLACER),
-    })),
-  );
-  const sites = state.brokers.notDraining().map(siteOf);
-  sites.sort((a, b) => a.nodeId - b.nodeId);
-  return planBalance(sites, topics).map(({ partition: { record }, from, to }) => ({ record, from, to }));
-}
+/** A plan reads every partition, so it is made in slices, one in each step, and serves for many rounds. */
+type Plan = { readonly topicsRevision: number } & (
+  | { readonly planning: Generator<void, PlannedMove[]> }
+  | { readonly moves: PlannedMove[] }
+);
 
 /** Carries out the running balance on the active controller. */
 export class Balancer {
@@ -41,8 +25,9 @@ export class Balancer {
   readonly #liveSinceMs: (nodeId: number) => number | null;
   /** What the brokers have reported since replicas were last copied. An older report would promise space that is taken. */
   readonly #disks = new Map<number, pb.DiskUse>();
-  /** The moves that have yet to start. A plan reads every partition, so it is kept for as long as `basis` describes the cluster. */
-  #plan: { readonly basis: string; readonly moves: PlannedMove[] } | null = null;
+  #plan: Plan | null = null;
+  /** The kind of balance and the brokers for which the plan is. */
+  #basis = "";
 
   constructor(environment: Environment, liveSinceMs: (nodeId: number) => number | null) {
     this.#environment = environment;
@@ -63,6 +48,9 @@ export class Balancer {
     const { state } = entry;
     const balance = runningBalance(state);
     if (!balance) return;
+    const basis = JSON.stringify([balance.automatic, state.brokers.notDraining().map(siteOf)]);
+    if (basis !== this.#basis) this.#plan = null;
+    this.#basis = basis;
     const moving = movesInProgress(state);
     const completed = balance.movesInProgress - moving.length;
     const waiting = this.#whyBrokersAreNotReady(state, balance, nowMs);
@@ -100,12 +88,20 @@ export class Balancer {
     }
   }
 
-  #remainingMoves(state: State, balance: pb.Balance): PlannedMove[] {
-    const basis = JSON.stringify([balance.automatic, state.topics.revision, state.brokers.notDraining().map(siteOf)]);
-    const [next] = this.#plan?.basis === basis ? this.#plan.moves : [];
-    if (!this.#plan || !next || !stillApplies(currentRecord(state, next), next))
-      this.#plan = { basis, moves: plannedMoves(state, balance) };
-    return this.#plan.moves;
+  /** The moves that have yet to start; null while the plan is being made. */
+  #remainingMoves(state: State, balance: pb.Balance): PlannedMove[] | null {
+    const { brokers, topics } = state;
+    // A plan that is being made is not dropped, or a cluster whose topics keep changing would never get one.
+    if (this.#plan && "moves" in this.#plan) {
+      const { moves, topicsRevision } = this.#plan;
+      if (moves[0] && topicsRevision === topics.revision && recordBefore(state, moves[0])) return moves;
+      this.#plan = null;
+    }
+    this.#plan ??= { topicsRevision: topics.revision, planning: planMoves(brokers.values(), topics.all(), balance) };
+    const { done, value: moves } = this.#plan.planning.next();
+    if (!done) return null;
+    this.#plan = { topicsRevision: this.#plan.topicsRevision, moves };
+    return moves;
   }
 
   /** Starts the next moves of the plan. It skips none, because a later move may be an improvement only after the earlier ones. */
@@ -114,15 +110,16 @@ export class Balancer {
     const balance = runningBalance(state);
     if (!balance) return;
     const plan = this.#remainingMoves(state, balance);
+    if (plan === null) return updateBalance(entry, { waiting: "" });
     if (plan.length === 0) return endBalance(entry, pb.Balance_Phase.FINISHED, finishedText(state, balance));
     const targets = new Map<pb.PartitionRecord, readonly number[]>();
     const incomingBytes = new Map<number, number>();
     let obstacle = "";
     for (const move of plan.slice(0, MOVES_PER_ROUND)) {
-      const record = currentRecord(state, move);
+      const record = recordBefore(state, move);
       // The second move of a partition does not apply yet, and so is left to the next round.
-      if (!stillApplies(record, move)) break;
-      obstacle = whyNotMovable(entry, record) || this.#claimSpace(entry, { ...move, record }, incomingBytes);
+      if (!record) break;
+      obstacle = whyNotMovable(entry, record) || this.#claimSpace(entry, record, move, incomingBytes);
       if (obstacle !== "") break;
       targets.set(record, move.to);
     }
@@ -144,7 +141,7 @@ export class Balancer {
 
   /** Adds the size of the partition to the bytes that its new broker gets in this round.
    * @returns why that broker cannot take them; "" if it can */
-  #claimSpace(entry: PendingEntry, { record, from, to }: PlannedMove, incomingBytes: Map<number, number>): string {
+  #claimSpace(entry: PendingEntry, record: pb.PartitionRecord, { from, to }: PlannedMove, incomingBytes: Map<number, number>): string {
     const nodeId = to.find((each) => !from.includes(each));
     const disk = nodeId === undefined ? undefined : this.#disks.get(nodeId);
     if (nodeId === undefined || disk === undefined) return "";
@@ -158,12 +155,10 @@ export class Balancer {
   }
 }
 
-function currentRecord({ topics }: State, { record }: PlannedMove): pb.PartitionRecord {
-  return topics.of(record).partitions[record.partition] ?? record;
-}
-
-function stillApplies(record: pb.PartitionRecord, { from }: PlannedMove): boolean {
-  return record.placedBy !== pb.PlacedBy.OPERATOR && sameList(targetReplicas(record), from);
+/** The partition's present record; null if it was deleted, has other replicas than the move expects, or was assigned by hand. */
+function recordBefore({ topics }: State, { partition: { record: planned }, from }: PlannedMove): pb.PartitionRecord | null {
+  const record = topics.get(uuidFromBytes(planned.topicId))?.partitions[planned.partition];
+  return record && record.placedBy !== pb.PlacedBy.OPERATOR && sameList(targetReplicas(record), from) ? record : null;
 }
 
 /** The space above log.min.free.bytes that a broker keeps for its logs to grow. A disk that has only logs is filled to 80 % at most. */

@@ -3,11 +3,7 @@ import { METADATA_VERSION, metadataVersionOf } from "../cluster/metadata-version
 import type { Context } from "../commands/context.ts";
 import { changePartition } from "../partitions/partition-change.ts";
 import { cancelBalance, originalReplicas, targetReplicas } from "../partitions/reassign-partitions.ts";
-import { plannedMoves } from "./balancer.ts";
 import { movesInProgress, runningBalance, startBalance, updateBalance } from "./progress.ts";
-
-/** The most planned moves in one answer. The limit keeps the answer within a few megabytes. */
-const MAX_LISTED_MOVES = 50_000;
 
 /** Starts a balance, changes the rate of the running one, or cancels it. The `Balancer` starts the moves.
  * @throws ProtocolError UNSUPPORTED_VERSION */
@@ -27,18 +23,16 @@ export function alterBalance(context: Context, { rate, cancel }: pb.AlterBalance
   if (runningBalance(state)) updateBalance(entry, wanted);
   else startBalance(entry, wanted, "an operator asked for it");
   if (rate > 0) for (const partition of movesInProgress(state)) changePartition(entry, context, partition, { addingRate: rate });
-  updateBalance(entry, { movesLeft: movesInProgress(state).length + plannedMoves(state, wanted).length });
   return {};
 }
 
-export function describeBalance({ entry: { state } }: Context, { plan }: pb.DescribeBalanceCall): pb.DescribeBalanceAnswer {
-  const inProgress = movesInProgress(state).map((record) => ({ record, from: originalReplicas(record), to: targetReplicas(record) }));
-  const planned = plan ? plannedMoves(state, { automatic: false }) : [];
-  const moves = [...inProgress, ...planned.slice(0, MAX_LISTED_MOVES)].map(({ record: { topicId, partition }, from, to }) => ({
-    topicId,
-    partition,
-    from: [...from],
-    to: [...to],
+/** The broker that relays the call adds the planned moves. */
+export function describeBalance({ entry: { state } }: Context): pb.DescribeBalanceAnswer {
+  const moves = movesInProgress(state).map((record) => ({
+    topicId: record.topicId,
+    partition: record.partition,
+    from: originalReplicas(record),
+    to: targetReplicas(record),
   }));
   return { balance: state.balance ?? undefined, moves };
 }

@@ -1,4 +1,4 @@
-import { isActive } from "@ottla/metadata";
+import { crowding, isActive, leastOf, siteOf } from "@ottla/metadata";
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
@@ -6,7 +6,7 @@ import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
 import { findTopicById } from "../topics/find-topic.ts";
 import type { PartitionChange } from "./partition-change.ts";
-import { crowding, leastOf, placeOneMore, siteOf } from "../topics/placement.ts";
+import { placeOneMore } from "../topics/placement.ts";
 import { originalReplicas, hasTargetReplicas, startReassignment, writeMoveEvents } from "./reassign-partitions.ts";
 
 /** Adds replicas to every partition of a topic, or removes some. The partitions stay available meanwhile.

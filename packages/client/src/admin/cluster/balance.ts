@@ -22,7 +22,7 @@ export interface BalanceProgress {
   /** The most bytes per second that a leader sends to each broker that gets replicas, on top of what producers write meanwhile. */
   readonly rate: number;
   readonly movesDone: number;
-  /** Includes the moves in progress. An automatic balance has 0 until it has made its first plan. */
+  /** Includes the moves in progress. It is 0 until the balance has made its first plan. */
   readonly movesLeft: number;
   /** Why the balance starts no moves at present. */
   readonly waiting: string | null;

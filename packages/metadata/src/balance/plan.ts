@@ -3,7 +3,11 @@
 // 1. how many racks, and then how many machines, the replicas of the partition are on;
 // 2. how evenly the replicas of its topic, and then those of all topics, are spread over the brokers;
 // 3. the same for preferred leaders.
-import { crowding, leastOf, type Site } from "../topics/placement.ts";
+import { crowding, leastOf, type Site } from "./sites.ts";
+
+/** The work between two pauses, which takes about 10 ms. A look at a partition costs `WORK_PER_PARTITION`, and 1 for each broker. */
+const WORK_PER_SLICE = 200_000;
+const WORK_PER_PARTITION = 10;
 
 export interface PlacedPartition {
   /** The preferred leader comes first. */
@@ -61,13 +65,14 @@ const rules: readonly Rule[] = [
 ];
 
 /**
+ * Returns the moves. In a large cluster it yields now and then, so that the caller can let the event loop turn.
  * @param sites the brokers that may have replicas. A partition with a replica on any other broker is not moved.
  * @param topics the partitions of each topic
  */
-export function planBalance<Partition extends PlacedPartition>(
+export function* planBalance<Partition extends PlacedPartition>(
   sites: readonly Site[],
   topics: readonly (readonly Partition[])[],
-): Move<Partition>[] {
+): Generator<void, Move<Partition>[]> {
   const none = (): Counts => ({ inTopic: 0, inCluster: 0 });
   const brokers = sites.map(({ nodeId, rack, machine }): Broker => ({ nodeId, rack, machine, replica: none(), leader: none() }));
   const byId = new Map(brokers.map((broker) => [broker.nodeId, broker]));
@@ -79,11 +84,17 @@ export function planBalance<Partition extends PlacedPartition>(
   );
   const clusterMeans = count(brokers, rowsByTopic.flat(), "inCluster");
   const moves: Move<Partition>[] = [];
-  const sweep = (role: Role, rule: Rule): boolean => {
+  let work = 0;
+  function* sweep(role: Role, rule: Rule): Generator<void, boolean> {
     const movesBefore = moves.length;
     for (const rows of rowsByTopic) {
       const mean = { inCluster: clusterMeans[role], inTopic: count(brokers, rows, "inTopic")[role] };
       for (const row of rows) {
+        work += WORK_PER_PARTITION + brokers.length;
+        if (work >= WORK_PER_SLICE) {
+          work = 0;
+          yield;
+        }
         if (!row.isMovable) continue;
         const steps = role === "replica" ? replicaSteps(row.replicas, brokers, rule, mean) : leaderSteps(row.replicas, rule, mean);
         const best = leastOf(steps, ({ weights }) => weights);
@@ -91,8 +102,8 @@ export function planBalance<Partition extends PlacedPartition>(
       }
     }
     return moves.length > movesBefore;
-  };
-  for (const role of ["replica", "leader"] as const) for (const rule of rules) while (sweep(role, rule));
+  }
+  for (const role of ["replica", "leader"] as const) for (const rule of rules) while (yield* sweep(role, rule));
   return moves;
 }
 

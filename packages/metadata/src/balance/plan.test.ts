@@ -1,6 +1,6 @@
-import { SeededRandom } from "@ottla/host";
+import { SeededRandom } from "@ottla/runtime";
 import { expect, test } from "vitest";
-import type { Site } from "../topics/placement.ts";
+import type { Site } from "./sites.ts";
 import { type Move, planBalance } from "./plan.ts";
 
 interface Partition {
@@ -55,6 +55,14 @@ function imbalance(sites: readonly Site[], topics: readonly Partition[][]): numb
   return [shared("rack"), shared("machine"), ...spread(Infinity), ...spread(1)];
 }
 
+function plan(sites: readonly Site[], topics: readonly Partition[][], onPause = (): void => {}): Move<Partition>[] {
+  const planning = planBalance(sites, topics);
+  for (; ; onPause()) {
+    const { done, value } = planning.next();
+    if (done) return value;
+  }
+}
+
 function carryOut(moves: readonly Move<Partition>[]): void {
   for (const { partition, to } of moves) partition.replicas = to;
 }
@@ -63,7 +71,7 @@ test("each move improves the balance, racks first, and a second plan is empty", 
   let moveCount = 0;
   for (const seed of SEEDS) {
     const { sites, topics } = randomCluster(seed, { isPlain: false });
-    for (const { partition, from, to } of planBalance(sites, topics)) {
+    for (const { partition, from, to } of plan(sites, topics)) {
       expect([partition.isFixed, from, new Set(to).size], `seed ${seed}`).toEqual([false, partition.replicas, from.length]);
       const before = imbalance(sites, topics);
       partition.replicas = to;
@@ -74,7 +82,7 @@ test("each move improves the balance, racks first, and a second plan is empty", 
       ).toBeLessThan(0);
       moveCount++;
     }
-    expect(planBalance(sites, topics), `seed ${seed}`).toEqual([]);
+    expect(plan(sites, topics), `seed ${seed}`).toEqual([]);
     for (const { replicas } of topics.flat().filter(({ isFixed }) => !isFixed)) {
       const racksOf = (nodeIds: readonly number[]): number => new Set(nodeIds.map((nodeId) => sites[nodeId - 1]?.rack || nodeId)).size;
       expect(racksOf(replicas), `seed ${seed}`).toBe(Math.min(replicas.length, racksOf(sites.map(({ nodeId }) => nodeId))));
@@ -86,7 +94,7 @@ test("each move improves the balance, racks first, and a second plan is empty", 
 test("without racks, the brokers end within one replica of each other, in each topic and in the cluster", () => {
   for (const seed of SEEDS) {
     const { sites, topics } = randomCluster(seed, { isPlain: true });
-    carryOut(planBalance(sites, topics));
+    carryOut(plan(sites, topics));
     for (const partitions of [...topics, topics.flat()]) expect(gap(counts(sites, partitions)), `seed ${seed}`).toBeLessThanOrEqual(1);
   }
 });
@@ -99,7 +107,7 @@ test.each([
 ])("$added new brokers beside $old get their share of $topics topics, and nothing else is copied", ({ old, added, ...size }) => {
   const sites = plainSites(old + added);
   const topics = roundRobin(old, size.topics, size.partitions);
-  const moves = planBalance(sites, topics);
+  const moves = plan(sites, topics);
   for (const move of moves) {
     carryOut([move]);
     const led = topics.flat().filter(({ replicas }) => replicas[0] === sites.length).length;
@@ -112,11 +120,17 @@ test.each([
 test("a new broker in one of three racks takes replicas only from the other broker in its rack", () => {
   const sites = ["a", "b", "c", "c"].map((rack, at) => ({ nodeId: at + 1, rack, machine: "" }));
   const topics = roundRobin(3, 1, 12);
-  carryOut(planBalance(sites, topics));
+  carryOut(plan(sites, topics));
   expect(counts(sites, topics.flat())).toEqual([12, 12, 6, 6]);
   expect(counts(sites, topics.flat(), 1)).toEqual([3, 3, 3, 3]);
 });
 
 test("a partition with a replica on a broker that may have none is left to the drain", () => {
-  expect(planBalance(plainSites(3), [[1, 2, 3].map(() => ({ replicas: [1, 9], isFixed: false }))])).toEqual([]);
+  expect(plan(plainSites(3), [[1, 2, 3].map(() => ({ replicas: [1, 9], isFixed: false }))])).toEqual([]);
+});
+
+test("the plan for 30,000 replicas pauses several times, and copies only the new broker's share", { tags: "slow" }, () => {
+  let pauses = 0;
+  expect(copies(plan(plainSites(4), roundRobin(3, 100, 100), () => void pauses++))).toHaveLength(7500);
+  expect(pauses).toBeGreaterThan(2);
 });

@@ -1,0 +1,28 @@
+import { pb } from "@ottla/protocol";
+import type { Topic } from "../facts/topics.ts";
+import { type Move, planBalance } from "./plan.ts";
+import { siteOf } from "./sites.ts";
+
+export type PlannedMove = Move<{ readonly record: pb.PartitionRecord }>;
+
+/**
+ * Plans the moves that would balance the cluster once the reassignments in progress are complete. The generator pauses as that of
+ * {@link planBalance} does, and does not see later changes of the cluster.
+ */
+export function planMoves(
+  brokers: Iterable<pb.BrokerRecord>,
+  topics: Iterable<Topic>,
+  { automatic }: Pick<pb.Balance, "automatic">,
+): Generator<void, PlannedMove[]> {
+  const sites = [...brokers].filter(({ draining }) => !draining).map(siteOf);
+  sites.sort((a, b) => a.nodeId - b.nodeId);
+  const placed = [...topics].map(({ partitions }) =>
+    partitions.map((record) => ({
+      record,
+      replicas: record.replicas.filter((nodeId) => !record.removing.includes(nodeId)),
+      // An assignment of unknown origin may be an operator's, so only an operator's command moves it.
+      isFixed: record.placedBy === pb.PlacedBy.OPERATOR || (automatic && record.placedBy === pb.PlacedBy.UNKNOWN_PLACER),
+    })),
+  );
+  return planBalance(sites, placed);
+}
