@@ -167,7 +167,7 @@ class Simulation {
         };
       },
       onReplayed(nodeId, index, term, records) {
-        demotions.beforeEntry(index, records);
+        invariants.runCheck(() => demotions.beforeEntry(index, records));
         invariants.onReplayed(nodeId, index, term, records);
         lateMarkers.onReplayed(index, records);
       },

@@ -149,6 +149,11 @@ export class Invariants {
     this.#ledger.runCheck(() => this.metadata.onReplayed(nodeId, index, term, records));
   }
 
+  /** Runs a check that a node's code has called. Its violation must not be thrown into that code, so {@link step} throws it. */
+  runCheck(check: () => void): void {
+    this.#ledger.runCheck(check);
+  }
+
   /** Called when the send of a record was acknowledged. The record must be committed (P15 of docs/internals/invariants.md). */
   checkAcknowledged(log: string, offset: number): void {
     this.#ledger.runCheck(() => this.#checkCommitted("P15", log, offset, "acknowledged"));
