@@ -12,7 +12,7 @@ import { Ottla } from "@ottla/client";
 import { alignColumns } from "../packages/cli/src/output/table.ts";
 import { NodeProcess } from "../test/rigs/node-process.ts";
 import { freePort } from "../test/rigs/ports.ts";
-import { SlowLink } from "../test/rigs/slow-link.ts";
+import { SlowLink } from "@ottla/testbed";
 import { benchOptions } from "./support/options.ts";
 import { machine } from "./support/report.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import http2 from "node:http2";
 import { GrpcNetwork, nodeClock, type Session, stallDeadline } from "@ottla/host";
 import { test } from "vitest";
-import { type LinkName, SlowLink } from "../rigs/slow-link.ts";
+import { type LinkName, SlowLink } from "@ottla/testbed";
 
 const HOST = "127.0.0.1";
 const SERVICE = "test.v1.Test/Stream";

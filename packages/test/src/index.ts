@@ -4,7 +4,7 @@ export { type AnswerOptions, Cluster, type Login, type Outcome, startCluster, ty
 export type { AnyTopic, ClusterOptions, Rights, TopicOptions, Users } from "./options.ts";
 export type { ImitatedCluster } from "@ottla/testbed";
 export type { EncodeOptions, ReceivedRecord, ReceivedSchema, RecordToSend, TypedRecord } from "./records.ts";
-export type { TestBroker } from "./test-broker.ts";
+export type { LinkOptions, TestBroker } from "./test-broker.ts";
 export { useCluster } from "./use-cluster.ts";
 export { explore, type ExploreOptions, type Explored } from "./explore/explore.ts";
 export type { Scenario, Scene, Topics } from "./explore/seed-run.ts";

@@ -1,4 +1,5 @@
 import type { CreatedTopic, NewTopic, OutgoingRecord, RecordMetadata, SchemaRegistryOptions } from "@ottla/client";
+import type { LinkProfile } from "@ottla/host";
 import type { EncodingOptions } from "@ottla/records";
 import { waitUntilCaughtUp, waitForGroupReady } from "./operations/groups.ts";
 import { CaptureLoader } from "./operations/load.ts";
@@ -21,7 +22,13 @@ export interface BrokerActions {
   thaw: undefined;
   cutOff: "brokers" | "clients" | "everybody";
   reconnect: undefined;
+  makeUnreachable: undefined;
   slowDown: number;
+  slowLink: LinkProfile | null;
+  slowDisk: number;
+  hangDisk: undefined;
+  damageDisk: undefined;
+  healDisk: undefined;
   fillDisk: undefined;
   freeDisk: undefined;
 }

@@ -9,6 +9,7 @@ export { heldDialledConnection, heldSession } from "./brokers/held-messages.ts";
 export { intercepted } from "./brokers/request-frames.ts";
 export { ProcessClock } from "./brokers/process-clock.ts";
 export { MessageFlow } from "./brokers/message-flow.ts";
+export { type LinkName, SlowLink } from "./brokers/slow-link.ts";
 export { imitatedConnection } from "./imitation/imitated-connection.ts";
 export { type ImitatedCluster, type Imitation, imitations, MARKER_DELAY_MS } from "./imitation/imitations.ts";
 export { TestNode } from "./test-node.ts";

@@ -1,6 +1,6 @@
 import { type ClusterOptions, ClusterProcesses, type Site } from "../cluster-processes.ts";
 import { freePort } from "../ports.ts";
-import { type LinkName, SlowLink } from "../slow-link.ts";
+import { type LinkName, SlowLink } from "@ottla/testbed";
 
 /**
  * Node processes that reach each other over slow links, while clients are near every node. Each node has one link, which carries all

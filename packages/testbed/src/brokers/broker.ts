@@ -1,4 +1,4 @@
-import { type Host, ManualClock, MemoryDisk, MemoryStores, nodeHost, SeededRandom, silentLogger } from "@ottla/host";
+import { type Host, type LinkProfile, MemoryDisk, MemoryStores, nodeHost, SeededRandom, silentLogger } from "@ottla/host";
 import { Node, type NodeInspector, type Settings } from "@ottla/node";
 import { Gate } from "./gate.ts";
 import { ProcessClock } from "./process-clock.ts";
@@ -40,8 +40,6 @@ interface Process {
   readonly disk: MemoryDisk;
   /** Interrupts or delays the messages to and from clients. */
   readonly clients: MessageFlow;
-  /** Interrupts the messages to and from other brokers. */
-  readonly brokers: MessageFlow;
   node: Node | null;
   registry: BrokerRegistry | null;
   broker: Parameters<NonNullable<NodeInspector["broker"]>>[0] | null;
@@ -61,8 +59,12 @@ export class Broker {
    */
   readonly #clientsGate = new Gate();
   readonly #brokersGate = new Gate();
-  #disk = new MemoryDisk({ clock: new ManualClock(), random: new SeededRandom(1) });
+  /** For the connections that other brokers open. {@link makeUnreachable} holds only this gate. */
+  readonly #incomingGate = new Gate();
+  #disk = new MemoryDisk({ clock: machine.clock, random: new SeededRandom(1) });
   #process: Process | null = null;
+  /** Whether a fault since the last {@link heal} may have left the broker demoted, or with damage marks. */
+  #wasSick = false;
 
   constructor(options: BrokerOptions) {
     this.nodeId = options.nodeId;
@@ -78,6 +80,11 @@ export class Broker {
   get registry(): BrokerRegistry | null {
     const process = this.#process;
     return process?.node && process.gate.isOpen && this.#clientsGate.isOpen ? process.registry : null;
+  }
+
+  /** Whether {@link heal} starts a new process. */
+  get needsRestart(): boolean {
+    return !this.isRunning || this.#wasSick;
   }
 
   get reachesOthers(): boolean {
@@ -98,7 +105,7 @@ export class Broker {
   async start(): Promise<void> {
     if (this.#process !== null) return;
     // A kill leaves the disk object unusable; `revive` returns a new one with the content that survived.
-    if (this.#disk.dead) this.#disk = this.#disk.revive(new ManualClock());
+    if (this.#disk.dead) this.#disk = this.#disk.revive(machine.clock);
     const process = this.#newProcess();
     this.#process = process;
     const host: Host = {
@@ -142,7 +149,9 @@ export class Broker {
   async stop(): Promise<void> {
     const process = this.#process;
     if (process === null) return;
-    process.gate.open(); // A frozen process could not shut down.
+    // A process could not shut down while it is frozen, or while its disk hangs.
+    process.gate.open();
+    process.disk.resume();
     await process.node?.close();
     await this.kill();
   }
@@ -159,10 +168,19 @@ export class Broker {
   /** Interrupts its network. Messages that are sent meanwhile arrive after {@link reconnect}. */
   cutOff(from: "brokers" | "clients" | "everybody"): void {
     if (from !== "clients") this.#brokersGate.hold();
+    if (from !== "clients") this.#incomingGate.hold();
     if (from !== "brokers") this.#clientsGate.hold();
   }
 
+  /** Interrupts only the connections that other brokers open to it. */
+  makeUnreachable(): void {
+    this.#wasSick = true;
+    this.#incomingGate.hold();
+    this.#process?.network.breakIncoming();
+  }
+
   reconnect(): void {
+    this.#incomingGate.open();
     this.#brokersGate.open();
     this.#clientsGate.open();
   }
@@ -170,6 +188,39 @@ export class Broker {
   /** Delays each message between the broker and its clients. */
   slowDown(delayMs: number): void {
     if (this.#process !== null) this.#process.clients.delayMs = delayMs;
+  }
+
+  /** Limits the link between the broker and its clients, until its process ends.
+   * @param profile null for no limits */
+  async slowLink(profile: LinkProfile | null): Promise<void> {
+    const process = profile === null ? this.#process : this.#running("slow down its link");
+    await process?.network.clientListeners.shapeLink(profile);
+  }
+
+  slowDisk(syncMs: number): void {
+    this.#wasSick ||= syncMs > 0;
+    this.#disk.latencyMs = (operation) => (operation.startsWith("sync") ? syncMs : 0);
+  }
+
+  hangDisk(): void {
+    this.#running("make its disk hang").disk.hang();
+    this.#wasSick = true;
+  }
+
+  /** Makes the sectors of all records that it has stored unreadable. */
+  damageDisk(): void {
+    const { disk } = this.#running("damage its disk");
+    const segments = segmentFiles(disk);
+    if (segments.length === 0) throw new Error(`Broker ${this.nodeId} has no records to damage: send some first`);
+    this.#wasSick = true;
+    for (const { path, bytes } of segments) disk.makeUnreadable(path, 0, bytes);
+  }
+
+  /** Ends {@link slowDisk}, {@link hangDisk} and {@link damageDisk}. */
+  healDisk(): void {
+    this.slowDisk(0);
+    this.#disk.resume();
+    this.#disk.makeReadable();
   }
 
   fillDisk(): void {
@@ -186,7 +237,17 @@ export class Broker {
     this.thaw();
     this.slowDown(0);
     this.freeDisk();
+    this.healDisk();
+    // A demoted broker would stay so for half a minute, but a restart ends that.
+    if (this.#wasSick) await this.kill();
+    this.#wasSick = false;
+    await this.slowLink(null);
     await this.start();
+  }
+
+  #running(action: string): Process {
+    if (!this.#process?.node) throw new Error(`Broker ${this.nodeId} is not running: start it before you ${action}`);
+    return this.#process;
   }
 
   #newProcess(): Process {
@@ -194,9 +255,10 @@ export class Broker {
     const clock = new ProcessClock(machine.clock, gate);
     const clients = new MessageFlow(machine.clock, gate, this.#clientsGate);
     const brokers = new MessageFlow(machine.clock, gate, this.#brokersGate);
+    const incoming = new MessageFlow(machine.clock, gate, this.#incomingGate);
     const { ports, clientConnections } = this.#options;
-    const network = new ProcessNetwork({ ...clientConnections, clients, brokers, nodePort: ports.node });
-    return { gate, clock, network, disk: this.#disk, clients, brokers, node: null, registry: null, broker: null };
+    const network = new ProcessNetwork({ ...clientConnections, clients, brokers, incoming, nodePort: ports.node });
+    return { gate, clock, network, disk: this.#disk, clients, node: null, registry: null, broker: null };
   }
 
   #settings(): Settings {
@@ -211,4 +273,15 @@ export class Broker {
       ...settings,
     };
   }
+}
+
+/** The files of the broker's partitions that hold records. */
+function segmentFiles({ content }: MemoryDisk): { path: string; bytes: number }[] {
+  return [...content.directory("list", "/data/log").cached].flatMap(([partition, node]) =>
+    [...(node.kind === "directory" ? node.cached : [])].flatMap(([name, file]) =>
+      name.endsWith(".log") && file.kind === "file" && file.cached.size > 0
+        ? { path: `/data/log/${partition}/${name}`, bytes: file.cached.size }
+        : [],
+    ),
+  );
 }

@@ -65,10 +65,12 @@ export function heldSession(session: Session, flow: MessageFlow): Session {
   };
 }
 
-/** Wraps the connection of a Kafka client, so that its messages are held back while `flow` is interrupted or delayed. */
-export function heldConnection(connection: FramedConnection, flow: MessageFlow): FramedConnection {
+/** Wraps the connection of a Kafka client, so that its messages are held back while `flow` is interrupted or delayed.
+ * @param port the port that the client has dialled, which behind a slow link is not that of the socket */
+export function heldConnection(connection: FramedConnection, flow: MessageFlow, port: number): FramedConnection {
   const outbox = new Outbox(flow, (frame) => connection.send(frame));
   return intercepted(connection, {
+    local: { ...connection.local, port },
     frames: heldFrames(connection.frames, flow),
     closed: heldClose(connection.closed, flow),
     send: (frame) => outbox.send(frame),

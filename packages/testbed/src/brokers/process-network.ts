@@ -12,6 +12,7 @@ import {
   type Service,
   type Session,
 } from "@ottla/host";
+import { ClientListeners } from "./client-listeners.ts";
 import { heldConnection, heldSession } from "./held-messages.ts";
 import type { MessageFlow } from "./message-flow.ts";
 
@@ -28,18 +29,23 @@ export interface ClientConnections {
 interface ProcessNetworkOptions extends ClientConnections {
   /** The gate with which a test interrupts or delays the messages of clients. */
   readonly clients: MessageFlow;
-  /** The same for the messages of the other brokers, which connect to `nodePort`. */
+  /** The same for the connections that this broker opens to other brokers. */
   readonly brokers: MessageFlow;
+  /** The same for the connections that other brokers open to `nodePort`. */
+  readonly incoming: MessageFlow;
   readonly nodePort: number;
 }
 
 /** The network of one broker's process: real sockets, which break when the process is killed. */
 export class ProcessNetwork implements Network {
+  readonly clientListeners = new ClientListeners();
   // The argument turns off the detection of clients that connect from outside a container: the clients of a test broker run on the same
   // machine.
   readonly #sockets = new GrpcNetwork(async () => () => false);
   readonly #options: ProcessNetworkOptions;
   readonly #listeners = new Set<Listener>();
+  /** The open sessions that other brokers have dialled. */
+  readonly #incoming = new Set<Session>();
 
   constructor(options: ProcessNetworkOptions) {
     this.#options = options;
@@ -60,39 +66,49 @@ export class ProcessNetwork implements Network {
   }
 
   async listen(at: Address, services: readonly Service[], options: ListenOptions): Promise<Listener> {
-    const { clients, brokers, nodePort, onOpened, sessionWithFaults } = this.#options;
-    const flow = at.port === nodePort ? brokers : clients;
+    const { clients, incoming, nodePort, onOpened, sessionWithFaults } = this.#options;
+    const flow = at.port === nodePort ? incoming : clients;
     const gatedServices = services.map((service) => ({
       ...service,
       accept: (session: Session) => {
         const isClientSession = flow === clients;
         if (isClientSession && session.attributes["ottla-client-id"] !== OWN_CLIENT_ID) onOpened(session);
+        if (!isClientSession) {
+          this.#incoming.add(session);
+          void session.closed.then(() => this.#incoming.delete(session));
+        }
         const heldBack = heldSession(session, flow);
         const accept = (): ReturnType<Service["accept"]> => service.accept(isClientSession ? sessionWithFaults(heldBack) : heldBack);
         // While a test holds back the traffic, a new session also waits to be accepted.
         return flow.passesAtOnce ? accept() : flow.pass().then(accept);
       },
     }));
-    return this.#track(await this.#sockets.listen(at, gatedServices, options));
+    const listen = (address: Address): Promise<Listener> => this.#sockets.listen(address, gatedServices, options);
+    return flow === clients ? this.clientListeners.open(at, listen) : this.#track(await listen(at));
   }
 
   async listenFramed(at: Address, accept: (connection: FramedConnection) => void, options: FramedListenOptions): Promise<Listener> {
     const { clients, onOpened, withFaults } = this.#options;
     const onConnection = (connection: FramedConnection): void => {
       onOpened(connection);
-      accept(withFaults(heldConnection(connection, clients)));
+      accept(withFaults(heldConnection(connection, clients, at.port)));
     };
-    return this.#track(await this.#sockets.listenFramed(at, onConnection, options));
+    return this.clientListeners.open(at, (address) => this.#sockets.listenFramed(address, onConnection, options));
   }
 
   close(): Promise<void> {
     return this.#sockets.close();
   }
 
+  /** Breaks the sessions that other brokers have dialled. Holding their messages is not enough, because pings would still be answered. */
+  breakIncoming(): void {
+    for (const session of this.#incoming) session.close();
+  }
+
   /** Breaks all connections at once, as the end of a process does. */
   async destroy(): Promise<void> {
     this.#sockets.destroy();
-    await Promise.all([...this.#listeners].map((listener) => listener.close(0)));
+    await Promise.all([this.clientListeners.destroy(), ...[...this.#listeners].map((listener) => listener.close(0))]);
   }
 
   /**

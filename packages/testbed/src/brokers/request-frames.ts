@@ -39,10 +39,10 @@ export function correlationIdOf([head]: Frame): number {
 /** The same connection, with other requests for the broker and another way for its responses. */
 export function intercepted(
   connection: FramedConnection,
-  replaced: Partial<Pick<FramedConnection, "closed">> & Pick<FramedConnection, "frames" | "send">,
+  replaced: Partial<Pick<FramedConnection, "closed" | "local">> & Pick<FramedConnection, "frames" | "send">,
 ): FramedConnection {
-  const { frames, send, closed = connection.closed } = replaced;
-  const { peer, local, remote, certificate, traffic } = connection;
+  const { frames, send, closed = connection.closed, local = connection.local } = replaced;
+  const { peer, remote, certificate, traffic } = connection;
   return {
     peer,
     local,

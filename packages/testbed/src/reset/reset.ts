@@ -13,11 +13,11 @@ const FOLLOW_MS = 2000;
 const TRANSACTION_GRACE_MS = 500;
 const TRANSACTION_END_MS = 10_000;
 
-/** Ends the faults of all brokers. Those that were down start again, and lead the partitions that they led. */
+/** Ends the faults of all brokers. Those that were down or sick start again, and lead the partitions that they led. */
 export async function healBrokers(cluster: BrokerCluster): Promise<void> {
-  const wasAnyDown = cluster.brokers.some(({ isRunning }) => !isRunning);
+  const anyRestarts = cluster.brokers.some(({ needsRestart }) => needsRestart);
   await Promise.all(cluster.brokers.map((broker) => broker.heal()));
-  if (!wasAnyDown) return;
+  if (!anyRestarts) return;
   await restoreLeaders(cluster.ottla.admin());
   await untilConsumersFollow(cluster);
 }

@@ -1,5 +1,15 @@
 import assert from "node:assert";
-import { delay, type DirectoryLock, type Disk, DiskError, type DiskFile, ManualClock, type OpenMode, SeededRandom } from "@ottla/runtime";
+import {
+  type Clock,
+  delay,
+  type DirectoryLock,
+  type Disk,
+  DiskError,
+  type DiskFile,
+  ManualClock,
+  type OpenMode,
+  SeededRandom,
+} from "@ottla/runtime";
 import { FileNode, type KeepUnsynced } from "./file-node.ts";
 import { MemoryFile } from "./memory-file.ts";
 import { lockDirectory, checkRename } from "./names.ts";
@@ -13,7 +23,7 @@ import { DiskContent, type DirectoryNode, type DurableNames } from "./disk-conte
 export type DiskFault = (operation: DiskOperation, path: string, n: number) => void | DiskError | "crash";
 
 export interface MemoryDiskOptions {
-  readonly clock?: ManualClock;
+  readonly clock?: Clock;
   readonly random?: SeededRandom;
   readonly capacityBytes?: number;
   /** Which kind of sync makes a change of directory entries durable; by default a directory sync, as in POSIX. */
@@ -45,7 +55,7 @@ export class MemoryDisk implements Disk {
    * Called when `fault` cuts the power. The simulated host replaces this callback, so that the whole machine crashes and not only the disk.
    */
   onPowerCut: (keep: KeepUnsynced) => void = (keep) => this.crash({ keep });
-  readonly #clock: ManualClock;
+  readonly #clock: Clock;
   readonly #content: DiskContent;
   readonly #log = new OperationLog();
   #injectedFailures: { readonly operation: DiskOperation; readonly code: string }[] = [];
@@ -148,7 +158,7 @@ export class MemoryDisk implements Disk {
   }
 
   /** Returns the disk for the next start of the machine. */
-  revive(clock: ManualClock): MemoryDisk {
+  revive(clock: Clock): MemoryDisk {
     assert(this.#dead, "a disk can be revived only after a crash or kill");
     const next = new MemoryDisk({ clock }, this.#content);
     next.ignoreSyncs = this.ignoreSyncs;

@@ -170,10 +170,13 @@ class Flow {
     this.#from.on("data", (bytes: Buffer) => this.#enqueue(bytes));
     this.#from.once("end", () => this.#enqueue("end"));
     this.#from.once("close", () => this.#enqueue("close"));
-    this.#timer = setTimeout(() => {
-      this.#isOpen = true;
-      this.#direction.offer(this);
-    }, this.#opensAtMs - performance.now());
+    this.#timer = setTimeout(
+      () => {
+        this.#isOpen = true;
+        this.#direction.offer(this);
+      },
+      Math.max(0, this.#opensAtMs - performance.now()),
+    );
     this.#to.once("close", () => {
       clearTimeout(this.#timer);
       this.#queued.length = 0;
