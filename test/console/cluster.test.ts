@@ -80,3 +80,19 @@ test.skipIf(browserPath === null)("the overview shows the backup, and leads to t
   await page.getByRole("button", { name: "Add partitions…" }).waitFor();
   expect(browsing.problems).toEqual([]);
 });
+
+test.skipIf(browserPath === null)("the overview stops saying Healthy when its node no longer answers, as when it is frozen", async () => {
+  await using shown = await ShownNode.start({});
+  await using browsing = await Browsing.start();
+  await browsing.context.clock.install();
+  const page = await browsing.open(shown.url);
+  await page.getByText("Healthy").waitFor();
+  await page.getByRole("columnheader", { name: "Files checked" }).waitFor();
+  const asked = Promise.withResolvers<void>();
+  await page.route("**/api/admin/describeHealth", () => asked.resolve());
+  await asked.promise;
+  await page.clock.fastForward(20_000);
+  await page.getByText("This node has not answered within 20 s").waitFor();
+  expect(await page.locator(".verdict.unknown").textContent()).toBe("Unknown");
+  expect(await page.getByText("Healthy").count()).toBe(0);
+});

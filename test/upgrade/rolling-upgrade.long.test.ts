@@ -51,7 +51,14 @@ test.skipIf(whyNot !== null)(
       }
     }
 
-    await restartWith(command, nodes.nodeIds);
+    await restartWith(command, [1]);
+    // While nodes of the last release run, the verdict is unknown at every listener, and probes still pass.
+    for (const nodeId of [1, 2])
+      for (const address of [nodes.node(nodeId).bootstrap, nodes.node(nodeId).kafkaBootstrap])
+        await expect
+          .poll(() => ottla(["cluster", "status", "--exit-code", "-b", address.join()]))
+          .toMatchObject({ code: 0, stdout: expect.stringMatching(/^Unknown: /) });
+    await restartWith(command, [2, 3]);
     expect(await level()).toBe(metadataVersions.min);
     await restartWith(release.launcher, nodes.nodeIds);
     await restartWith(command, [1, 2]);

@@ -23,7 +23,6 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
     ...missingRights,
     ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : []),
   ];
-  const isBare = health.verdict === "healthy" && notes.length + holds.length + endingCertificates.length === 0;
   return (
     <div class={`health ${tones[health.verdict]} verdict`}>
       <b role="status">{headline}</b>
@@ -31,56 +30,54 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
         {plural(health.topics, "topic")}, {plural(health.partitions, "partition")}
         {records === undefined ? "" : `, about ${approximately.format(records)} offsets`}
       </span>
-      {isBare ? null : (
-        <ul>
-          {troubles.map((text) => (
-            <li key={text}>{capitalized(text)}</li>
-          ))}
-          {longTransactions.slice(0, TRANSACTIONS_NAMED).map(({ transactionalId, state, startedMs, changedMs }) => (
-            <li key={transactionalId}>
-              Consumers with read_committed wait for transaction <a href="#/transactions">{transactionalId}</a>,{" "}
-              {startedMs === null ? state : "open"} for {durationText(Date.now() - (startedMs ?? changedMs))}
+      <ul>
+        {troubles.map((text) => (
+          <li key={text}>{capitalized(text)}</li>
+        ))}
+        {longTransactions.slice(0, TRANSACTIONS_NAMED).map(({ transactionalId, state, startedMs, changedMs }) => (
+          <li key={transactionalId}>
+            Consumers with read_committed wait for transaction <a href="#/transactions">{transactionalId}</a>,{" "}
+            {startedMs === null ? state : "open"} for {durationText(Date.now() - (startedMs ?? changedMs))}
+          </li>
+        ))}
+        {longTransactions.length > TRANSACTIONS_NAMED ? (
+          <li>They also wait for {count(longTransactions.length - TRANSACTIONS_NAMED)} more</li>
+        ) : null}
+        {backup?.behind ? <BackupWarning backup={backup} /> : null}
+        {warnings.map((warning) => (
+          <li key={warning}>{warning}</li>
+        ))}
+        {holds.slice(0, HOLDS_NAMED).map((hold) => {
+          const { text, command } = describeHold(hold);
+          return (
+            <li key={text}>
+              {text}
+              {command === null ? null : <CommandLine text={`npx ${command}`} />}
             </li>
-          ))}
-          {longTransactions.length > TRANSACTIONS_NAMED ? (
-            <li>They also wait for {count(longTransactions.length - TRANSACTIONS_NAMED)} more</li>
-          ) : null}
-          {backup?.behind ? <BackupWarning backup={backup} /> : null}
-          {warnings.map((warning) => (
-            <li key={warning}>{warning}</li>
-          ))}
-          {holds.slice(0, HOLDS_NAMED).map((hold) => {
-            const { text, command } = describeHold(hold);
-            return (
-              <li key={text}>
-                {text}
-                {command === null ? null : <CommandLine text={`npx ${command}`} />}
-              </li>
-            );
-          })}
-          {holds.length > HOLDS_NAMED ? <li>More share groups keep topics beyond the default retention</li> : null}
-          {unreplicatedTopics.slice(0, TOPICS_NAMED).map((topic) => {
-            const { text, command } = describeUnreplicated(topic);
-            return (
-              <li key={text}>
-                {text}
-                <CommandLine text={`npx ${command}`} />
-              </li>
-            );
-          })}
-          {unreplicatedTopics.length > TOPICS_NAMED ? (
-            <li>{count(unreplicatedTopics.length - TOPICS_NAMED)} more topics have one replica</li>
-          ) : null}
-          {endingCertificates.map(({ nodeId, endsMs }) => (
-            <li key={nodeId}>
-              The certificate of node {nodeId} {endsMs < Date.now() ? "expired" : "expires"} at {timeText(endsMs)}
+          );
+        })}
+        {holds.length > HOLDS_NAMED ? <li>More share groups keep topics beyond the default retention</li> : null}
+        {unreplicatedTopics.slice(0, TOPICS_NAMED).map((topic) => {
+          const { text, command } = describeUnreplicated(topic);
+          return (
+            <li key={text}>
+              {text}
+              <CommandLine text={`npx ${command}`} />
             </li>
-          ))}
-          {notes.map((text) => (
-            <li key={text}>{text}</li>
-          ))}
-        </ul>
-      )}
+          );
+        })}
+        {unreplicatedTopics.length > TOPICS_NAMED ? (
+          <li>{count(unreplicatedTopics.length - TOPICS_NAMED)} more topics have one replica</li>
+        ) : null}
+        {endingCertificates.map(({ nodeId, endsMs }) => (
+          <li key={nodeId}>
+            The certificate of node {nodeId} {endsMs < Date.now() ? "expired" : "expires"} at {timeText(endsMs)}
+          </li>
+        ))}
+        {notes.map((text) => (
+          <li key={text}>{text}</li>
+        ))}
+      </ul>
       {health.controllerOutage === undefined ? <DownNodesFix health={health} /> : <OutageAdvice outage={health.controllerOutage} />}
     </div>
   );

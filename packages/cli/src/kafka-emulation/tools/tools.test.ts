@@ -12,14 +12,22 @@ beforeAll(async () => {
 afterAll(() => node[Symbol.asyncDispose]());
 
 /** Runs a command of Kafka's as the image does. */
-async function kafka(tool: string, ...args: string[]): Promise<{ code: number; output: string; errors: string }> {
+function kafka(tool: string, ...args: string[]): ReturnType<typeof kafkaAt> {
+  return kafkaAt(node, tool, ...args);
+}
+
+async function kafkaAt(
+  { bootstrap }: TestNode,
+  tool: string,
+  ...args: string[]
+): Promise<{ code: number; output: string; errors: string }> {
   const printed = { output: "", errors: "" };
   const terminal = {
     interactive: false,
     write: async (text: string | Uint8Array) => void (printed.output += Buffer.from(text).toString()),
     error: (text: string) => void (printed.errors += text),
   };
-  const env = { OTTLA_BOOTSTRAP: node.bootstrap.join(",") };
+  const env = { OTTLA_BOOTSTRAP: bootstrap.join(",") };
   const code = await run(["kafka", tool, ...args], { terminal, env, signal: new AbortController().signal });
   return { code, ...printed };
 }
@@ -182,6 +190,12 @@ test("health checks succeed, and fail where no broker listens", async () => {
   const [host = "", port = ""] = node.kafkaBootstrap[0]?.split(":") ?? [];
   expect((await kafka("nc", "-z", "-w", "2", host, port)).code).toBe(0);
   expect((await kafka("nc", "-z", host, "1")).code).toBe(1);
+});
+
+test("rpk cluster health gives the cluster's verdict, with the reason", { tags: "slow" }, async () => {
+  await using full = await TestNode.start({ "log.min.free.bytes": String(2 ** 53) });
+  const { output } = await kafkaAt(full, "rpk", "cluster", "health", "--brokers", full.kafkaBootstrap.join(","));
+  expect(output).toMatch(/Healthy: +false\nUnhealthy reasons: +\[broker 1 is low on disk space/);
 });
 
 test("rpk creates and lists topics", async () => {
