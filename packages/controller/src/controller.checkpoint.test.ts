@@ -253,7 +253,8 @@ test("a rejected write of a checkpoint ends the process", async () => {
 test.each(["flipBit", "makeUnreadable"] as const)("a single running controller repairs its log: %s", { tags: "slow" }, async (fault) => {
   const cluster = await oldCluster();
   const { host, topicId } = cluster;
-  const { controller, fatal } = await startController(host, { config });
+  // With the default settings no checkpoint falls due, which would remove the damaged entry too.
+  const { controller, fatal } = await startController(host);
   const segment = `${DIRECTORY}/raft/entries/${"0".repeat(20)}.log`;
   await host.clock.advance(1000);
   host.disk[fault](segment, (await withFile(host.disk, segment, "read", (file) => file.size())) - 1);

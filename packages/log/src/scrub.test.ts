@@ -141,3 +141,12 @@ test("a pass that cannot open a file checks the other logs, warns, and does not 
   expect([logs.map((log) => log.isDamaged), directory.lastScrubMs]).toEqual([[false, true], null]);
   expect(rig.logged).toContainEqual(expect.objectContaining({ level: "warn", message: expect.stringContaining("Cannot check log a") }));
 });
+
+test("copies of damaged files do not fill the disk", async () => {
+  const rig = new Rig(1, { capacityBytes: 10 << 20, minFreeBytes: 5 << 20 });
+  const { directory, log } = await start(rig);
+  await fill(rig, log, 30, 100_000);
+  rig.disk.flipBit(segmentOf("t-0"), 100);
+  await nextPass(rig, directory);
+  expect([log.isDamaged, await rig.disk.exists(`${segmentOf("t-0")}.damaged`)]).toEqual([true, false]);
+});

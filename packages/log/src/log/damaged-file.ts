@@ -9,6 +9,8 @@ export async function backUpDamagedFile(resources: DirectoryResources, from: Dis
   const copy = `${path}.damaged`;
   try {
     if (await resources.disk.exists(copy)) return;
+    // A failing disk may have damage in every file, and their copies must not fill it.
+    if (sizeBytes > (await resources.space.spareBytes())) throw new Error(`the disk cannot spare ${sizeBytes} bytes`);
     await withFile(resources.disk, copy, "create-new", async (to) => {
       const chunk = new Uint8Array(Math.min(CHUNK_BYTES, sizeBytes));
       for (let at = 0; at < sizeBytes;) {
