@@ -6,13 +6,13 @@ import type { Health } from "../health.ts";
 import type { Machine } from "../machine/machine.ts";
 import type { Trace } from "../trace.ts";
 
-/** The limit of L19. A node with little data begins to read its files 20 s after its start. */
+/** The limit of S7. A node with little data begins to read its files 20 s after its start. */
 const REPAIRED_WITHIN_MS = 45_000;
 
 /**
  * Restarts one node of an idle, healthy cluster with wrong bytes or a bad sector in a replica, and waits until all its files are whole,
  * although no client reads them. It takes the node whose files earlier faults have damaged, or else any node for one seed in four.
- * @throws Violation L19
+ * @throws Violation S7
  */
 export async function checkHiddenDamage(
   seed: number,
@@ -42,7 +42,7 @@ export async function checkHiddenDamage(
     return broken === undefined;
   };
   const missing = (): string => (broken ? `offset ${broken.baseOffset} in ${broken.path} is still damaged` : "a replica is not in sync");
-  const ms = await health.until("L19", REPAIRED_WITHIN_MS, `the start of node ${machine.nodeId} with damaged files`, isRepaired, missing);
+  const ms = await health.until("S7", REPAIRED_WITHIN_MS, `the start of node ${machine.nodeId} with damaged files`, isRepaired, missing);
   trace.note(`the files of node ${machine.nodeId} are whole ${Math.round(ms)} ms after its start`);
 }
 
