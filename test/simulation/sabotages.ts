@@ -103,6 +103,8 @@ export const sabotages = {
   "commit-offsets-without-the-lease": [
     { file: "packages/controller/src/transactions/check-lease.ts", intact: "isStale: !isFirst", broken: "isStale: isFirst && false" },
   ],
+  /** A broker never reads its files in the background. */
+  S7: [{ file: "packages/broker/src/broker.ts", intact: "directory.startScrubbing();", broken: "" }],
   /** A sync that failed counts as one that succeeded. */
   S1: [
     {
@@ -418,6 +420,7 @@ export const sabotages = {
 export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<SimulationOptions["only"]>>> = {
   P9: ["kill", "emptied disk"],
   S1: ["failing disk"],
+  S7: ["flipped bits"],
   "ignore-a-failed-journal-sync": ["failing journal"],
   "keep-the-journal-id": ["isolate", "cut from", "power loss", "kill"],
   // A harmless kind: the processors make the fault themselves, and the next owner of their partitions needs a cluster that works.
