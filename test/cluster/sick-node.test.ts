@@ -120,6 +120,39 @@ test.each(cases)("$who, whose $what, delays nobody after ten seconds, and return
   expect(await nodes.demotions()).toEqual([expect.stringContaining(`Broker ${sick} is demoted: `)]);
 });
 
+test.each(["syncs hang", "whole disk hangs", "node listener is blocked"] as const)(
+  "running consumers and workers read on when a leader's %s",
+  slow,
+  async (what) => {
+    await using nodes = await Patients.of([1, 2, 3]);
+    const readers = [{ group: "billing" }, { shareGroup: "mailers" }].map((group) => {
+      const values = new Set<string>();
+      const consumer = nodes.client("node-2:9093").consumer({ ...group, topics: ["orders"] });
+      void consumer.run({ eachRecord: ({ value }) => void values.add(String(value)) });
+      return values;
+    });
+    await nodes.clock.advance(10_000);
+    for (const values of readers) values.clear();
+    sicknesses[what](nodes.host(2));
+    const beganMs = nodes.clock.monotonicMs();
+    await nodes.sendEverywhere();
+    await nodes.clock.advance(beganMs + 10_000 - nodes.clock.monotonicMs());
+    expect(readers.map((values) => [...values].toSorted())).toEqual(times(2, ["3", "4", "5"]));
+  },
+);
+
+test("a demoted broker is refused as preferred leader, and can be drained while its disk hangs", slow, async () => {
+  await using nodes = await Patients.of([1, 2, 3, 4]);
+  const admin = nodes.ottla.admin();
+  sicknesses["syncs hang"](nodes.host(2));
+  await nodes.sendEverywhere();
+  await expect(nodes.clock.run(admin.electLeaders([{ topic: "orders", partition: 1 }]))).rejects.toThrow("is demoted: its disk hangs");
+  await nodes.clock.run(admin.drainBroker(2));
+  await nodes.clock.advance(5000);
+  expect((await nodes.partitions()).inSync).toEqual(times(4, [1, 3, 4]));
+  expect((await nodes.clock.run(admin.drainBroker(2))).replicasLeft).toBe(0);
+});
+
 test("one slow disk of five is demoted, although its peers have little to write", slow, async () => {
   await using nodes = await Patients.of([1, 2, 3, 4, 5]);
   sicknesses["syncs take 500 ms"](nodes.host(4));
