@@ -125,12 +125,10 @@ test.each(["syncs hang", "whole disk hangs", "node listener is blocked"] as cons
   slow,
   async (what) => {
     await using nodes = await Patients.of([1, 2, 3]);
-    const readers = [{ group: "billing" }, { shareGroup: "mailers" }].map((group) => {
-      const values = new Set<string>();
-      const consumer = nodes.client("node-2:9093").consumer({ ...group, topics: ["orders"] });
-      void consumer.run({ eachRecord: ({ value }) => void values.add(String(value)) });
-      return values;
-    });
+    const ottla = nodes.client("node-2:9093");
+    const readers = [new Set<string>(), new Set<string>()] as const;
+    void ottla.consumer({ group: "billing", topics: ["orders"] }).run({ eachRecord: ({ value }) => void readers[0].add(String(value)) });
+    void ottla.consumer({ shareGroup: "mail", topics: ["orders"] }).run({ eachRecord: ({ value }) => void readers[1].add(String(value)) });
     await nodes.clock.advance(10_000);
     for (const values of readers) values.clear();
     sicknesses[what](nodes.host(2));
