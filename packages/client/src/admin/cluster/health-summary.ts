@@ -176,7 +176,8 @@ export function healthOf(view: ClusterView, nowMs: number): ClusterHealth {
 }
 
 function balanceUnderWay({ movesDone, movesLeft, waiting }: BalanceProgress): string {
-  const progress = movesDone + movesLeft === 0 ? "no move is planned yet" : `${movesDone} of ${movesDone + movesLeft} moves done`;
+  const total = movesDone + movesLeft;
+  const progress = total === 0 ? "no move is planned yet" : `${movesDone} of ${total} ${total === 1 ? "move" : "moves"} done`;
   return `a balance (${progress}${waiting === null ? "" : `; it waits because ${waiting}`})`;
 }
 
