@@ -255,13 +255,19 @@ export class MemoryDisk implements Disk {
     if (this.#dead) throw new DiskError(operation, path, POWER_LOST_CODE);
     const fault = this.#logAndFindFault(operation, path);
     if (fault instanceof DiskError) throw fault;
-    const result = begin();
+    let result: T;
+    try {
+      result = begin();
+    } catch (error) {
+      // Finding out that a file is missing takes the disk too.
+      if (this.#hang?.affects(operation) === true) await this.#untilResumed();
+      throw error;
+    }
     if (fault === "crash") this.onPowerCut(this.keepAtFault);
     const latencyMs = typeof this.latencyMs === "number" ? this.latencyMs : this.latencyMs(operation, path);
     if (latencyMs > 0 && !this.#dead) await delay(this.#clock, latencyMs);
     else await Promise.resolve();
-    const hang = this.#hang;
-    if (hang?.affects(operation) === true) await new Promise<void>((resolve) => hang.waiting.push(resolve));
+    if (this.#hang?.affects(operation) === true) await this.#untilResumed();
     if (this.#dead) throw new DiskError(operation, path, POWER_LOST_CODE);
     finish();
     return result;
@@ -275,6 +281,10 @@ export class MemoryDisk implements Disk {
   /** The content of the disk, for `MemoryStores`. */
   get content(): DiskContent {
     return this.#content;
+  }
+
+  #untilResumed(): Promise<void> {
+    return new Promise((resolve) => this.#hang?.waiting.push(resolve));
   }
 
   #logAndFindFault(operation: DiskOperation, path: string): void | DiskError | "crash" {
