@@ -102,8 +102,15 @@ test.each(cases)("$who, whose $what, delays nobody after ten seconds, and return
   await nodes.clock.run(work());
   expect(values.map(Number).toSorted((a, b) => a - b)).toEqual(Array.from({ length: nodes.sent }, (_, at) => at));
 
+  const createdAtMs = nodes.clock.monotonicMs();
+  await nodes.clock.run(
+    nodes
+      .client(`node-${sick}:9093`)
+      .admin()
+      .createTopic({ name: "later", assignments: [[...others, sick]] }),
+  );
+  expect(nodes.clock.monotonicMs() - createdAtMs).toBeLessThan(400);
   // Any broker relays these requests, so some of the ids have the sick one as their coordinator.
-  await nodes.clock.run(nodes.ottla.admin().createTopic({ name: "later", partitions: 1 }));
   for (const bootstrap of [`node-${sick}:9093`, `node-${sick}:9092`])
     for (const transactionalId of ["a", "b", "c", "d"]) {
       const producer = nodes.client(bootstrap).producer({ transactionalId });
