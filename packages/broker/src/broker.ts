@@ -242,7 +242,7 @@ export class Broker implements AsyncDisposable {
       memoryBudget(config, "checkedBatch"),
     );
     // The last argument returns the cluster id or, in `notYet`, why this broker cannot serve clients.
-    this.#clients = new ClientConnections(this.#operationComponents(), options.kafka, () =>
+    this.#clients = new ClientConnections(this.#operationComponents(disk), options.kafka, () =>
       this.#membership.isReady && image.clusterId !== null ? image.clusterId : { notYet: this.#membership.startingState },
     );
     void this.ready.then(() => {
@@ -462,7 +462,7 @@ export class Broker implements AsyncDisposable {
   }
 
   /** The components that request handlers use. */
-  #operationComponents(): ComponentsWithoutBudgets {
+  #operationComponents(disk: TimedDisk): ComponentsWithoutBudgets {
     const { host, config, loaded, nodeId, logger } = this.#options;
     const { clock, codecs, random } = host;
     const { controllerLink, lostBrokers } = this.#membership;
@@ -479,6 +479,7 @@ export class Broker implements AsyncDisposable {
       image: this.#image,
       directory: this.#directory,
       diskSpace: () => host.disk.space(this.#directory.path),
+      diskWaitMs: () => disk.waitMs,
       certificateEndsMs: () => this.#options.certificateEndsMs?.() ?? null,
       nearLimits: () => this.#options.nearLimits?.() ?? [],
       partitions: this.#partitions,

@@ -21,7 +21,12 @@ export class TimedDisk implements Disk {
 
   /** The mean time of the latest syncs, or how long the broker has been waiting for the disk if that is longer. */
   get syncMs(): number {
-    return Math.max(this.#meanSyncMs, this.#running === 0 ? 0 : this.#clock.monotonicMs() - this.#waitingSinceMs);
+    return Math.max(this.#meanSyncMs, this.waitMs);
+  }
+
+  /** How long the broker has been waiting for the disk; 0 while no operation is in progress. */
+  get waitMs(): number {
+    return this.#running === 0 ? 0 : this.#clock.monotonicMs() - this.#waitingSinceMs;
   }
 
   /** Ends an interval of the measurement, and begins the next. */

@@ -71,7 +71,11 @@ export function brokerSamples(components: SampledComponents): Metric[] {
       "1 while this broker is demoted because it is slow or unreachable",
       components.image.brokers.get(components.nodeId)?.demotion === undefined ? 0 : 1,
     ),
-    gauge("ottla_broker_failed_logs", "Logs that reject writes because an earlier write failed", all.filter(({ failed }) => failed).length),
+    gauge(
+      "ottla_broker_failed_logs",
+      "Logs that cannot be opened, or reject writes because an earlier write failed",
+      partitions.failedLogCount,
+    ),
     gauge(
       "ottla_broker_damaged_ranges",
       "Ranges of offsets whose bytes are damaged",

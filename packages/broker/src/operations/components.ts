@@ -46,6 +46,8 @@ export interface BrokerComponents {
   readonly directory: LogDirectory;
   /** Reads the free and the total space of the file system that stores the logs. */
   readonly diskSpace: () => Promise<{ freeBytes: number; totalBytes: number }>;
+  /** How long the broker has been waiting for the disk of the logs. */
+  readonly diskWaitMs: () => number;
   /** The earliest expiry of the node's certificates, in milliseconds since the Unix epoch; null without certificates. */
   readonly certificateEndsMs: () => number | null;
   /** The limits of the node that need an operator's attention. */

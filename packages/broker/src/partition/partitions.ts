@@ -44,6 +44,8 @@ export class Partitions {
   #all: readonly Partition[] | null = null;
   /** The logs that are being opened, by {@link logName}. */
   readonly #opening = new Map<string, Promise<void>>();
+  /** The logs whose last attempt to open has failed, by {@link logName}. */
+  readonly #unopened = new Set<string>();
   readonly #topics: LocalTopics;
   /** A semaphore that limits concurrent disk work. */
   readonly #ioSlots = new Limiter(CONCURRENT_OPENS_MAX);
@@ -76,7 +78,7 @@ export class Partitions {
       environment,
       this.#ioSlots,
       () => this.all(),
-      () => Promise.all([...image.topics()].flatMap((topic) => this.#applyTopic(topic))),
+      () => this.#openMissing(),
     );
     this.#removals = new LogRemovals(environment);
     this.#highWatermarks = new HighWatermarks(environment, () => this.all());
@@ -90,6 +92,11 @@ export class Partitions {
   all(): readonly Partition[] {
     this.#all ??= [...this.#open.values()].flatMap((partitions) => [...partitions.values()]);
     return this.#all;
+  }
+
+  /** The number of logs that cannot be opened, or that reject writes because one has failed. */
+  get failedLogCount(): number {
+    return this.#unopened.size + this.all().filter(({ failed }) => failed).length;
   }
 
   get producerLimit(): ProducerLimit {
@@ -222,6 +229,13 @@ export class Partitions {
     return opening;
   }
 
+  #openMissing(): Promise<unknown> {
+    const opening = [...this.#image.topics()].flatMap((topic) => this.#applyTopic(topic));
+    // A log that is not tried again belongs to a partition that has been deleted or moved away.
+    for (const name of this.#unopened) if (!this.#opening.has(name)) this.#unopened.delete(name);
+    return Promise.all(opening);
+  }
+
   #startOpening(topic: Topic, index: number, local: LocalTopic): Promise<void> {
     const name = logName(topic.id, index);
     const running = this.#opening.get(name);
@@ -231,8 +245,10 @@ export class Partitions {
         // An earlier log of this partition may still be being deleted.
         await this.#removals.whenRemoved(name);
         await this.#openOne(topic.id, index, topic.name, local.settings, local.metrics);
+        this.#unopened.delete(name);
       })
       .catch((error: unknown) => {
+        this.#unopened.add(name);
         this.#logger.error(
           { topic: topic.name, partition: index, err: error },
           `Cannot open the log of partition ${index} of topic ${topic.name} yet; trying again`,

@@ -14,7 +14,16 @@ const SEGMENTS_MAX = 100_000;
  */
 export async function describeLogDirs(
   components: Components<
-    "certificateEndsMs" | "clock" | "directory" | "diskSpace" | "image" | "nearLimits" | "nodeId" | "partitions" | "retentionHolds"
+    | "certificateEndsMs"
+    | "clock"
+    | "directory"
+    | "diskSpace"
+    | "diskWaitMs"
+    | "image"
+    | "nearLimits"
+    | "nodeId"
+    | "partitions"
+    | "retentionHolds"
   >,
   _: RequestContext,
   call: pb.DescribeLogDirsCall,
@@ -33,6 +42,8 @@ export async function describeLogDirs(
     shareGroupHolds: components.retentionHolds.all(),
     directory: components.directory.path,
     lastScrubMs: components.directory.lastScrubMs ?? undefined,
+    diskWaitMs: Math.floor(components.diskWaitMs()) || undefined,
+    failedLogs: components.partitions.failedLogCount || undefined,
     totalBytes,
     freeBytes,
     partitions: described,

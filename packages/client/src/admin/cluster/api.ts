@@ -51,6 +51,10 @@ export interface LogDirDescription {
   readonly certificateEndsMs?: number | undefined;
   /** When the broker last finished checking all its logs for damage, in milliseconds since the Unix epoch. Left out if it never has. */
   readonly lastScrubMs?: number | undefined;
+  /** How long the broker has been waiting for its disk to finish a write or a sync. Left out if it waits for none. */
+  readonly diskWaitMs?: number | undefined;
+  /** The number of logs that the broker cannot open, or that reject writes since one has failed. Left out if there is none. */
+  readonly failedLogs?: number | undefined;
   /** The limits of this node that need attention. Left out if there is none. */
   readonly nearLimits?: readonly NearLimit[];
   /** For the partitions that this broker leads, as of its last retention check. Left out if there is none. */
@@ -280,7 +284,8 @@ export interface ClusterSummary {
   readonly headline: string;
   /**
    * For probes: false if there are {@link troubles}. Null if none is visible, but the user lacks the rights to see everything or a request
-   * has failed. Facts that the cluster can never report, as on Apache Kafka, leave it true, although the verdict is then `unknown`.
+   * has failed. It is true if the cluster cannot report some facts at all, as on Apache Kafka or during an upgrade, although the verdict
+   * is then `unknown`.
    */
   readonly healthy: boolean | null;
   /** The reasons why some facts could not be checked. */

@@ -19,6 +19,8 @@ async function threeBrokers(): Promise<FakeCluster> {
           freeBytes: 1,
           certificateEndsMs: undefined,
           lastScrubMs: undefined,
+          diskWaitMs: undefined,
+          failedLogs: undefined,
           nearLimits: [],
           shareGroupHolds: [],
           partitions,

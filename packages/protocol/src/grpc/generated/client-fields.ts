@@ -118,7 +118,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   Feature: { name: "string", level: "uint32", supportedMin: "uint32", supportedMax: "uint32" },
   DescribeLogDirsCall: { partitions: "TopicPartition[]", withSegments: "SegmentsWanted?" },
   SegmentsWanted: {  },
-  DescribeLogDirsAnswer: { directory: "string", totalBytes: "uint64", freeBytes: "uint64", partitions: "LogDirPartition[]", certificateEndsMs: "uint64?", nearLimits: "NearLimit[]", segments: "SegmentListing?", shareGroupHolds: "ShareGroupHold[]", lastScrubMs: "uint64?" },
+  DescribeLogDirsAnswer: { directory: "string", totalBytes: "uint64", freeBytes: "uint64", partitions: "LogDirPartition[]", certificateEndsMs: "uint64?", nearLimits: "NearLimit[]", segments: "SegmentListing?", shareGroupHolds: "ShareGroupHold[]", lastScrubMs: "uint64?", diskWaitMs: "uint64?", failedLogs: "uint32?" },
   ShareGroupHold: { group: "string", topic: "string", reason: "string" },
   SegmentListing: { partitions: "PartitionSegments[]" },
   PartitionSegments: { topicId: "bytes", partition: "uint32", segments: "LogSegment[]", heldFrom: "uint64?" },

@@ -5053,9 +5053,13 @@ export interface DescribeLogDirsAnswer {
   shareGroupHolds: ShareGroupHold[];
   /** When the broker last finished checking all its logs for damage. Absent if it never has. */
   lastScrubMs: number | undefined;
+  /** How long the broker has been waiting for its disk to finish a write or a sync. Absent if it waits for none. */
+  diskWaitMs: number | undefined;
+  /** The number of logs that the broker cannot open, or that reject writes since one has failed. Absent if there is none. */
+  failedLogs: number | undefined;
 }
 export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = messageType<DescribeLogDirsAnswer>({
-  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [], segments: undefined, shareGroupHolds: [], lastScrubMs: undefined }),
+  empty: () => ({ directory: "", totalBytes: 0, freeBytes: 0, partitions: [], certificateEndsMs: undefined, nearLimits: [], segments: undefined, shareGroupHolds: [], lastScrubMs: undefined, diskWaitMs: undefined, failedLogs: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DescribeLogDirsAnswer");
@@ -5087,12 +5091,20 @@ export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = message
         case 160:
           m.lastScrubMs = r.uint64("DescribeLogDirsAnswer.lastScrubMs");
           break;
+        case 168:
+          m.diskWaitMs = r.uint64("DescribeLogDirsAnswer.diskWaitMs");
+          break;
+        case 176:
+          m.failedLogs = r.uint32("DescribeLogDirsAnswer.failedLogs");
+          break;
         default:
           r.skip(tag, "DescribeLogDirsAnswer");
       }
     }
   },
   write: (w, m) => {
+    if (m.failedLogs !== undefined) w.uint32(m.failedLogs, "DescribeLogDirsAnswer.failedLogs").tag(176);
+    if (m.diskWaitMs !== undefined) w.uint64(m.diskWaitMs, "DescribeLogDirsAnswer.diskWaitMs").tag(168);
     if (m.lastScrubMs !== undefined) w.uint64(m.lastScrubMs, "DescribeLogDirsAnswer.lastScrubMs").tag(160);
     w.messages(m.shareGroupHolds, ShareGroupHold, 66, "DescribeLogDirsAnswer.shareGroupHolds");
     if (m.segments !== undefined) w.message(m.segments, SegmentListing, "DescribeLogDirsAnswer.segments").tag(58);

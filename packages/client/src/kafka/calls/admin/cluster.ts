@@ -154,6 +154,8 @@ export async function describeLogDirs(attempt: KafkaAttempt): Promise<pb.Describ
     freeBytes: usableBytes,
     certificateEndsMs: undefined,
     lastScrubMs: undefined,
+    diskWaitMs: undefined,
+    failedLogs: undefined,
     shareGroupHolds: [],
     nearLimits: [],
     partitions: topics.flatMap(({ name, partitions }) => {
