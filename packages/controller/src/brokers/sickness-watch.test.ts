@@ -38,6 +38,14 @@ test("a pause of a broker starts its observation again", () => {
   expect(reportFor(4000, slow, fast, fast)).toEqual([]);
 });
 
+test("a broker that restarts between two ticks is not demoted for the reports of its former process", () => {
+  const { decisions, reportFor } = threeBrokers();
+  expect(reportFor(10_000, slow, fast, fast)).toEqual([1]);
+  decisions.broker(1, 11);
+  expect(reportFor(500, null, fast, fast)).toEqual([]);
+  expect(reportFor(10_000, fast, fast, fast)).toEqual([]);
+});
+
 test("a second sick broker does not take the place of a demoted one that is still sick", () => {
   const { reportFor } = threeBrokers();
   const missing2 = { unreached: [2] };
