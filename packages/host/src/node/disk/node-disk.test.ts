@@ -125,6 +125,18 @@ test("makeDirectory fails with the operating system's error code when the direct
   if (process.platform === "linux") await expect(disk.makeDirectory("/proc/ottla/data")).rejects.toMatchObject({ code: "ENOENT" });
 });
 
+test("an uncached read goes through the page cache if the system refuses it", async () => {
+  const { disk, directory } = await open();
+  await writeFile(`${directory}/file`, "content");
+  // Under a limit on the address space, Node.js cannot reserve the memory for aligned reads.
+  vi.stubGlobal("WebAssembly", {});
+  const into = Buffer.alloc(4);
+  const file = await disk.open(`${directory}/file`, "read", { uncached: true });
+  const read = await file.read(into, 3).finally(() => vi.unstubAllGlobals());
+  await file.close();
+  expect([read, String(into)]).toEqual([4, "tent"]);
+});
+
 test("an uncached read returns the bytes at any position, also those that are not synced yet", async () => {
   const { disk, directory } = await open();
   const content = Buffer.alloc(2_500_001, "0123456789a");

@@ -50,7 +50,7 @@ export class NodeFile implements DiskFile {
   /**
    * @param background true to run reads and writes always on the thread pool, so that they never block the event loop
    * @param closesQuickly true to close the file synchronously while the disk is fast
-   * @param uncached set if that has opened the file
+   * @param uncached does the reads of a file that was opened with O_DIRECT
    */
   constructor(
     path: string,
@@ -72,7 +72,7 @@ export class NodeFile implements DiskFile {
 
   read(into: Uint8Array, position: number): Promise<number> {
     const uncached = this.#uncached;
-    if (uncached !== undefined) return this.#inPool("read", () => uncached.read(this.#fd, into, position));
+    if (uncached !== undefined) return this.#inPool("read", () => uncached.read(this.#fd, this.path, into, position));
     const latency = this.#latencies.read;
     if (!this.#background && into.byteLength <= (latency.isSteady ? SYNC_CACHED_READ_BYTES : SYNC_READ_BYTES) && latency.isFast)
       return this.#runNow("read", () => timed(latency, into.byteLength, () => readAllSync(this.#fd, into, position)));

@@ -11,7 +11,7 @@ const ALIGNMENT_BYTES = 4096;
 /** 17 pages of 64 KiB hold a mebibyte that begins anywhere in a block. */
 const MEMORY_PAGES = 17;
 
-/** In Node.js only its memory is certain to begin at a page boundary. It is missing under `node --jitless`. */
+/** In Node.js only WebAssembly's memory is certain to begin at a page boundary. WebAssembly is missing under `node --jitless`. */
 declare const WebAssembly: { Memory: new (pages: { initial: number; maximum: number }) => { buffer: ArrayBuffer } };
 
 /** Reads files with O_DIRECT. Node.js offers that only on Linux, and not every file system has it. */
@@ -21,34 +21,36 @@ export class UncachedReads {
   #memory: Uint8Array | null = null;
   #isSupported = process.platform === "linux" && "WebAssembly" in globalThis;
 
-  /** @returns the file's descriptor; null where O_DIRECT cannot be used */
+  /** @returns the file's descriptor; null where O_DIRECT cannot be used, or if the file cannot be opened at all */
   async open(path: string): Promise<number | null> {
-    if (!this.#isSupported) return null;
-    return open(path, fs.constants.O_RDONLY | fs.constants.O_DIRECT).catch((error: unknown) => {
-      if (hasCode(error, "EINVAL")) return null;
-      throw error;
-    });
+    return this.#isSupported ? open(path, fs.constants.O_RDONLY | fs.constants.O_DIRECT).catch(() => null) : null;
   }
 
-  read(fd: number, into: Uint8Array, position: number): Promise<number> {
-    return this.#turns.run(async () => {
-      const memory = (this.#memory ??= new Uint8Array(new WebAssembly.Memory({ initial: MEMORY_PAGES, maximum: MEMORY_PAGES }).buffer));
-      let done = 0;
-      while (done < into.length) {
-        const skipped = (position + done) % ALIGNMENT_BYTES;
-        const wanted = skipped + into.length - done;
-        const length = Math.min(memory.length, Math.ceil(wanted / ALIGNMENT_BYTES) * ALIGNMENT_BYTES);
-        const { bytesRead } = await read(fd, memory, 0, length, position + done - skipped).catch((error: unknown) => {
-          // A file system may open the file, and refuse its reads. Files are then opened in the ordinary way from now on.
-          if (hasCode(error, "EINVAL")) this.#isSupported = false;
-          throw error;
-        });
-        const bytes = memory.subarray(skipped, Math.min(bytesRead, wanted));
-        if (bytes.length === 0) break;
-        into.set(bytes, done);
-        done += bytes.length;
-      }
-      return done;
-    });
+  async read(fd: number, path: string, into: Uint8Array, position: number): Promise<number> {
+    try {
+      return await this.#turns.run(() => this.#readAligned(fd, into, position));
+    } catch (error) {
+      if (this.#memory !== null && !hasCode(error, "EINVAL")) throw error;
+      // A file system may open the file and refuse its reads, and a limit on the address space may leave no room for the memory.
+      this.#isSupported = false;
+      await using file = await fs.promises.open(path);
+      return (await file.read(into, 0, into.length, position)).bytesRead;
+    }
+  }
+
+  async #readAligned(fd: number, into: Uint8Array, position: number): Promise<number> {
+    const memory = (this.#memory ??= new Uint8Array(new WebAssembly.Memory({ initial: MEMORY_PAGES, maximum: MEMORY_PAGES }).buffer));
+    let done = 0;
+    while (done < into.length) {
+      const skipped = (position + done) % ALIGNMENT_BYTES;
+      const wanted = skipped + into.length - done;
+      const length = Math.min(memory.length, Math.ceil(wanted / ALIGNMENT_BYTES) * ALIGNMENT_BYTES);
+      const { bytesRead } = await read(fd, memory, 0, length, position + done - skipped);
+      const bytes = memory.subarray(skipped, Math.min(bytesRead, wanted));
+      if (bytes.length === 0) break;
+      into.set(bytes, done);
+      done += bytes.length;
+    }
+    return done;
   }
 }
