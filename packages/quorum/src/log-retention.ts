@@ -8,8 +8,8 @@ const MAX_LOG_BYTES = 64 << 20;
  * Removes the entries before `beforeIndex` from the log, except:
  * - the last entry that was delivered to the listener, and all later ones;
  * - those after a snapshot that is being sent, because its receiver needs them next;
- * - on the leader, those that other controllers lack. While the log is too large or damaged, the leader stops keeping entries for the controller that
- *   lags the most, and sends it a snapshot instead.
+ * - on the leader, those that other controllers lack. While the log is too large or damaged, the leader stops keeping entries for the
+ *   controller that lags the most, and sends it a snapshot instead.
  */
 export async function trimLog(engine: Engine, snapshots: Snapshots, beforeIndex: number): Promise<void> {
   const { raft, log } = engine;

@@ -58,8 +58,8 @@ export class Checkpoints {
   readonly #everyChanges: number;
   #changesSinceWrite = 0;
   #writing: Promise<void> | null = null;
-  /** How many checkpoints {@link renew} has yet to rewrite. */
-  #renewals = 0;
+  /** The checkpoints that {@link renew} has yet to rewrite. */
+  readonly #toRenew = new Set<Checkpoint>();
   /** Checkpoints that could not be used at the start, and why. */
   readonly damaged: { readonly directory: string; readonly reason: string }[] = [];
 
@@ -119,25 +119,23 @@ export class Checkpoints {
 
   /** Makes two writes due, which replace all files of both checkpoints, and with them any damage. */
   renew(): void {
-    if (this.isRenewing || this.#writing) return;
-    this.#renewals = this.#checkpoints.length;
-    for (const checkpoint of this.#checkpoints) {
-      checkpoint.appliedIndex = null;
-      checkpoint.changed.clear();
-    }
+    if (!this.isRenewing) for (const checkpoint of this.#checkpoints) this.#toRenew.add(checkpoint);
   }
 
   get isRenewing(): boolean {
-    return this.#renewals > 0;
+    return this.#toRenew.size > 0;
   }
 
   /** Brings the older checkpoint up to date.
    * @returns the index that both checkpoints have reached; log entries up to it are no longer needed */
   async write(source: CommittedSource): Promise<number> {
     const [a, b] = this.#checkpoints;
-    const older = (a.appliedIndex ?? -1) <= (b.appliedIndex ?? -1) ? a : b;
+    // A crash may leave nothing of the checkpoint that is rewritten, so a renewal too begins with the older one.
+    const isAOlder = this.#toRenew.size === 1 ? this.#toRenew.has(a) : (a.appliedIndex ?? -1) <= (b.appliedIndex ?? -1);
+    const older = isAOlder ? a : b;
+    const isRenewal = this.#toRenew.delete(older);
     const { appliedIndex, appliedTerm, digest } = source;
-    const writesOnlyChanges = older.appliedIndex !== null && older.changed.size <= MAX_UPDATE_KEYS;
+    const writesOnlyChanges = !isRenewal && older.appliedIndex !== null && older.changed.size <= MAX_UPDATE_KEYS;
     const committed = {
       appliedIndex,
       appliedTerm,
@@ -148,7 +146,6 @@ export class Checkpoints {
     older.changed = new Set();
     older.appliedIndex = appliedIndex;
     this.#changesSinceWrite = 0;
-    this.#renewals = Math.max(0, this.#renewals - 1);
     const startedMs = this.#clock.monotonicMs();
     this.#writing = writesOnlyChanges ? older.directory.update(committed) : older.directory.rewrite(committed);
     try {
