@@ -131,7 +131,7 @@ test.each(systems.flatMap((system) => Object.entries(changes).map(([name, change
   },
 );
 
-test("a pass that cannot open a file checks the other logs, warns, and does not count as finished", async () => {
+test("a pass that cannot open a file checks the other logs, warns, and is soon repeated", async () => {
   const rig = new Rig();
   const { directory, logs } = await start(rig, ["a", "b"]);
   for (const log of logs) await fill(rig, log, 8);
@@ -140,6 +140,9 @@ test("a pass that cannot open a file checks the other logs, warns, and does not 
   await rig.host.clock.advance(30_000);
   expect([logs.map((log) => log.isDamaged), directory.lastScrubMs]).toEqual([[false, true], null]);
   expect(rig.logged).toContainEqual(expect.objectContaining({ level: "warn", message: expect.stringContaining("Cannot check log a") }));
+  rig.disk.fault = null;
+  for (const log of logs) pretendSize(log, 1e12);
+  await nextPass(rig, directory, 7 * HOUR_MS);
 });
 
 test("copies of damaged files do not fill the disk", async () => {

@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 /** A pass reads 4 MiB per second, or faster if it would take longer than {@link MAX_PASS_MS}. */
 const MIN_BYTES_PER_MS = (4 << 20) / 1000;
 const MAX_PASS_MS = 5 * 24 * HOUR_MS;
-/** From the beginning of a pass to that of the next, a hundred times its duration goes by, within these bounds. */
+/** Passes begin a hundred times their duration apart, within these bounds. One that has skipped a log is repeated after `minMs`. */
 const INTERVAL = { factor: 100, minMs: 6 * HOUR_MS, maxMs: 6 * 24 * HOUR_MS };
 /** The first seconds of a node belong to its recovery and to catching up. */
 const START_DELAY_MS = 20_000;
@@ -67,11 +67,13 @@ export class Scrubber {
   }
 
   #isDue(passMs: number): boolean {
-    const { begunMs, next } = this.#position;
+    const { begunMs, finishedMs, next } = this.#position;
     if (next !== null || begunMs === null) return true;
     const sinceMs = this.#resources.clock.wallMs() - begunMs;
+    const hasSkipped = finishedMs === null || finishedMs < begunMs;
+    const intervalMs = hasSkipped ? 0 : Math.min(INTERVAL.factor * passMs, INTERVAL.maxMs);
     // If the clock was set back, the age of the last pass is unknown.
-    return sinceMs < 0 || sinceMs >= Math.min(Math.max(INTERVAL.factor * passMs, INTERVAL.minMs), INTERVAL.maxMs);
+    return sinceMs < 0 || sinceMs >= Math.max(intervalMs, INTERVAL.minMs);
   }
 
   async #pass(logs: readonly Log[], bytesPerMs: number): Promise<void> {
