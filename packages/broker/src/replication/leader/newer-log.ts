@@ -7,9 +7,9 @@ import type { Leader } from "../../partition/leader/leader.ts";
 /**
  * What becomes of a follower whose log does not fit the leader's.
  * - follows: it drops what the leader does not have.
- * - leads: it has every committed record of the leader and more, so the leader hands the partition over to it.
+ * - leads: its committed records are the later ones, or it has the leader's whole log and more. The leader hands the partition over to it.
  * - may lead: it leads if it confirms that it has the leader's whole log.
- * - keeps its log: each of the two has committed records that the other lacks. The follower stays out of sync until an operator chooses.
+ * - keeps its log: it has committed records that the leader lacks, and the leader has later ones. It stays out of sync until an operator chooses.
  */
 type Verdict = "follows" | "leads" | "may lead" | "keeps its log";
 
@@ -57,6 +57,6 @@ export function keptRecordsError({ replica }: Leader, nodeId: number, { committe
   const elect = `ottla partition elect-leader ${topicName} ${index} --unclean --broker`;
   return new ProtocolError(
     "KAFKA_STORAGE_ERROR",
-    `Broker ${nodeId} keeps committed records of ${name}, before offset ${committedOffset}, that its leader lacks. Probably an old copy of a data directory was put back. To keep them and give up what was written since, run "${elect} ${nodeId}". To give them up, run "${elect} ${environment.nodeId}"`,
+    `Broker ${nodeId} keeps committed records of ${name}, before offset ${committedOffset}, that its leader lacks. Probably an old copy of a data directory was put back. To keep these records and lose the leader's later ones, run "${elect} ${nodeId}". To keep the leader's instead, run "${elect} ${environment.nodeId}"`,
   );
 }
