@@ -226,3 +226,38 @@ test.each([
   await rig.run(log.whenDurable(3));
   expect((await contentOf(rig, log)).map(([offset]) => offset)).toEqual([2]);
 });
+
+const deletions = {
+  directory: (rig: Rig) => rig.disk.removeDirectory("/data/log/t-0"),
+  "first segment": (rig: Rig) => rig.disk.remove(file),
+};
+
+test.each(Object.entries(deletions))("a log whose %s was deleted can be truncated there, and takes appends again", async (_, remove) => {
+  const rig = new Rig();
+  const before = await rig.open();
+  const written = await rig.openLog(before, "t-0", { segmentBytes: 150 });
+  for (let at = 0; at < 5; at++) written.append(batchOf("v"), 1);
+  await rig.run(written.flush());
+  await rig.run(before.close({ brokerEpoch: 1 }));
+  await remove(rig);
+  const log = await rig.openLog(await rig.open());
+  await rig.run(log.truncateTo(1));
+  log.append(batchOf("w"), 2);
+  await rig.run(log.flush());
+  expect([await contentOf(rig, log), rig.fatal]).toEqual([[[0, expect.stringContaining("w")]], []]);
+});
+
+test("copies repair a log whose directory was deleted", async () => {
+  const rig = new Rig();
+  const before = await rig.open();
+  const written = await rig.openLog(before, "t-0", { segmentBytes: 150 });
+  for (let at = 0; at < 5; at++) written.append(batchOf("v"), 1);
+  await rig.run(written.flush());
+  const copies = await rig.bytesOf(file);
+  await rig.run(before.close({ brokerEpoch: 1 }));
+  await deletions.directory(rig);
+  const log = await rig.openLog(await rig.open());
+  await expect(contentOf(rig, log)).rejects.toThrow(LogDamagedError);
+  expect(await rig.run(log.repair(copies, 0, 0))).toBe(true);
+  expect(await rig.bytesOf(file)).toEqual(copies);
+});

@@ -1,4 +1,4 @@
-import { DiskError } from "@ottla/host";
+import { DiskError, messageOf } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 
 /** The log refuses appends because a write or a sync failed. Its records can still be read. */
@@ -39,6 +39,14 @@ export class LogDamagedError extends ProtocolError {
     this.file = file;
     this.from = from;
     this.until = until;
+  }
+}
+
+/** The disk has not taken the copies of damaged batches. No intact byte has changed, so the log works, and the repair may be repeated. */
+export class RepairFailedError extends Error {
+  constructor(file: string, cause: unknown) {
+    super(`Cannot repair ${file}: ${messageOf(cause)}`, { cause });
+    this.name = "RepairFailedError";
   }
 }
 

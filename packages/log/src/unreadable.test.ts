@@ -103,3 +103,26 @@ test.each(["makeUnreadable", "flipBit"] as const)("compaction records the damage
   await expect(keyed.compact()).rejects.toThrow(file);
   expect(keyed.log.damagedRanges).toMatchObject([{ from: 0, file }]);
 });
+
+test.each(["ENOSPC", "EIO"] as const)("a repair whose writes fail with %s can be repeated, and does not stop the node", async (code) => {
+  const { rig, log, content, copies } = await written();
+  rig.disk.makeUnreadable(file, BAD_BYTE);
+  await expect(contentOf(rig, log)).rejects.toThrow("damaged");
+  rig.disk.fault = (operation, path) =>
+    operation === "write" && path.includes("/t-0/") ? new DiskError(operation, path, code) : undefined;
+  await expect(rig.run(log.repair(copies, 3, 0))).rejects.toThrow(code);
+  rig.disk.fault = null;
+  expect(rig.fatal).toEqual([]);
+  expect(await rig.run(log.repair(copies, 3, 0))).toBe(true);
+  expect(await contentOf(rig, log)).toEqual(content);
+});
+
+test("a file that was missing for a while is used again", async () => {
+  const { rig, log, content } = await written();
+  await rig.disk.rename(file, "/data/away");
+  await rig.run(log.scrub(null, () => Promise.resolve()));
+  expect(log.isDamaged).toBe(true);
+  await rig.disk.rename("/data/away", file);
+  await rig.host.clock.advance(10_000);
+  expect(await contentOf(rig, log)).toEqual(content);
+});

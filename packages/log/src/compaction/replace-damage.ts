@@ -1,6 +1,8 @@
-import type { DiskFile } from "@ottla/host";
+import { type DiskFile, withFile } from "@ottla/host";
 import { batches, emptyBatch } from "@ottla/protocol";
+import { makeDurableDirectory } from "../directory/make-durable.ts";
 import { markAtSegmentStart } from "../directory/mark.ts";
+import { RepairFailedError } from "../errors.ts";
 import type { LogCore } from "../log/core.ts";
 import type { DamageRange } from "../log/damage.ts";
 import { compactedName, Segment } from "../segment/segment.ts";
@@ -13,7 +15,8 @@ const COPY_BYTES = 1 << 20;
 const STILL_MISSING = new Uint8Array(64);
 
 /**
- * Another replica's batches for a damaged range. They cannot be written in place: one of the two logs is compacted, so the bytes differ.
+ * Another replica's batches for a damaged range. They cannot be written in place, because one of the two logs is compacted, so
+ * that the bytes differ, or because a sector stays bad.
  */
 export interface Replacement {
   readonly range: DamageRange;
@@ -67,11 +70,12 @@ export function findReplacement(
 /**
  * Writes a copy of the segment with the replacement in place of the damaged bytes, and swaps the copy in. The segment must be rolled and
  * fully synced.
+ * @throws RepairFailedError if the copy cannot be written
  */
 export async function replaceDamage(core: LogCore, segment: Segment, replacement: Replacement): Promise<void> {
   const { disk, marks } = core.resources;
   const { range, maxTimestamp } = replacement;
-  const output = await disk.open(`${core.path}/${compactedName(segment.base)}`, "create");
+  const outputPath = `${core.path}/${compactedName(segment.base)}`;
   const rewritten = new Segment(segment.base);
   const damage = core.damage.filter((other) => other !== range);
   // Offsets of the range that the replacement does not cover stay damaged.
@@ -84,7 +88,7 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
   // `parts` take the place of the damaged bytes, and `position` is where they end in the copy.
   const parts: Uint8Array[] = [];
   let position = range.startPosition;
-  try {
+  const writeCopy = async (output: DiskFile): Promise<void> => {
     await output.truncate(0);
     const file = segment.onDisk ? await disk.open(core.filePath(segment), "read") : null;
     // Only bytes that are damaged already may be wrong in the copy.
@@ -107,8 +111,14 @@ export async function replaceDamage(core: LogCore, segment: Segment, replacement
       await file?.close();
     }
     await output.sync();
-  } finally {
-    await output.close();
+  };
+  try {
+    if (!core.onDisk) await makeDurableDirectory(disk, core.path);
+    core.onDisk = true;
+    await withFile(disk, outputPath, "create", writeCopy);
+  } catch (error) {
+    await disk.remove(outputPath).catch(() => {});
+    throw new RepairFailedError(core.filePath(segment), error);
   }
   await disk.syncDirectory(core.path);
   rewritten.endOffset = segment.endOffset;

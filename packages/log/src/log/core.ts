@@ -100,6 +100,8 @@ export class LogCore {
   closed = false;
   /** Schedules the next attempt to read the damaged bytes. */
   recheckTimer: Timer | null = null;
+  /** The monotonic time at which damage was last found, or the damaged log was opened. */
+  damageFoundMs = 0;
   /**
    * Whether the end offset is being moved: by a truncation, a reset, or a skip over offsets that no replica has. Nothing may be appended
    * meanwhile.

@@ -1,4 +1,4 @@
-import { removeIfExists } from "@ottla/host";
+import { isMissing, removeIfExists } from "@ottla/host";
 import { removeIndexFiles } from "../segment/index-files.ts";
 import type { Segment } from "../segment/segment.ts";
 import type { LogCore } from "./core.ts";
@@ -17,9 +17,14 @@ export async function deleteSegments(core: LogCore, segments: readonly Segment[]
     // The saved state does not say whether an empty segment has a file.
     if (!segment.onDisk && !(segment.sizeBytes === 0 && (await disk.exists(path)))) continue;
     files.closeWithoutSync(path);
-    await disk.rename(path, `${path}.deleted`);
+    try {
+      await disk.rename(path, `${path}.deleted`);
+      renamed.push(`${path}.deleted`);
+    } catch (error) {
+      // Somebody else has deleted the file, perhaps to free space.
+      if (!isMissing(error)) throw error;
+    }
     await removeIndexFiles(disk, core.path, segment.base);
-    renamed.push(`${path}.deleted`);
   }
   if (renamed.length === 0) return;
   await disk.syncDirectory(core.path);

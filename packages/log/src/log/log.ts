@@ -10,7 +10,7 @@ import { LogMaintenance, startAfterRetention } from "./maintenance.ts";
 import { storeIndex } from "./indexing.ts";
 import { type DamagedOffsets, type Gap, LogStatus } from "./log-status.ts";
 import { Reader, type ReadOptions, type ReadResult } from "./reader.ts";
-import { recheckDamageLater } from "./recheck-damage.ts";
+import { mayBecomeReadable, recheckDamageLater } from "./recheck-damage.ts";
 import { scrub, type ScrubPace } from "./scrub.ts";
 import { firstAtOrAfter, type FoundBatch, withMaxTimestamp } from "./times.ts";
 import type { Writer } from "./writer.ts";
@@ -241,12 +241,16 @@ export class Log extends LogStatus {
 
   /** Reads the log from the disk, past all caches, and records any damage.
    * @param from a position that an earlier scrub has reached; null for the start */
-  async scrub(from: LogPosition | null, pace: ScrubPace): Promise<void> {
-    const core = this.#core;
-    await scrub(core, from, pace);
-    // The next batch could share a bad sector with the last one.
-    const endsDamaged = core.damage.some(({ until, status }) => status === "damaged" && until === core.endOffset);
-    if (endsDamaged && !core.closed && core.failure === null) await this.roll();
+  scrub(from: LogPosition | null, pace: ScrubPace): Promise<void> {
+    return scrub(this.#core, from, pace, (segment) => this.#maintenance.rescan(segment));
+  }
+
+  /**
+   * Ask this before you act on the loss of a damaged offset. It is true if the offset can be read again, and for some minutes while the
+   * disk fails to read it, because such an error may pass.
+   */
+  mayBecomeReadable(offset: number): Promise<boolean> {
+    return mayBecomeReadable(this.#core, offset);
   }
 
   /**
@@ -257,7 +261,8 @@ export class Log extends LogStatus {
    * segment file. If compaction at either replica has changed the sizes of batches, the segment is rewritten instead, and this number is
    * not used
    * @returns false if the batches do not fit into the range; then nothing is changed
-   * @throws ProtocolError CORRUPT_MESSAGE if `bytes` are not valid batches; LogFailedError while the log refuses writes
+   * @throws ProtocolError CORRUPT_MESSAGE if `bytes` are not valid batches; LogFailedError while the log refuses writes;
+   * RepairFailedError
    */
   repair(bytes: Uint8Array, from: number, bytesBefore: number): Promise<boolean> {
     return this.#maintenance.repair(bytes, from, bytesBefore);

@@ -3,7 +3,7 @@ import { type Cleaning, type CompactionState, withCleaning } from "../compaction
 import { findReplacement, replaceDamage, type Replacement } from "../compaction/replace-damage.ts";
 import { finishSwap, swapSegments } from "../compaction/swap.ts";
 import type { Mark } from "../directory/mark.ts";
-import { LogFailedError } from "../errors.ts";
+import { LogFailedError, RepairFailedError } from "../errors.ts";
 import { assert as assertJournal } from "../journal/assert.ts";
 import type { Appender } from "./appender.ts";
 import { type DamageStatus, type DamageRange, splitDamage } from "./damage.ts";
@@ -13,10 +13,13 @@ import type { Gap } from "./log-status.ts";
 import { reopen } from "./reopen.ts";
 import { reset } from "./reset.ts";
 import { writeRepair, findRepairTarget } from "./repair.ts";
-import { openSegment } from "./segment-files.ts";
+import { rescanSegment } from "./rescan-segment.ts";
+import { forgetFile, hasLostFile, openSegment } from "./segment-files.ts";
 import { skipOverGap } from "./skip.ts";
 import { truncate } from "./truncate.ts";
+import { uncachedFile } from "./uncached-file.ts";
 import type { Segment } from "../segment/segment.ts";
+import { isBadSector } from "../segment/unreadable.ts";
 import type { LogCore } from "./core.ts";
 
 /** All changes of a log other than appends: truncation, reset, retention, repair. They run one after the other. */
@@ -164,15 +167,42 @@ export class LogMaintenance {
       // differ, and the whole segment is rewritten with the `replacement`. So is a segment with a sector that stays bad.
       const inPlace = findRepairTarget(core, bytes, from, lackingBytes);
       const replacement = findReplacement(core, bytes, from, inPlace !== null);
+      const segment = core.segmentAt(from);
+      await this.#noticeMissingFile(segment);
       try {
         if (inPlace !== null && (await writeRepair(core, inPlace, bytes))) return true;
         if (replacement !== null) await this.#replaceDamage(replacement);
         return replacement !== null;
       } catch (error) {
-        this.#fatal(`Cannot repair log ${core.name} in ${core.path}`, error);
+        if (!(error instanceof RepairFailedError)) this.#fatal(`Cannot repair log ${core.name} in ${core.path}`, error);
+        // The next attempt can copy the segment if it knows all its bad sectors.
+        else if (isBadSector(error.cause)) await rescanSegment(core, segment);
         throw error;
       }
     });
+  }
+
+  /** Verifies a segment past the page cache, and records its damage. */
+  rescan(segment: Segment): Promise<void> {
+    return this.#core.exclusive(async () => {
+      const core = this.#core;
+      if (!core.has(segment)) return;
+      await this.#noticeMissingFile(segment);
+      await rescanSegment(core, segment, uncachedFile(core, segment));
+      // The next batch could share a bad sector with the last one.
+      const endsDamaged = core.damage.some(({ until, status }) => status === "damaged" && until === core.endOffset);
+      if (endsDamaged && core.active.sizeBytes > 0 && !core.closed && core.failure === null) this.#appender.roll();
+    });
+  }
+
+  /** If somebody has deleted the file of a segment, stops using it. Appends continue in a new segment. */
+  async #noticeMissingFile(segment: Segment): Promise<void> {
+    const core = this.#core;
+    if (!(await hasLostFile(core, segment))) return;
+    if (segment === core.active && segment.sizeBytes > 0) this.#appender.roll();
+    // A sync that is due works only while the deleted file is still open.
+    if (core.failure === null) await this.#appender.writer.syncer.syncTo(segment.endOffset);
+    await forgetFile(core, segment);
   }
 
   fillGap(from: number, batches: readonly Uint8Array[]): Promise<void> {

@@ -277,7 +277,9 @@ class Recovery {
     const bases = new Set(this.#state?.damage.filter(isRestorable).map(({ segmentBase }) => segmentBase));
     for (const segment of this.#segments.filter(({ base, onDisk }) => onDisk && bases.has(base))) {
       const path = `${this.#path}/${segmentName(segment.base)}`;
-      const left = await withFile(resources.disk, path, "read", (file) => damageAfterRestore(file, segment, this.#damage, this.#epochs));
+      const { left } = await withFile(resources.disk, path, "read", (file) =>
+        damageAfterRestore(file, segment, this.#damage, this.#epochs),
+      );
       if (left === null) continue;
       this.#damage = left;
       this.#hasRestoredFiles = true;

@@ -1,8 +1,10 @@
 import { batches } from "@ottla/protocol";
+import { RepairFailedError } from "../errors.ts";
 import { isBadSector } from "../segment/unreadable.ts";
 import { verifyBatch } from "../segment/verify.ts";
 import type { LogCore } from "./core.ts";
 import type { DamageRange } from "./damage.ts";
+import { openSegment } from "./segment-files.ts";
 
 /** The place in a damaged range of a log where batches copied from another replica belong. */
 export interface RepairTarget {
@@ -42,29 +44,32 @@ export function findRepairTarget({ damage, epochs }: LogCore, bytes: Uint8Array,
 }
 
 /** Writes copied batches to their place, durably. A power failure during the write does no harm, because the place was damaged before.
- * @returns false if the place has a bad sector that the write has not cured */
+ * @returns false if the place has a bad sector that the write has not cured
+ * @throws RepairFailedError */
 export async function writeRepair(
   core: LogCore,
   { range, position, maxTimestamp, remainingDamage }: RepairTarget,
   bytes: Uint8Array,
 ): Promise<boolean> {
-  const { disk, files } = core.resources;
+  const { disk, files, syncRootDirectory } = core.resources;
   const segment = core.segmentAt(range.from);
-  const open = await files.acquire(core.filePath(segment), segment.onDisk ? "write" : "create");
+  const isNewFile = !segment.onDisk;
+  const open = await openSegment(core, segment).catch((cause: unknown) => {
+    throw new RepairFailedError(core.filePath(segment), cause);
+  });
   try {
+    if (isNewFile) await disk.syncDirectory(core.path).then(syncRootDirectory);
     try {
       await open.file.write([bytes], position);
       await open.file.read(new Uint8Array(bytes.length), position);
     } catch (error) {
       if (isBadSector(error)) return false;
-      throw error;
+      throw new RepairFailedError(open.path, error);
     }
     await files.sync(open);
   } finally {
     files.release(open);
   }
-  if (!segment.onDisk) await disk.syncDirectory(core.path);
-  segment.onDisk = true;
   // Retention needs the largest timestamp of the segment.
   segment.raiseMaxTimestamp(maxTimestamp);
   core.damage = core.damage.flatMap((other) => (other === range ? remainingDamage : other));

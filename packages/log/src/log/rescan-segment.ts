@@ -7,6 +7,7 @@ import { backUpDamagedFile } from "./damaged-file.ts";
 import type { LogCore } from "./core.ts";
 import { type DamageRange, logDamage, mergeDamage } from "./damage.ts";
 import { recheckDamageLater } from "./recheck-damage.ts";
+import { forgetFile } from "./segment-files.ts";
 
 /** Bytes that the disk fails to read count as damaged only if it still fails after this time. */
 const PASSING_ERROR_MS = 2000;
@@ -47,8 +48,8 @@ async function scan(
   // The file is missing. Unless the log has changed or was removed meanwhile, the whole segment counts as damaged.
   if (open === null) {
     if (core.version !== version || core.closed) return "done";
-    if (isRolled) segment.onDisk = false;
     recordDamage(core, segment, [{ from: segment.base, until: mark.offset, startPosition: 0, endPosition: mark.position }]);
+    if (isRolled) await forgetFile(core, segment);
     return "done";
   }
   try {

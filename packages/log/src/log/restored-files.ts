@@ -11,17 +11,17 @@ export function isRestorable({ status, startPosition, endPosition }: DamageRange
 
 /**
  * Verifies the damaged bytes of a segment again.
- * @returns the damage that is left of the whole log; null if no batch is back
+ * @returns in `left` the damage that is left of the whole log, or null if no batch is back
  */
 export async function damageAfterRestore(
   file: ReadableFile,
   segment: Segment,
   damage: readonly DamageRange[],
   epochs: EpochCache,
-): Promise<DamageRange[] | null> {
+): Promise<{ left: DamageRange[] | null; hasReadErrors: boolean }> {
   const ranges = damage.filter(({ segmentBase, status }) => segmentBase === segment.base && status !== "accepted");
   const [first, last] = [ranges[0], ranges.at(-1)];
-  if (first === undefined || last === undefined) return null;
+  if (first === undefined || last === undefined) return { left: null, hasReadErrors: false };
   let isAnyBack = false;
   const found = await inspectSegment({
     file,
@@ -35,10 +35,9 @@ export async function damageAfterRestore(
       segment.raiseMaxTimestamp(maxTimestamp);
     },
   });
-  if (!isAnyBack || found.endPosition !== last.endPosition) return null;
+  const { hasReadErrors } = found;
+  if (!isAnyBack || found.endPosition !== last.endPosition) return { left: null, hasReadErrors };
   const left = found.damage.map((bytes): DamageRange => ({ ...bytes, segmentBase: segment.base, status: "damaged" }));
-  return mergeDamage(
-    damage.filter((range) => !ranges.includes(range)),
-    left,
-  );
+  const elsewhere = damage.filter((range) => !ranges.includes(range));
+  return { left: mergeDamage(elsewhere, left), hasReadErrors };
 }

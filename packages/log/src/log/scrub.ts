@@ -3,7 +3,7 @@ import type { LogPosition, Segment } from "../segment/segment.ts";
 import type { ReadableFile } from "../segment/unreadable.ts";
 import type { LogCore } from "./core.ts";
 import { coversOffsets } from "./damage.ts";
-import { rescanSegment, writtenEnd } from "./rescan-segment.ts";
+import { writtenEnd } from "./rescan-segment.ts";
 import { uncachedFile } from "./uncached-file.ts";
 
 /** A smaller read counts as this large, because it makes the disk seek all the same. */
@@ -15,19 +15,17 @@ export const MIN_SCRUBBED_BYTES = 64 << 10;
  */
 export type ScrubPace = (reached: LogPosition, bytes: number) => Promise<void>;
 
-/** Reads the batches that a log has now from the disk, verifies them, and records any damage. The log may change meanwhile. */
-export async function scrub(core: LogCore, from: LogPosition | null, pace: ScrubPace): Promise<void> {
+/** Reads the batches that a log has now from the disk, and verifies them. The log may change meanwhile, which looks like damage too.
+ * @param rescan is called for a segment that looks damaged, to scan it while the log cannot change */
+export async function scrub(
+  core: LogCore,
+  from: LogPosition | null,
+  pace: ScrubPace,
+  rescan: (segment: Segment) => Promise<void>,
+): Promise<void> {
   for (const segment of core.segments.filter(({ base }) => base >= (from?.segmentBase ?? 0))) {
     const start = segment.base === from?.segmentBase ? from : { segmentBase: segment.base, offset: segment.base, position: 0 };
-    if (!segment.onDisk || !(await looksDamaged(core, segment, start, pace))) continue;
-    // A truncation or a compaction during the scan looks like damage too. Neither can run during this second scan.
-    await core.exclusive(async () => {
-      if (!core.has(segment)) return;
-      const path = core.filePath(segment);
-      // Readers and repairs must not go on using a file that somebody has deleted.
-      if (!(await core.resources.disk.exists(path))) core.resources.files.closeAfterSync(path);
-      await rescanSegment(core, segment, uncachedFile(core, segment));
-    });
+    if (segment.onDisk && (await looksDamaged(core, segment, start, pace))) await rescan(segment);
   }
 }
 

@@ -24,6 +24,18 @@ export async function openSegment(core: LogCore, segment: Segment): Promise<Open
   return open;
 }
 
+/** Whether somebody has deleted the file of a segment. */
+export async function hasLostFile(core: LogCore, segment: Segment): Promise<boolean> {
+  return segment.onDisk && !(await core.resources.disk.exists(core.filePath(segment)));
+}
+
+/** Stops using the deleted file of a segment, which must have no writes left to sync. */
+export async function forgetFile(core: LogCore, segment: Segment): Promise<void> {
+  core.resources.files.closeWithoutSync(core.filePath(segment));
+  segment.onDisk = false;
+  if (!(await core.resources.disk.exists(core.path))) core.onDisk = false;
+}
+
 /** Checks before the first append that the file has the expected size.
  * @throws Error when it is longer or shorter */
 export async function checkSize(open: OpenFile, segment: Segment): Promise<void> {

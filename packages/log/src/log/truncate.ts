@@ -11,6 +11,7 @@ import type { LogCore } from "./core.ts";
 import { deleteSegments } from "./deletion.ts";
 import { rescanSegment } from "./rescan-segment.ts";
 import { loadSegmentIndex } from "./indexing.ts";
+import { forgetFile, hasLostFile } from "./segment-files.ts";
 
 /** The place where a log is truncated: before the batch that contains the offset. */
 interface Cut {
@@ -29,6 +30,8 @@ interface Cut {
  */
 export async function truncate(core: LogCore, offset: number): Promise<Mark> {
   const { disk, files, marks, cache } = core.resources;
+  const last = core.segmentAt(offset);
+  if (await hasLostFile(core, last)) await forgetFile(core, last);
   const found = (await findCut(core, offset)) ?? (await findCutPastDamage(core, offset));
   const { segment, end, maxTimestamp } = found.end.offset < core.startOffset ? emptyCut(core) : found;
   const index = segment.onDisk ? await loadSegmentIndex(core, segment) : segment.index;

@@ -18,6 +18,8 @@ export async function buildGapMessage({ leader, nextOffset }: Attachment, error:
     // A leader with a damaged log leaves the in-sync set when another replica can lead.
     inSync.proposeIfNeeded();
     if (log.damagedRanges.some(({ from, until }) => from <= nextOffset && nextOffset < until)) {
+      // A follower that skips the records could replace this replica, whose log would then be deleted.
+      if (inSync.noOtherReplicaHasRecordsFrom(nextOffset) && (await log.mayBecomeReadable(nextOffset))) return null;
       if (!inSync.noOtherReplicaHasRecordsFrom(nextOffset)) throw mayExistOnOtherReplica(name, error, environment.nodeId);
       await log.markLost(nextOffset);
       // Producers that still wait for the acknowledgement of these offsets get an error.

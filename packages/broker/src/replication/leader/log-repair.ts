@@ -67,12 +67,11 @@ export class LogRepair {
     if (asked?.get(fromOffset) !== "asked") return;
     asked.delete(fromOffset);
     const { environment, log, name } = replica;
+    const lastOffset = (log.damageAt(fromOffset)?.until ?? 0) - 1;
     const repaired = bytes.length > 0 && (await repairLog(log, records, bytes.slice()));
-    if (repaired)
-      environment.logger.warn(
-        { partition: name, fromOffset, bytes: bytes.length },
-        `Repaired damaged offsets of ${name} from another replica`,
-      );
+    // A long range arrives in many parts.
+    if (repaired && log.damageAt(lastOffset) === null)
+      environment.logger.warn({ partition: name, lastOffset }, `Repaired damaged offsets of ${name} from another replica`);
     if (!repaired || log.damageAt(fromOffset) !== null) asked.set(fromOffset, "missing");
   }
 }

@@ -1,3 +1,4 @@
+import { Limiter } from "@ottla/host";
 import type { Leader } from "../../partition/leader/leader.ts";
 
 /**
@@ -6,6 +7,8 @@ import type { Leader } from "../../partition/leader/leader.ts";
  */
 export class OwnLogChecks {
   readonly #checks = new Map<string, { readonly leader: Leader; isDone: boolean }>();
+  /** A failing disk damages thousands of logs at once, and each check needs a buffer and a file descriptor. */
+  readonly #turns = new Limiter(2);
 
   /** Whether the leader knows all damage in its log. Begins to find out, if it has not. */
   isVerified(key: string, leader: Leader): boolean {
@@ -15,8 +18,8 @@ export class OwnLogChecks {
     this.#checks.set(key, check);
     const isWanted = (): boolean => this.#checks.get(key) === check;
     const { log, environment, name } = leader.replica;
-    log
-      .scrub(null, () => (isWanted() ? Promise.resolve() : Promise.reject(new Error("the check is no longer needed"))))
+    this.#turns
+      .run(() => log.scrub(null, () => (isWanted() ? Promise.resolve() : Promise.reject(new Error("the check is no longer needed")))))
       .then(
         () => (check.isDone = true),
         (error: unknown) => {
