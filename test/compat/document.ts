@@ -193,9 +193,16 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 - \`kafka-configs.sh --entity-type broker-loggers\` [reads and changes the log level](../operations/monitor.md#change-the-log-level-of-a-running-broker) of a running broker. A node has only the logger \`root\`, where Kafka also has one for each Java class.
 - While brokers run, you can change the [dynamic broker settings](settings.md#dynamic-broker-settings), and the defaults of topic settings for all brokers together. Of these defaults, only \`log.retention.ms\` and \`log.retention.bytes\` can be set for a single broker. Kafka allows that for the others too, such as \`message.max.bytes\`.
 - Only Kafka can change these settings while a broker runs: \`max.connections\`, \`max.connections.per.ip\`, \`producer.id.expiration.ms\`, \`listeners\`, \`listener.security.protocol.map\`, \`sasl.enabled.mechanisms\`, the \`ssl.*\` settings, \`errors.deadletterqueue.auto.create.topics.enable\` and \`errors.deadletterqueue.topic.name.prefix\`. Ottla rejects the change with \`INVALID_CONFIG\`, as it does for settings that it lacks, such as \`max.connection.creation.rate\`. Change the configuration of each node, and restart the nodes one by one. [Renewed certificates](../operations/certificates.md#renew-certificates) need no restart.
+- When a leader fails, the in-sync replica that leads the fewest partitions takes over, unless the preferred one can. Kafka follows the order of the replicas. Ottla does that for partitions that you have assigned by hand since \`metadata.version\` 17.
 - DescribeLogDirs reports the directory of a broker that is being drained as cordoned.
 - \`kafka-cluster.sh unregister\` removes only a stopped broker without replicas. Run \`ottla broker drain\` first.
 - Cancelling or replacing a reassignment fails with \`NOT_ENOUGH_REPLICAS\` if fewer than \`min.insync.replicas\` would stay in sync, or if a removed replica may be the last with acknowledged records. Wait until more replicas are in sync, or let the reassignment finish. Kafka rejects it only if no replica would stay in sync.
+
+## kafkajs can drop records when a leader changes
+
+One \`send\` or \`sendBatch\` of kafkajs 2.2.4 can go to several brokers. If one of them fails or no longer leads, kafkajs retries only with the brokers that have not answered yet. Records whose new leader has already answered are never sent again. The call resolves all the same, and a transaction commits without them. A restart, a balance or a demotion is enough to cause that.
+
+Use the [drop-in](../guides/kafkajs.md), which retries each partition. With the original, send to one partition in each call, or check that the result has an entry for each partition that you sent to.
 
 ## Slow librdkafka producers with many partitions
 
