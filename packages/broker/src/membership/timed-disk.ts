@@ -9,10 +9,9 @@ export class TimedDisk implements Disk {
   #interval = { syncs: 0, totalSyncMs: 0, writtenBytes: 0 };
   /** The mean time of the syncs in the last interval that had any. */
   #meanSyncMs = 0;
-  /** The opens, writes and syncs in progress. A disk that hangs in the first two never gets to a sync. */
-  #running = 0;
-  /** Since when operations have been in progress without a pause, and without the end of a sync. */
-  #waitingSinceMs = 0;
+  /** The opens, writes and syncs in progress, oldest first. A disk that hangs in the first two never gets to a sync. */
+  readonly #running = new Set<{ readonly beganMs: number }>();
+  #lastSyncEndedMs = -Infinity;
 
   constructor(disk: Disk, clock: Clock) {
     this.#disk = disk;
@@ -26,7 +25,9 @@ export class TimedDisk implements Disk {
 
   /** How long the broker has been waiting for the disk; 0 while no operation is in progress. */
   get waitMs(): number {
-    return this.#running === 0 ? 0 : this.#clock.monotonicMs() - this.#waitingSinceMs;
+    const [oldest] = this.#running;
+    // One large file may take long on a disk that finishes other syncs meanwhile.
+    return oldest === undefined ? 0 : this.#clock.monotonicMs() - Math.max(oldest.beganMs, this.#lastSyncEndedMs);
   }
 
   /** Ends an interval of the measurement, and begins the next. */
@@ -34,7 +35,7 @@ export class TimedDisk implements Disk {
     const { syncs, totalSyncMs, writtenBytes } = this.#interval;
     this.#interval = { syncs: 0, totalSyncMs: 0, writtenBytes: 0 };
     if (syncs > 0) this.#meanSyncMs = totalSyncMs / syncs;
-    return { syncMs: syncs === 0 && this.#running === 0 ? undefined : Math.round(this.syncMs), writtenBytes };
+    return { syncMs: syncs === 0 && this.#running.size === 0 ? undefined : Math.round(this.syncMs), writtenBytes };
   }
 
   async open(path: string, mode: OpenMode, options?: OpenOptions): Promise<DiskFile> {
@@ -50,12 +51,10 @@ export class TimedDisk implements Disk {
 
   /** For {@link TimedFile}. */
   trackSync(sync: Promise<void>): Promise<void> {
-    const beganMs = this.#clock.monotonicMs();
-    return this.#track(sync, () => {
-      this.#waitingSinceMs = this.#clock.monotonicMs();
+    return this.#track(sync, (beganMs) => {
+      this.#lastSyncEndedMs = this.#clock.monotonicMs();
       this.#interval.syncs++;
-      this.#interval.totalSyncMs += this.#waitingSinceMs - beganMs;
-      this.#running--;
+      this.#interval.totalSyncMs += this.#lastSyncEndedMs - beganMs;
     });
   }
 
@@ -72,12 +71,15 @@ export class TimedDisk implements Disk {
   readonly space: Disk["space"] = (path) => this.#disk.space(path);
   readonly lock: Disk["lock"] = (directory) => this.#disk.lock(directory);
 
-  readonly #onEnded = (): void => void this.#running--;
-
   /** Returns the operation's own promise, so that the measurement does not delay its caller. */
-  #track<T>(operation: Promise<T>, onEnded = this.#onEnded): Promise<T> {
-    if (this.#running++ === 0) this.#waitingSinceMs = this.#clock.monotonicMs();
-    operation.then(onEnded, onEnded);
+  #track<T>(operation: Promise<T>, onEnded?: (beganMs: number) => void): Promise<T> {
+    const running = { beganMs: this.#clock.monotonicMs() };
+    this.#running.add(running);
+    const end = (): void => {
+      this.#running.delete(running);
+      onEnded?.(running.beganMs);
+    };
+    operation.then(end, end);
     return operation;
   }
 }
