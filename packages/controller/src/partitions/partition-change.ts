@@ -1,5 +1,5 @@
 import { minInSync, isActive } from "@ottla/metadata";
-import { assert, uuidFromBytes, type pb } from "@ottla/protocol";
+import { assert, uuidFromBytes, pb } from "@ottla/protocol";
 import { unusedLeaderEpoch } from "../cluster/clock-counters.ts";
 import { hasForgottenElection, hasUncleanEvent } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
@@ -156,17 +156,18 @@ function chooseLeader(
 
 /**
  * The preferred replica if it is among the candidates, or else the one that leads the fewest partitions. Each election changes that count,
- * so the partitions of a failed broker are spread over the others.
+ * so the partitions of a failed broker are spread over the others. Replicas that an operator has assigned take over in their order, as
+ * in Kafka: the last one may be far away, and would always lead the fewest.
  * @param candidates in the order of the replicas, which breaks ties
  */
 export function bestSuccessor(
   { partitions }: State,
-  { replicas, removing }: pb.PartitionRecord,
+  { replicas, removing, placedBy }: pb.PartitionRecord,
   candidates: readonly pb.BrokerRecord[],
 ): pb.BrokerRecord | undefined {
   const cost = ({ nodeId }: pb.BrokerRecord): number => {
     if (removing.includes(nodeId)) return Number.MAX_SAFE_INTEGER;
-    return nodeId === replicas[0] ? -1 : partitions.load(nodeId).leaders;
+    return nodeId === replicas[0] || placedBy === pb.PlacedBy.OPERATOR ? -1 : partitions.load(nodeId).leaders;
   };
   return candidates.toSorted((a, b) => cost(a) - cost(b))[0];
 }
