@@ -199,6 +199,53 @@ test("a demoted broker stays in sync where min.insync.replicas needs it, and lea
   expect(await nodes.partitions("strict")).toEqual({ leaders: [expect.toBeOneOf([1, 3])], inSync: [[1, 2, 3]] });
 });
 
+test("a demotion leaves no partition with a single copy, even if min.insync.replicas is 1", slow, async () => {
+  await using nodes = await Patients.of([1, 2, 3]);
+  const configs = { "min.insync.replicas": "1" };
+  await nodes.clock.run(nodes.ottla.admin().createTopic({ name: "pair", assignments: [[1, 2]], configs }));
+  sicknesses["syncs take 500 ms"](nodes.host(2));
+  await nodes.sendFor(10_000);
+  await nodes.clock.run(nodes.ottla.producer().send("pair", { value: "" }));
+  nodes.lose(1);
+  await nodes.clock.advance(8000);
+  expect(await nodes.partitions("pair")).toEqual({ leaders: [2], inSync: [[2]] });
+});
+
+test("a demoted broker is not ready, so that a tool which waits for readiness stops no other node", slow, async () => {
+  await using nodes = await Patients.of([1, 2, 3]);
+  const readiness = (): boolean[] => [1, 2, 3].map((nodeId) => nodes.running.get(nodeId)?.health.ready === true);
+  sicknesses["syncs hang"](nodes.host(2));
+  await nodes.sendFor(10_000);
+  expect(readiness()).toEqual([true, false, true]);
+  expect(nodes.running.get(2)?.health).toMatchObject({
+    live: true,
+    serving: true,
+    reasons: [expect.stringMatching(/^demoted: its disk hangs/)],
+  });
+  nodes.cure(2);
+  await nodes.clock.advance(45_000);
+  expect(readiness()).toEqual([true, true, true]);
+});
+
+test.each(["syncs hang", "node listener is blocked"] as const)(
+  "no record is lost if another node restarts beside a broker whose %s",
+  slow,
+  async (what) => {
+    await using nodes = await Patients.of([1, 2, 3]);
+    sicknesses[what](nodes.host(2));
+    await nodes.sendFor(10_000);
+    await nodes.stop(3);
+    const restarted = delay(nodes.clock, 20_000).then(() => nodes.starting([3], [1, 2, 3]));
+    expect(await nodes.sendEverywhere()).toBeLessThan(30_000);
+    await nodes.clock.run(restarted);
+    expect(await nodes.sendFor(5000)).toBeLessThan(100);
+    const values: number[] = [];
+    const consumer = nodes.ottla.consumer({ group: "billing", topics: ["orders"], offsetReset: "earliest", until: "end" });
+    await nodes.clock.run(consumer.run({ eachRecord: ({ value }) => void values.push(Number(String(value))) }));
+    expect(values.toSorted((a, b) => a - b)).toEqual(Array.from({ length: nodes.sent }, (_, at) => at));
+  },
+);
+
 test.each(["kill", "stop"] as const)("a demoted broker serves again at once if a second node gets a %s", slow, async (how) => {
   await using nodes = await Patients.of([1, 2, 3]);
   sicknesses["syncs take 500 ms"](nodes.host(2));
@@ -263,6 +310,19 @@ test("nobody is demoted when all disks are slow, one stalls for four seconds, or
   expect(await nodes.demotions()).toEqual([]);
 });
 
+test("a broker whose quick writes overlap without a pause, and need no sync, is not demoted", slow, async () => {
+  await using nodes = await Patients.of([1, 2, 3]);
+  const configs = { "flush.policy": "os" };
+  await nodes.clock.run(nodes.ottla.admin().createTopic({ name: "clicks", assignments: times(2, [1, 2, 3]), configs }));
+  nodes.host(2).disk.latencyMs = (operation) => (operation === "write" ? 30 : 0);
+  const producers = [0, 1].map(() => nodes.client().producer({ acks: 1 }));
+  for (let at = 0; at < 800; at++) {
+    void producers[at % 2]?.send("clicks", { partition: at % 2, value: "" });
+    await nodes.clock.advance(11);
+  }
+  expect(await nodes.demotions()).toEqual([]);
+});
+
 test("a healthy cluster makes no probes, so that an idle one leaves its disks alone", slow, async () => {
   await using nodes = await Patients.of([1, 2, 3]);
   await nodes.sendFor(3000);
@@ -270,11 +330,22 @@ test("a healthy cluster makes no probes, so that an idle one leaves its disks al
   for (const nodeId of [1, 2, 3]) expect(await nodes.clock.run(nodes.host(nodeId).disk.exists("/data/log/sync.probe"))).toBe(false);
 });
 
-test("the leaders of a node that dies are spread over the others, whatever the order of the replicas", slow, async () => {
+test("the leaders of a node that dies are spread over the others", slow, async () => {
   await using nodes = await Patients.of([1, 2, 3]);
-  await nodes.clock.run(nodes.ottla.admin().createTopic({ name: "skewed", assignments: times(9, [2, 3, 1]) }));
+  // Each of these has too few partitions for its own placement to spread them.
+  const names = Array.from({ length: 12 }, (_, at) => `small-${at}`);
+  for (const name of names) await nodes.clock.run(nodes.ottla.admin().createTopic({ name, partitions: 3 }));
   nodes.kill(2);
   await nodes.clock.advance(3000);
-  const leaders = [...(await nodes.partitions()).leaders, ...(await nodes.partitions("skewed")).leaders];
-  expect(leaders.toSorted()).toEqual([...Array(6).fill(1), ...Array(6).fill(3)]);
+  const leaders: (number | null)[] = [];
+  for (const name of ["orders", ...names]) leaders.push(...(await nodes.partitions(name)).leaders);
+  expect([1, 3].map((nodeId) => leaders.filter((leader) => leader === nodeId).length).toSorted((a, b) => a - b)).toEqual([19, 20]);
+});
+
+test("replicas that were assigned by hand take over in their order, so a distant broker that comes last does not lead", slow, async () => {
+  await using nodes = await Patients.of([1, 2, 3]);
+  await nodes.clock.run(nodes.ottla.admin().createTopic({ name: "near", assignments: [...times(3, [2, 1, 3]), ...times(3, [1, 2, 3])] }));
+  nodes.kill(2);
+  await nodes.clock.advance(3000);
+  expect((await nodes.partitions("near")).leaders).toEqual(times(6, 1));
 });

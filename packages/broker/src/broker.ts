@@ -66,7 +66,8 @@ export interface BrokerHealth {
   /** Whether the broker serves clients. */
   readonly serving: boolean;
   /**
-   * Whether the broker serves clients and the replicas that it had at its start are in sync. Only then is it safe to stop another broker.
+   * Whether the broker serves clients, is not demoted, and the replicas that it had at its start are in sync. Only then is it safe to stop
+   * another broker.
    */
   readonly ready: boolean;
   /** Why the broker is not ready, and any other problems that it has. */
@@ -320,7 +321,9 @@ export class Broker implements AsyncDisposable {
     if (low)
       reasons.push(`writes are refused: ${freeBytes} bytes are free at ${this.#directory.path}, log.min.free.bytes requires ${limitBytes}`);
     if (low && this.#tiering.whyDiskFills !== null) reasons.push(this.#tiering.whyDiskFills);
-    const ready = serving && this.#catchingUp.isWaitOver();
+    const { demotion } = this.#membership;
+    if (demotion) reasons.push(`demoted: ${demotion.evidence}`);
+    const ready = serving && this.#catchingUp.isWaitOver() && demotion === undefined;
     const behind = this.#catchingUp.whyBehind;
     if (serving && behind !== null) reasons.push(behind);
     return { live: this.#failed === null, serving, ready, reasons };

@@ -5,7 +5,7 @@ import type { Health } from "./http/http-listener.ts";
 /**
  * The health of a node. A node is ready when its broker is; a node without a broker is ready when its controller belongs to a cluster that
  * has a leader. Until all listeners and roles have started no node is ready. `serving` means that the node answers requests; `ready` also
- * means that the replicas with which it started are in sync.
+ * means that the replicas with which it started are in sync, and that its broker is not demoted.
  * @param broker null for a node without a broker, and while the broker starts
  */
 export function healthOf(starting: boolean, controller: Controller | null, broker: Broker | null): Health {

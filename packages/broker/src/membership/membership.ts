@@ -162,6 +162,11 @@ export class Membership {
     return this.#isReady && this.#self?.fenced === false;
   }
 
+  /** Undefined unless the controllers have demoted this broker. */
+  get demotion(): pb.Demotion | undefined {
+    return this.#self?.demotion;
+  }
+
   /** Why this broker is not a working member of its cluster; empty if it is. */
   get whyUnhealthy(): string[] {
     const { failures } = this.controllerLink;
@@ -242,7 +247,7 @@ export class Membership {
     // Idle partitions are not reviewed, so their next write would wait for the demoted broker.
     if ([...change.brokers].some((nodeId) => image.brokers.get(nodeId)?.demotion !== undefined))
       for (const { leader } of partitions.all()) leader?.checkLagAndDisk();
-    this.healthReporter.logDemotion(this.#self?.demotion);
+    this.healthReporter.logDemotion(this.demotion);
     this.#options.onRolesTaken();
     this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();

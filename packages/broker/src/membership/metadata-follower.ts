@@ -131,7 +131,7 @@ export class MetadataFollower {
         const work = this.#apply(delta);
         // A large image arrives in parts with the same index, and is applied only with the last one.
         if (delta.complete) applied.track(delta.index, work);
-        // The clients of a demoted broker wait for the applied index too.
+        // Answers to clients wait for the applied index, so a demoted broker's disk must not hold that index back.
         if (image.brokers.get(nodeId)?.demotion) applied.stopWaiting();
         onLeader(delta.controllerId, delta.term);
         if (image.brokers.get(controllerId)?.demotion) this.#switchToLeader(delta);

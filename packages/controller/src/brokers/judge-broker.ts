@@ -7,7 +7,7 @@ export const DISK_WINDOW_MS = 5000;
 const LINK_WINDOW_MS = 2000;
 /** A disk that syncs faster than this is well, however fast the others are. */
 const SLOW_SYNC_MS = 250;
-/** A sick disk is this many times slower than every other. To be well again, it may be slower by half of that. */
+/** A sick disk is this many times slower than every other. It is well again below half of this factor, so that it does not flap. */
 const SLOWER_BY = 4;
 /** A broker that writes this many times more than every other, and at least `BUSY_BYTES` in the window, may just be busy. */
 const BUSIER_BY = 2;

@@ -1,4 +1,4 @@
-import { minInSync } from "@ottla/metadata";
+import { minInSync, replicationFactor } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { RemoteReplica } from "./remote-replica.ts";
 import type { Replica } from "../replica.ts";
@@ -22,7 +22,7 @@ export interface EnoughMembers {
    * stays until it lags: should its disk recover in time, the waiting batches are still acknowledged.
    */
   readonly writable: boolean;
-  /** They accept writes, and their brokers are not demoted. */
+  /** They accept writes, and their brokers are not demoted. Of several replicas one is never enough, because it may fail next. */
   readonly well: boolean;
 }
 
@@ -64,7 +64,7 @@ export class InSyncRules {
     );
     const well = writable.filter((nodeId) => !environment.peers.isDemoted(nodeId));
     const needed = minInSync(settings.minInsyncReplicas, record);
-    return { writable: writable.length >= needed, well: well.length >= needed };
+    return { writable: writable.length >= needed, well: well.length >= Math.max(needed, Math.min(2, replicationFactor(record))) };
   }
 
   /** Why a member must leave the in-sync set; null when it may stay.
