@@ -91,6 +91,19 @@ test("a node that is restarted again and again finishes its pass all the same", 
   expect(log.damagedRanges).toMatchObject([{ from: 119 }]);
 });
 
+test("after a start, little data is read whole even if the stop has interrupted a pass", async () => {
+  const rig = new Rig();
+  const first = await start(rig, ["a", "b", "c"]);
+  for (const log of first.logs) await fill(rig, log, 8);
+  await rig.host.clock.advance(20_010);
+  await rig.run(first.directory.close({ brokerEpoch: 1 }));
+  expect(first.directory.lastScrubMs).toBeNull();
+  const { log } = await start(rig, ["a", "b", "c"]);
+  rig.disk.flipBit(segmentOf("a"), 100);
+  await rig.host.clock.advance(30_000);
+  expect(log.isDamaged).toBe(true);
+});
+
 test.each([
   { name: "a restart begins no pass", change: () => {}, isDue: false },
   { name: "a garbled position file begins a pass", change: (rig: Rig) => rig.disk.flipBit(positionFile, 20), isDue: true },

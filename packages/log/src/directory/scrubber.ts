@@ -60,7 +60,10 @@ export class Scrubber {
       const bytes = logs.reduce((sum, { sizeBytes }) => sum + (sizeBytes > 0 ? Math.max(sizeBytes, MIN_SCRUBBED_BYTES) : 0), 0);
       const bytesPerMs = Math.max(MIN_BYTES_PER_MS, bytes / MAX_PASS_MS);
       const passMs = bytes / bytesPerMs;
-      if (!this.#isDue(passMs) && !(isFirst && passMs <= SHORT_PASS_MS)) continue;
+      const checksStart = isFirst && passMs <= SHORT_PASS_MS;
+      if (!this.#isDue(passMs) && !checksStart) continue;
+      // The rest of an interrupted pass leaves out the files that were read before the stop, so a whole pass follows it.
+      if (checksStart && this.#position.next !== null) await this.#pass(logs, bytesPerMs);
       await this.#pass(logs, bytesPerMs);
       onPassEnded();
     }
