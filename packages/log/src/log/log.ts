@@ -113,6 +113,12 @@ export class Log extends LogStatus {
     return from < end ? resources.cache.read(cached, from, end, maxBytes) : { parts: [], bytes: 0, nextOffset: from };
   }
 
+  /** Makes the next reads of all written batches go to the disk. */
+  evictCachedBatches(): void {
+    const { resources, cached } = this.#core;
+    resources.cache.evictUpTo(cached, cached.writtenOffset);
+  }
+
   /** Like {@link batches}, but yields only the batch headers. */
   async *headers(from: number): AsyncGenerator<BatchHeader, void, undefined> {
     for await (const { header } of this.batches(from)) yield header;
