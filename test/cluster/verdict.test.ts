@@ -1,3 +1,4 @@
+import { DiskError } from "@ottla/host";
 import { expect, test } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
@@ -28,3 +29,46 @@ test.each(["node-1:9093", "node-1:9092"])(
     });
   },
 );
+
+/** One broker with a topic, a producer that has written to it, and the reasons for the verdict at the Kafka listener. */
+async function oneBroker(nodes: SimulatedNodes) {
+  const { clock } = nodes;
+  await nodes.start([1], []);
+  const ottla = nodes.client();
+  await clock.run(ottla.admin().createTopic({ name: "orders", partitions: 1 }));
+  const producer = ottla.producer();
+  await clock.run(producer.send("orders", { value: "tea" }));
+  const admin = nodes.client("node-1:9092", { protocol: "kafka" }).admin();
+  const troubles = async (): Promise<readonly string[]> => (await clock.run(admin.describeHealth())).troubles;
+  return { clock, ottla, producer, troubles, disk: nodes.host(1).disk };
+}
+
+test("a disk that hangs is a trouble although no other broker can take over, and only while it hangs", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { clock, producer, troubles, disk } = await oneBroker(nodes);
+  disk.hang();
+  const sent = producer.send("orders", { value: "coffee" });
+  await clock.advance(2_000);
+  const atFirst = await troubles();
+  await clock.advance(10_000);
+  const later = await troubles();
+  disk.resume();
+  await clock.run(sent);
+  expect([atFirst, later, await troubles()]).toEqual([[], [expect.stringMatching(/^the disk of broker 1 hangs/)], []]);
+});
+
+test.each(["healed", "deleted"])("a log that cannot be opened is a trouble until it is %s", { tags: "slow" }, async (end) => {
+  await using nodes = new SimulatedNodes();
+  const { clock, ottla, troubles, disk } = await oneBroker(nodes);
+  disk.fault = (operation, path) =>
+    (operation === "list" || operation === "exists") && path.startsWith("/data/log/")
+      ? new DiskError(operation, path, "EMFILE")
+      : undefined;
+  await clock.run(ottla.admin().createTopic({ name: "refunds", partitions: 1 }));
+  await clock.advance(3_000);
+  expect(await troubles()).toEqual(["broker 1 cannot open or write to 1 partition (its log says why)"]);
+  if (end === "healed") disk.fault = null;
+  else await clock.run(ottla.admin().deleteTopics(["refunds"]));
+  await clock.advance(3_000);
+  expect(await troubles()).toEqual([]);
+});

@@ -122,6 +122,17 @@ test.each([
 });
 
 const expiring = { nodeId: 1, directory: "/data", totalBytes: 9, freeBytes: 9, leastFreeBytes: 1, partitions: [], certificateEndsMs: 1 };
+const noDetails = { topics: [], directories: [], silent: [], transactions: [], missingRights: [], mayDescribeNodes: true, isKafka: false };
+
+/** All brokers run this release, but the cluster still uses the metadata.version of the last one. */
+function notUpgraded(...nodeIds: number[]): ClusterView["cluster"] {
+  const node = { host: "a", port: 9093, rack: "", version: "", broker: true, voter: true, fenced: false, draining: false };
+  return {
+    ...cluster,
+    nodes: nodeIds.map((nodeId) => ({ nodeId, ...node, brokerEpoch: 1, shuttingDown: false, endpoints: [] })),
+    features: [{ name: "metadata.version", level: 16, supportedMin: 16, supportedMax: 17 }],
+  };
+}
 
 test.each<[string, Partial<ClusterView>, boolean | null]>([
   ["Healthy", {}, true],
@@ -132,14 +143,27 @@ test.each<[string, Partial<ClusterView>, boolean | null]>([
     { cluster: { ...cluster, features: [{ name: "metadata.version", level: 16, supportedMin: 16, supportedMax: 16 }] } },
     true,
   ],
+  ["Healthy", { cluster: notUpgraded(1) }, true],
+  [
+    "Unknown: slow or unreachable brokers are not detected until you finish the upgrade with ottla feature upgrade",
+    { cluster: notUpgraded(1, 2) },
+    true,
+  ],
   ["Unknown: the cluster has not described the backup", { unanswered: ["the backup"] }, null],
   ["Unknown: this user may not see the whole cluster", { missingRights: ["No ACL"], directories: [expiring] }, null],
   ["Unhealthy: broker 2 is not answering", { silent: [2], unanswered: ["the backup"] }, false],
 ])("the status begins with %s", (line, facts, healthy) => {
-  const rest = { topics: [], directories: [], silent: [], transactions: [], missingRights: [], mayDescribeNodes: true, isKafka: false };
-  const view = { cluster, quorum, ...rest, ...facts };
+  const view = { cluster, quorum, ...noDetails, ...facts };
   const status = summarizeCluster(view, Date.now());
   expect([statusText(status, view, []).split("\n")[0], status.healthy]).toEqual([line, healthy]);
+});
+
+test.each<[string, Partial<ClusterView>]>([
+  ["Everything that the cluster does report is in order, so --exit-code gives 0", {}],
+  ["Not everything was checked: Kafka's protocol does not report full disks, damaged records or limits", { directories: [expiring] }],
+])("on Apache Kafka the second line of the status is: %s", (line, facts) => {
+  const view = { cluster, quorum, ...noDetails, isKafka: true, ...facts };
+  expect(statusText(summarizeCluster(view, Date.now()), view, []).split("\n")[1]).toBe(line);
 });
 
 test("the status names a demoted broker with the evidence, a balance that waits, and when each node has checked its files", () => {

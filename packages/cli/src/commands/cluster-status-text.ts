@@ -40,6 +40,7 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
     `${verdictLine(status)}\n`,
     // One line for each right that the user lacks to see the whole status.
     ...view.missingRights.map((missing) => `${missing}\n`),
+    ...uncheckedNotice(status),
     ...demotionNotices(view),
     ...fullDiskNotices(view, connectionFlags),
     ...(status.underWay.length > 0 ? [`Under way: ${status.underWay.join(", ")}\n`] : []),
@@ -57,6 +58,11 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
       : `Controller ${quorum.leaderId} leads term ${quorum.term}\n${memberTable(quorum.members, quorum)}`,
     troubledPartitionTable(view),
   ].join("");
+}
+
+function uncheckedNotice({ verdict, healthy, unchecked }: ClusterSummary): string[] {
+  if (verdict === "needs-attention" && unchecked.length > 0) return [`Not everything was checked: ${unchecked.join(", ")}\n`];
+  return verdict === "unknown" && healthy === true ? ["Everything that the cluster does report is in order, so --exit-code gives 0\n"] : [];
 }
 
 function demotionNotices({ cluster }: ClusterView): string[] {

@@ -62,7 +62,7 @@ export class StatusPoller {
       const count = (pick: (partition: PartitionDescription) => boolean): number | null => partitions?.filter(pick).length ?? null;
       nodes.set(nodeId, {
         role: state && node ? roleOf(node, state.cluster.controllerId) : null,
-        state: node ? (node.fenced ? "fenced" : node.draining ? "draining" : "live") : null,
+        state: node ? (node.fenced ? "fenced" : node.demoted !== undefined ? "demoted" : node.draining ? "draining" : "live") : null,
         leads: count(({ leader }) => leader === nodeId),
         inSync: count(({ inSyncReplicas }) => inSyncReplicas.includes(nodeId)),
         replicas: count(({ replicas }) => replicas.includes(nodeId)),

@@ -1,9 +1,9 @@
 import { distinctHolds, holdNeedsAttention } from "@ottla/protocol";
 import type { TransactionListing } from "../transactions/api.ts";
-import type { BrokerUsage, ClusterDescription, ClusterEvent, ClusterHealth, ClusterSummary } from "./api.ts";
+import type { BrokerUsage, ClusterDescription, ClusterEvent, ClusterHealth, ClusterSummary, LogDirDescription } from "./api.ts";
 import type { BalanceProgress } from "./balance.ts";
 import { outageVerdict } from "./controller-outage.ts";
-import { type ClusterView, hasOlderNode } from "./health-view.ts";
+import { type ClusterView, lacksSelfCare } from "./health-view.ts";
 import {
   countTroubles,
   findUnreplicatedTopics,
@@ -21,6 +21,8 @@ const FLAPPING_WITHIN_MS = 60_000;
 const CERTIFICATE_WARNING_MS = 30 * 86_400_000;
 /** The alert OttlaCertificateEnds uses the same time. */
 const CERTIFICATE_ATTENTION_MS = 14 * 86_400_000;
+/** No disk that works keeps a broker waiting for this long. */
+const HUNG_DISK_MS = 10_000;
 const LONG_OPEN_MS = 60_000;
 /**
  * A transaction that is committing or aborting for this long is reported. Normally its markers are written within milliseconds, unless a
@@ -68,6 +70,7 @@ export function summarizeCluster(
     ...cluster.nodes.flatMap((node) =>
       node.demoted === undefined || node.fenced ? [] : `broker ${node.nodeId} is demoted (${node.demoted})`,
     ),
+    ...directories.flatMap((directory) => diskTroubles(directory, cluster)),
     ...troubleTexts(troubleCounts),
     ...partitionCountTexts(
       unready.size,
@@ -175,6 +178,19 @@ export function healthOf(view: ClusterView, nowMs: number): ClusterHealth {
   return { ...summarizeCluster(view, nowMs), missingRights, cluster, brokers };
 }
 
+/** A demotion does not cover these: it needs another broker that is well. */
+function diskTroubles({ nodeId, diskWaitMs = 0, failedLogs = 0 }: LogDirDescription, { nodes }: ClusterDescription): string[] {
+  const isDemoted = nodes.some((node) => node.nodeId === nodeId && node.demoted !== undefined);
+  return [
+    ...(diskWaitMs >= HUNG_DISK_MS && !isDemoted
+      ? [`the disk of broker ${nodeId} hangs (no sync has finished for ${Math.floor(diskWaitMs / 1000)} s)`]
+      : []),
+    ...(failedLogs > 0
+      ? [`broker ${nodeId} cannot open or write to ${failedLogs === 1 ? "1 partition" : `${failedLogs} partitions`} (its log says why)`]
+      : []),
+  ];
+}
+
 function balanceUnderWay({ movesDone, movesLeft, waiting }: BalanceProgress): string {
   const total = movesDone + movesLeft;
   const progress = total === 0 ? "no move is planned yet" : `${movesDone} of ${total} ${total === 1 ? "move" : "moves"} done`;
@@ -195,8 +211,11 @@ function flappingBrokers(events: readonly ClusterEvent[], nowMs: number): number
 /** What the cluster cannot report, however often it is asked. */
 function unreportable(cluster: ClusterDescription, isKafka: boolean): string[] {
   if (isKafka) return ["Kafka's protocol does not report full disks, damaged records or limits"];
-  return hasOlderNode(cluster)
-    ? ["a node runs an earlier release, which reports neither a slow disk nor damage in files that nobody reads"]
+  if (lacksSelfCare(cluster, "supportedMax"))
+    return ["a node runs an earlier release, which reports neither a slow disk nor damage in files that nobody reads"];
+  // A single broker has no peer to be compared with, so the level changes nothing for it.
+  return lacksSelfCare(cluster, "level") && cluster.nodes.filter(({ broker }) => broker).length > 1
+    ? ["slow or unreachable brokers are not detected until you finish the upgrade with ottla feature upgrade"]
     : [];
 }
 

@@ -54,7 +54,7 @@ const PART_SILENCE_MS = 3_000;
 const KAFKA_PART_SILENCE_MS = 10_000;
 /** Enough for several fencings of a broker, each with the elections and ISR changes that it causes. */
 const RECENT_EVENTS = 100;
-/** Nodes that support this `metadata.version` measure their disks, check their files and balance their partitions. */
+/** Nodes that support this `metadata.version` check their files. A cluster that uses it demotes sick brokers and balances itself. */
 const SELF_CARE_LEVEL = 17;
 const unreachable: ReadonlySet<ErrorName> = new Set<ErrorName>(["NETWORK_EXCEPTION", "REQUEST_TIMED_OUT"]);
 const theCluster = { resourceType: "cluster", resource: CLUSTER_RESOURCE } as const;
@@ -79,7 +79,7 @@ async function fetchView(admin: Admin, options: CallOptions): Promise<ClusterVie
   const limits = withMaxSilence(options, isKafka && earlyOutage === null ? KAFKA_PART_SILENCE_MS : PART_SILENCE_MS);
   const [details, balance] = await Promise.all([
     (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, limits),
-    isKafka || hasOlderNode(cluster) ? null : orNull(admin.describeBalance(limits), limits),
+    isKafka || lacksSelfCare(cluster, "level") ? null : orNull(admin.describeBalance(limits), limits),
   ]);
   // A broker notices an outage only after some seconds, so the first check misses an outage that has just begun. If the controllers have
   // not described the quorum in the meantime, we check again.
@@ -88,8 +88,9 @@ async function fetchView(admin: Admin, options: CallOptions): Promise<ClusterVie
   return { cluster, isKafka, balance, ...details, ...(outage !== null && { outage }) };
 }
 
-export function hasOlderNode({ features }: ClusterDescription): boolean {
-  return features.some(({ name, supportedMax }) => name === "metadata.version" && supportedMax < SELF_CARE_LEVEL);
+/** Whether the `metadata.version` that the cluster uses, or the highest that all its brokers support, is below {@link SELF_CARE_LEVEL}. */
+export function lacksSelfCare({ features }: ClusterDescription, which: "level" | "supportedMax"): boolean {
+  return features.some((feature) => feature.name === "metadata.version" && feature[which] < SELF_CARE_LEVEL);
 }
 
 async function ottlaDetails(
