@@ -1,3 +1,4 @@
+import type { ClusterDescription, ClusterHealth, ClusterNode } from "@ottla/client";
 import { UsageError } from "../../exit-codes.ts";
 import { type CommandContext, withClient } from "../../invocation.ts";
 import { waitForCluster } from "./connection.ts";
@@ -140,15 +141,29 @@ function replicas(flags: ParsedArgs["flags"]): string[] {
 
 async function showCluster(servers: string, isHealth: boolean, context: CommandContext): Promise<void> {
   await withClient(await waitForCluster(servers.split(","), {}, context), async (ottla) => {
-    const options = { signal: context.signal };
-    const health = isHealth ? await ottla.admin().describeHealth(options) : null;
-    const { clusterId, controllerId, nodes } = health?.cluster ?? (await ottla.admin().describeCluster(options));
-    const brokers = nodes.filter(({ broker }) => broker);
-    const down = brokers.filter(({ fenced }) => fenced).map(({ nodeId }) => nodeId);
+    const [admin, options] = [ottla.admin(), { signal: context.signal }];
     await context.terminal.write(
-      health
-        ? `CLUSTER HEALTH OVERVIEW\n=======================\nHealthy:                          ${health.healthy ?? "unknown"}\nUnhealthy reasons:                [${(health.healthy === null ? health.unchecked : health.troubles).join(", ")}]\nController ID:                    ${controllerId}\nAll nodes:                        [${brokers.map(({ nodeId }) => nodeId).join(" ")}]\nNodes down:                       [${down.join(" ")}]\n`
-        : `CLUSTER\n=======\n${clusterId}\n\nBROKERS\n=======\nID    HOST\n${brokers.map(({ nodeId, host }) => `${String(nodeId).padEnd(6)}${host}\n`).join("")}`,
+      isHealth ? healthText(await admin.describeHealth(options)) : infoText(await admin.describeCluster(options)),
     );
   });
+}
+
+function healthText({ healthy, troubles, unchecked, missingRights, cluster }: ClusterHealth): string {
+  const brokers = cluster.nodes.filter(({ broker }) => broker);
+  const ids = (nodes: readonly ClusterNode[]): string => `[${nodes.map(({ nodeId }) => nodeId).join(" ")}]`;
+  const rows: (readonly [name: string, value: string])[] = [
+    // This command cannot log in. On a cluster with ACLs, a container's health check would never pass if it needed permissions.
+    ["Healthy", String(healthy ?? (missingRights.length > 0 ? true : "unknown"))],
+    ["Unhealthy reasons", `[${troubles.join(", ")}]`],
+    ...(unchecked.length > 0 ? [["Not checked", `[${unchecked.join(", ")}]`] as const] : []),
+    ["Controller ID", String(cluster.controllerId)],
+    ["All nodes", ids(brokers)],
+    ["Nodes down", ids(brokers.filter(({ fenced }) => fenced))],
+  ];
+  return `CLUSTER HEALTH OVERVIEW\n=======================\n${rows.map(([name, value]) => `${`${name}:`.padEnd(34)}${value}\n`).join("")}`;
+}
+
+function infoText({ clusterId, nodes }: ClusterDescription): string {
+  const rows = nodes.filter(({ broker }) => broker).map(({ nodeId, host }) => `${String(nodeId).padEnd(6)}${host}\n`);
+  return `CLUSTER\n=======\n${clusterId}\n\nBROKERS\n=======\nID    HOST\n${rows.join("")}`;
 }

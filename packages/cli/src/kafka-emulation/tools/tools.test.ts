@@ -198,6 +198,12 @@ test("rpk cluster health gives the cluster's verdict, with the reason", { tags: 
   expect(output).toMatch(/Healthy: +false\nUnhealthy reasons: +\[broker 1 is low on disk space/);
 });
 
+test("rpk cluster health passes on a cluster whose ACLs hide most facts from it, and says so", { tags: "slow" }, async () => {
+  await using secured = await TestNode.start({ "authorizer.class.name": "acl", "super.users": "User:admin" });
+  const { output } = await kafkaAt(secured, "rpk", "cluster", "health", "--brokers", secured.kafkaBootstrap.join(","));
+  expect(output).toMatch(/Healthy: +true\nUnhealthy reasons: +\[\]\nNot checked: +\[this user may not see the whole cluster\]/);
+});
+
 test("rpk creates and lists topics", async () => {
   const brokers = ["--brokers", node.kafkaBootstrap.join(",")];
   expect((await kafka("rpk", "topic", "create", "mugs", "spoons", "-p", "2", "-r", "1", ...brokers)).output).toBe(
