@@ -5,6 +5,9 @@ import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts
 import { authorizedOnCluster } from "./authorized-operations.ts";
 import { noError, ResponseErrors } from "../response-errors.ts";
 
+/** The calls for the verdict take a few dozen bytes, and decoding a call of megabytes takes many times its size. */
+const NATIVE_CALL_MAX_BYTES = 4096;
+
 const BROKER_ENDPOINTS = 1;
 const CONTROLLER_ENDPOINTS = 2;
 
@@ -66,6 +69,11 @@ async function answerNativeCall(broker: KafkaComponents, context: RequestContext
 }
 
 function decodeCall(encoded: Uint8Array): pb.CallRequest["call"] {
+  if (encoded.length > NATIVE_CALL_MAX_BYTES)
+    throw new ProtocolError(
+      "MESSAGE_TOO_LARGE",
+      `The call in the tagged field 10000 of DescribeCluster has ${encoded.length} bytes; at most ${NATIVE_CALL_MAX_BYTES} are allowed. Send it to a gRPC listener`,
+    );
   try {
     return pb.CallRequest.decode(encoded).call;
   } catch (cause) {
