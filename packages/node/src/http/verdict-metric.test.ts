@@ -20,3 +20,17 @@ test("scrapes share a verdict, do not wait long for the next one, and get unknow
   stuck.reject(new Error("no broker answers"));
   expect(await scrape()).toEqual(["unknown"]);
 });
+
+test("a large cluster is not judged more often after judging has failed", async () => {
+  const clock = new ManualClock();
+  let calls = 0;
+  const metric = new VerdictMetric(clock, async () => {
+    if (++calls > 1) throw new Error("no broker answers");
+    return { verdict: "healthy", partitions: 10_000 };
+  });
+  for (const afterMs of [0, 50_000, 15_000, 15_000]) {
+    await clock.advance(afterMs);
+    await clock.run(metric.sample());
+  }
+  expect(calls).toBe(2);
+});

@@ -21,6 +21,8 @@ export class VerdictMetric {
   readonly #judge: (signal: AbortSignal) => Promise<Judgement>;
   readonly #closed = new AbortController();
   #latest: { readonly verdict: Judgement["verdict"]; readonly dueMs: number } = { verdict: "unknown", dueMs: Number.NEGATIVE_INFINITY };
+  /** Outlasts a failure to judge, so that a large cluster is not judged more often while it is in trouble. */
+  #partitions = 0;
   #judging: Promise<void> | null = null;
 
   /** @param judge if it fails, the verdict is "unknown" */
@@ -54,7 +56,8 @@ export class VerdictMetric {
 
   async #refresh(): Promise<void> {
     const judged = await this.#judge(this.#closed.signal).catch(() => null);
-    const reuseMs = Math.min(REUSE.maxMs, Math.max(REUSE.minMs, (judged?.partitions ?? 0) * REUSE.msPerPartition));
+    this.#partitions = judged?.partitions ?? this.#partitions;
+    const reuseMs = Math.min(REUSE.maxMs, Math.max(REUSE.minMs, this.#partitions * REUSE.msPerPartition));
     this.#latest = { verdict: judged?.verdict ?? "unknown", dueMs: this.#clock.monotonicMs() + reuseMs };
   }
 }
