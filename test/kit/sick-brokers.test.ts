@@ -21,7 +21,7 @@ describe("one broker", { tags: "slow" }, () => {
     await using ottla = new Ottla({ bootstrap: cluster.bootstrap, logger: false });
     await cluster.send("orders", { value: "tea" });
     await cluster.broker(1).damageDisk();
-    await expect(cluster.received("orders", 1, { timeoutMs: 1000 })).rejects.toThrow();
+    await expect(cluster.received("orders", 1, { timeoutMs: 3000 })).rejects.toThrow("orders still has damaged records after 3 s");
     await cluster.reset();
     await cluster.send("orders", { value: "coffee" });
     expect(await values(1)).toEqual(["coffee"]);
@@ -50,6 +50,7 @@ describe("one broker", { tags: "slow" }, () => {
     await expect(broker.slowLink({})).rejects.toThrow("slowLink needs a limit");
     await expect(broker.slowLink({ bytesPerSecond: 0 })).rejects.toThrow("must be at least 1000");
     await expect(broker.slowLink({ roundTripMs: -1 })).rejects.toThrow("must be from 0 to 2000");
+    await expect(broker.makeUnreachable()).rejects.toThrow("there are none");
     await broker.kill();
     await expect(broker.hangDisk()).rejects.toThrow("Broker 1 is not running: start it before you make its disk hang");
   });

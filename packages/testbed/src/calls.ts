@@ -112,6 +112,10 @@ export class Calls {
   /** Applies an action, such as `kill`, to one broker. */
   async broker<A extends BrokerAction>(nodeId: number, action: A, argument: BrokerActions[A]): Promise<void> {
     const broker = this.#cluster.broker(nodeId);
+    if (action === "makeUnreachable" && this.#cluster.brokers.length === 1)
+      throw new Error(
+        'makeUnreachable() keeps other brokers out, but there are none: start the cluster with { brokers: 3 }, or use cutOff("clients")',
+      );
     const act = broker[action] as (given: BrokerActions[A]) => void | Promise<void>;
     await act.call(broker, argument);
   }

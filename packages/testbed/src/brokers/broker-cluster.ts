@@ -25,8 +25,6 @@ function testSettings(brokers: number): Settings {
     "log.message.timestamp.after.max.ms": "9223372036854775807",
     // The disks are in memory, where a sync costs nothing and a journal would hold every record twice.
     "log.journal.bytes": 0,
-    // So would the cache of recent batches, which would also hide a damaged disk from consumers.
-    "log.cache.bytes": 0,
     // A test may give the Kafka listener a login. The brokers and the test cluster's own client must still get in.
     "grpc.security.protocol": "PLAINTEXT",
     "http.security.protocol": "PLAINTEXT",

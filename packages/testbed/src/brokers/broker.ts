@@ -65,6 +65,7 @@ export class Broker {
   #process: Process | null = null;
   /** Whether a fault since the last {@link heal} may have left the broker demoted, or with damage marks. */
   #wasSick = false;
+  #wasDamaged = false;
 
   constructor(options: BrokerOptions) {
     this.nodeId = options.nodeId;
@@ -85,6 +86,11 @@ export class Broker {
   /** Whether {@link heal} starts a new process. */
   get needsRestart(): boolean {
     return !this.isRunning || this.#wasSick;
+  }
+
+  /** Whether it runs, and its disk was damaged since the last {@link heal}. */
+  get wasDamaged(): boolean {
+    return this.isRunning && this.#wasDamaged;
   }
 
   get reachesOthers(): boolean {
@@ -209,11 +215,14 @@ export class Broker {
 
   /** Makes the sectors of all records that it has stored unreadable. */
   damageDisk(): void {
-    const { disk } = this.#running("damage its disk");
+    const { disk, broker } = this.#running("damage its disk");
     const segments = segmentFiles(disk);
     if (segments.length === 0) throw new Error(`Broker ${this.nodeId} has no records to damage: send some first`);
     this.#wasSick = true;
+    this.#wasDamaged = true;
     for (const { path, bytes } of segments) disk.makeUnreadable(path, 0, bytes);
+    // The cache of recent batches would hide the damage from consumers.
+    for (const { log } of broker?.inspect().replicas ?? []) log.evictCachedBatches();
   }
 
   /** Ends {@link slowDisk}, {@link hangDisk} and {@link damageDisk}. */
@@ -241,6 +250,7 @@ export class Broker {
     // A demoted broker would stay so for half a minute, but a restart ends that.
     if (this.#wasSick) await this.kill();
     this.#wasSick = false;
+    this.#wasDamaged = false;
     await this.slowLink(null);
     await this.start();
   }

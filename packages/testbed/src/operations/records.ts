@@ -115,6 +115,9 @@ async function explainMissing(
   const topics = (await cluster.ottla.admin().listTopics({ signal })).filter((name) => !name.startsWith("__"));
   if (!topics.includes(topic))
     return `There is no topic ${topic} after ${seconds(timeoutMs)}; existing topics: ${topics.join(", ") || "none"}`;
+  // Reading the topic would wait for a repair.
+  if (await hasDamagedRecords(cluster, topic, signal))
+    return `${topic} still has damaged records after ${seconds(timeoutMs)}: only a broker with an intact replica can repair them`;
   const found = await readAll(cluster, topic, signal);
   const elsewhere = await Promise.all(
     topics.filter((name) => name !== topic).map(async (name) => ({ name, count: (await readAll(cluster, name, signal)).length })),
@@ -126,6 +129,13 @@ async function explainMissing(
     `${topic} has ${found.length === 0 ? "no records" : `${found.length} of ${count} records`} after ${seconds(timeoutMs)}` +
     `${found.length === 0 ? "" : `:${lines.join("")}${more}\n`}${others.length === 0 ? "" : `; ${others.join(", ")}`}`
   );
+}
+
+async function hasDamagedRecords({ brokers, ottla }: BrokerCluster, topic: string, signal: AbortSignal): Promise<boolean> {
+  // Other brokers may be frozen or cut off, and would use up the time for the explanation.
+  const nodes = brokers.filter(({ wasDamaged }) => wasDamaged).map(({ nodeId }) => nodeId);
+  const directories = nodes.length === 0 ? [] : await ottla.admin().describeLogDirs({ nodes, signal });
+  return directories.some(({ partitions }) => partitions.some((log) => log.topic === topic && log.damaged.length > 0));
 }
 
 function describeRecord({ partition, offset, key, value }: PlainRecord): string {
