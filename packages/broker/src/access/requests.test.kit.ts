@@ -417,7 +417,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     ],
     describeCluster: [{}],
     describeLogDirs: [{ partitions: [partition] }],
-    reassignPartitions: [{ partitions: [{ ...partition, replicas: [1], cancel: false }], rate: 0 }],
+    reassignPartitions: [{ partitions: [{ ...partition, replicas: [1], cancel: false, isRepair: false }], rate: 0 }],
     electLeaders: [{ partitions: [partition], unclean: false, leader: undefined }],
     describeBalance: [{ plan: true }],
     alterBalance: [{ rate: 0, cancel: true }],

@@ -27,6 +27,7 @@ export function diskUseReporter(clock: Clock, { image, directory, partitions }: 
       limitBytes,
       logBytes: logs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       largestLogs: logs.slice(0, MAX_LISTED_LOGS).map((log) => ({ ...log, topicId: uuidToBytes(log.topicId) })),
+      hasDamage: partitions.all().some(({ log }) => log.unreadableRanges.length > 0),
     };
   };
 }

@@ -136,5 +136,5 @@ async function waitUntilDeleted(admin: RepairAdmin, nodeId: number, topicId: str
 }
 
 async function reassign(admin: RepairAdmin, { topic, partition, rate }: Repair, replicas: readonly number[]): Promise<void> {
-  await admin.reassignPartitions([{ topic, partition, replicas }], rate === undefined ? {} : { rate });
+  await admin.reassignPartitions([{ topic, partition, replicas, isRepair: true }], rate === undefined ? {} : { rate });
 }

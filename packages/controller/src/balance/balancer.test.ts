@@ -14,6 +14,7 @@ const MB = 1_000_000;
 /** Three brokers with the topic "t" of 8 partitions, each of which has 100 MB. */
 class Cluster extends Decisions {
   readonly spareBytes = new Map<number, number>();
+  readonly damaged = new Set<number>();
   readonly liveSinceMs = new Map<number, number>();
   readonly #balancer = new Balancer(this.environment, (nodeId) => this.liveSinceMs.get(nodeId) ?? 0);
 
@@ -38,7 +39,8 @@ class Cluster extends Decisions {
       const logs = [...this.state.partitions.onBroker(nodeId)].filter(({ isr }) => isr.includes(nodeId));
       const largestLogs = logs.map(({ topicId, partition }) => ({ topicId, partition, sizeBytes: 100 * MB }));
       const spareBytes = this.spareBytes.get(nodeId) ?? 1_000_000 * MB;
-      this.#balancer.onDiskUse(nodeId, { spareBytes, limitBytes: 10 * MB, logBytes: logs.length * 100 * MB, largestLogs });
+      const hasDamage = this.damaged.has(nodeId);
+      this.#balancer.onDiskUse(nodeId, { spareBytes, limitBytes: 10 * MB, logBytes: logs.length * 100 * MB, largestLogs, hasDamage });
     }
     this.entry((entry) => {
       continueDrains(entry, this.environment);
@@ -69,8 +71,8 @@ class Cluster extends Decisions {
     return this.command(1, { case: "drainBroker", value: { nodeId, rate: 0, cancel: false } }).errorMessage;
   }
 
-  reassign({ topicId, partition }: pb.PartitionRecord, replicas: number[], rate = 0): void {
-    const partitions = [{ topicId, partition, replicas, cancel: replicas.length === 0 }];
+  reassign({ topicId, partition }: pb.PartitionRecord, replicas: number[], rate = 0, isRepair = false): void {
+    const partitions = [{ topicId, partition, replicas, cancel: replicas.length === 0, isRepair }];
     this.command(1, { case: "reassignPartitions", value: { partitions, rate } });
   }
 }

@@ -152,7 +152,7 @@ class Model {
         const replicas = each.kind === "reassign" ? each.replicas : [];
         return void asBroker({
           case: "reassignPartitions",
-          value: { partitions: [{ topicId, partition, replicas, cancel: each.kind === "cancel" }], rate: 0 },
+          value: { partitions: [{ topicId, partition, replicas, cancel: each.kind === "cancel", isRepair: false }], rate: 0 },
         });
       }
       case "factor":

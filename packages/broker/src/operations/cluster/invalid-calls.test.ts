@@ -13,7 +13,7 @@ test("an invalid reassignment is refused without asking the controllers", async 
   const rig = await startBroker();
   const topicId = uuidToBytes(rig.controller.createTopic("orders", 1));
   const ask = async (replicas: number[], cancel = false): Promise<string> => {
-    const value = { partitions: [{ topicId, partition: 0, replicas, cancel }], rate: 0 };
+    const value = { partitions: [{ topicId, partition: 0, replicas, cancel, isRepair: false }], rate: 0 };
     const { errorCode, errorMessage } = await rig.client().call("reassignPartitions", value);
     expect(errorCode).not.toBe(errors.NONE.code);
     return errorMessage;

@@ -123,6 +123,8 @@ export interface LogDirPartition {
 export interface Move extends TopicPartition {
   /** The node ids of the new replicas, the preferred leader first. */
   readonly replicas: readonly number[];
+  /** @internal The move is a step of `ottla partition repair`, and does not count as an assignment by hand. */
+  readonly isRepair?: boolean;
 }
 
 export interface MoveOptions extends CallOptions {

@@ -13,11 +13,12 @@ import { type MovingPartition, withHindrances } from "./hindrances.ts";
  * @param rate here and below, the bytes per second that a leader may send to each new replica; 0 for no limit */
 export function reassign(cluster: Cluster, moves: readonly Move[], rate: number, limits: CallLimits): Promise<void> {
   return withTopics(cluster, "reassign", moves, limits, async (topics) => {
-    const partitions = moves.map(({ topic, partition, replicas }) => ({
+    const partitions = moves.map(({ topic, partition, replicas, isRepair = false }) => ({
       topicId: resolvedTopic(topics, topic).idBytes,
       partition,
       replicas: [...replicas],
       cancel: false,
+      isRepair,
     }));
     await sendReassignments(cluster, "reassign", moves, { partitions, rate }, limits);
   });
@@ -39,6 +40,7 @@ export async function cancelReassignments(
       partition,
       replicas: [],
       cancel: true,
+      isRepair: false,
     }));
     await sendReassignments(cluster, action, wanted, { partitions, rate: 0 }, limits);
     return wanted.map(({ topic, partition }) => ({ topic, partition }));

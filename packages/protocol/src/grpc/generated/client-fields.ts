@@ -131,7 +131,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   DescribeTrafficCall: {  },
   DescribeTrafficAnswer: { recordsIn: "uint64", recordsOut: "uint64", bytesIn: "uint64", bytesOut: "uint64" },
   ReassignPartitionsCall: { partitions: "Reassignment[]", rate: "uint64" },
-  Reassignment: { topicId: "bytes", partition: "uint32", replicas: "int32[]", cancel: "bool" },
+  Reassignment: { topicId: "bytes", partition: "uint32", replicas: "int32[]", cancel: "bool", isRepair: "bool" },
   ReassignPartitionsAnswer: { partitions: "PartitionOutcome[]" },
   PartitionOutcome: { topicId: "bytes", partition: "uint32", errorCode: "int32", errorMessage: "string" },
   ElectLeadersCall: { partitions: "TopicPartition[]", unclean: "bool", leader: "int32?" },

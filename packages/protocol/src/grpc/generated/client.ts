@@ -5552,9 +5552,11 @@ export interface Reassignment {
   /** The replicas that the partition is to have, the preferred leader first. Empty with `cancel`, which restores the former ones. */
   replicas: number[];
   cancel: boolean;
+  /** The move is a step of a repair, so it does not count as an assignment by hand, which a balance would leave alone. */
+  isRepair: boolean;
 }
 export const Reassignment: MessageType<Reassignment> = messageType<Reassignment>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], cancel: false }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], cancel: false, isRepair: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("Reassignment");
@@ -5574,12 +5576,16 @@ export const Reassignment: MessageType<Reassignment> = messageType<Reassignment>
         case 32:
           m.cancel = r.bool("Reassignment.cancel");
           break;
+        case 40:
+          m.isRepair = r.bool("Reassignment.isRepair");
+          break;
         default:
           r.skip(tag, "Reassignment");
       }
     }
   },
   write: (w, m) => {
+    if (m.isRepair) w.bool(m.isRepair).tag(40);
     if (m.cancel) w.bool(m.cancel).tag(32);
     w.packed(m.replicas, (packed, value, item) => packed.int32(value, item), 26, "Reassignment.replicas");
     if (m.partition !== 0) w.uint32(m.partition, "Reassignment.partition").tag(16);

@@ -140,9 +140,11 @@ export interface DiskUse {
   logBytes: number;
   /** The largest first. A log that is not listed is no larger than the last one. */
   largestLogs: LogSize[];
+  /** Whether any log has damaged offsets that nobody has given up. */
+  hasDamage: boolean;
 }
 export const DiskUse: MessageType<DiskUse> = messageType<DiskUse>({
-  empty: () => ({ spareBytes: 0, limitBytes: 0, logBytes: 0, largestLogs: [] }),
+  empty: () => ({ spareBytes: 0, limitBytes: 0, logBytes: 0, largestLogs: [], hasDamage: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("DiskUse");
@@ -159,12 +161,16 @@ export const DiskUse: MessageType<DiskUse> = messageType<DiskUse>({
         case 34:
           r.push(m.largestLogs, r.message(LogSize, "DiskUse.largestLogs"), "DiskUse.largestLogs");
           break;
+        case 40:
+          m.hasDamage = r.bool("DiskUse.hasDamage");
+          break;
         default:
           r.skip(tag, "DiskUse");
       }
     }
   },
   write: (w, m) => {
+    if (m.hasDamage) w.bool(m.hasDamage).tag(40);
     w.messages(m.largestLogs, LogSize, 34, "DiskUse.largestLogs");
     if (m.logBytes !== 0) w.uint64(m.logBytes, "DiskUse.logBytes").tag(24);
     if (m.limitBytes !== 0) w.uint64(m.limitBytes, "DiskUse.limitBytes").tag(16);

@@ -78,7 +78,7 @@ function validReassignments(
     for (const { partitionIndex: partition, replicas } of asked) {
       const topicId = results.topicIdOrRefuse(name, partition);
       if (topicId === null) continue;
-      const reassignment = { topicId, partition, replicas: [...(replicas ?? [])], cancel: replicas === null };
+      const reassignment = { topicId, partition, replicas: [...(replicas ?? [])], cancel: replicas === null, isRepair: false };
       const error =
         reassignmentError(reassignment) ??
         (allowReplicationFactorChange ? null : factorChangeError(components.image.topicByName(name), reassignment));
