@@ -1,4 +1,5 @@
 import type { Admin, BalanceProgress } from "@ottla/client";
+import { messageOf } from "@ottla/host";
 import { expect, test } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 
@@ -31,11 +32,11 @@ async function replicaCounts(admin: Admin, nodeIds: readonly number[]): Promise<
 }
 
 /** Three nodes with 4 partitions of `batches` times 10 kB. */
-async function filled(nodes: SimulatedNodes, batches: number) {
+async function filled(nodes: SimulatedNodes, batches: number, replicationFactor = 3) {
   await nodes.start(VOTERS);
   const ottla = nodes.client(bootstrap);
   const admin = ottla.admin();
-  await nodes.clock.run(admin.createTopic({ name: "orders", partitions: 4, replicationFactor: 3 }));
+  await nodes.clock.run(admin.createTopic({ name: "orders", partitions: 4, replicationFactor }));
   const producer = ottla.producer({ compression: "none" });
   const send = (count: number) =>
     producer.sendAll(
@@ -46,14 +47,64 @@ async function filled(nodes: SimulatedNodes, batches: number) {
   return { ottla, admin, send };
 }
 
-test("a cluster that grows from one node to three spreads its partitions by itself", { tags: "slow" }, async () => {
+test("a node that grows to three keeps its only copies, and shares the leaders once there are more", { tags: "slow" }, async () => {
   await using nodes = new SimulatedNodes();
   await nodes.start([1], []);
   const admin = nodes.client().admin();
   await nodes.clock.run(admin.createTopic({ name: "orders", partitions: 6 }));
   await nodes.start([2, 3], [], joining);
-  expect(await until(nodes, admin, isFinished)).toMatchObject({ automatic: true, movesDone: 4 });
-  expect(await nodes.clock.run(replicaCounts(admin, VOTERS))).toEqual([2, 2, 2]);
+  await until(nodes, admin, isFinished);
+  expect(await nodes.clock.run(replicaCounts(admin, VOTERS))).toEqual([6, 0, 0]);
+  await nodes.clock.run(admin.alterReplicationFactor("orders", 3));
+  await nodes.clock.advance(5000);
+  const [topic] = await nodes.clock.run(admin.describeTopics(["orders"]));
+  expect(topic?.partitions.map(({ leader }) => leader).toSorted()).toEqual([1, 1, 2, 2, 3, 3]);
+});
+
+test.for(["restarts", "loses its disk"])(
+  "no record is lost if the new broker %s while it gets only copies",
+  { tags: "slow" },
+  async (fault) => {
+    await using nodes = new SimulatedNodes();
+    const { ottla, admin, send } = await filled(nodes, 20, 1);
+    await nodes.start([4], [], joining);
+    await nodes.clock.run(admin.startBalance());
+    await nodes.clock.run(admin.startBalance({ rate: 100 }));
+    await until(nodes, admin, ({ moving }) => moving.length > 0);
+    if (fault === "restarts") nodes.kill(4);
+    else nodes.lose(4);
+    await until(nodes, admin, ({ waiting }) => waiting?.includes("broker 4 is down") === true);
+    await nodes.clock.run(send(10));
+    await nodes.start([4], [], joining);
+    await nodes.clock.run(admin.startBalance({ rate: 1_000_000 }));
+    await until(nodes, admin, isFinished);
+    expect(await nodes.clock.run(replicaCounts(admin, [1, 2, 3, 4]))).toEqual([1, 1, 1, 1]);
+    const records = ottla.consumer({ assign: ["orders"], offsetReset: "earliest", until: "end" });
+    expect(await nodes.clock.run(Array.fromAsync(records))).toHaveLength(840);
+  },
+);
+
+test("transactions that are open while their partitions move are committed and aborted", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { ottla, admin } = await filled(nodes, 1);
+  const records = Array.from({ length: 4 }, (_, partition) => ({ value: KB, partition }));
+  const moved = Promise.withResolvers<void>();
+  const outcomes = ["committed", "aborted"].map((transactionalId) =>
+    ottla
+      .producer({ transactionalId })
+      .transaction(async (transaction) => {
+        await transaction.sendAll("orders", records);
+        await moved.promise;
+        if (transactionalId === "aborted") throw new Error("aborted");
+      })
+      .then(() => "committed", messageOf),
+  );
+  await nodes.start([4], [], joining);
+  await until(nodes, admin, isFinished);
+  moved.resolve();
+  expect(await nodes.clock.run(Promise.all(outcomes))).toEqual(["committed", "aborted"]);
+  const read = ottla.consumer({ assign: ["orders"], offsetReset: "earliest", until: "end" });
+  expect(await nodes.clock.run(Array.fromAsync(read))).toHaveLength(44);
 });
 
 test("a balance shows its bytes, survives the death of the active controller, and loses no record", { tags: "slow" }, async () => {

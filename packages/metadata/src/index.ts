@@ -36,6 +36,6 @@ export { type SchemaChange, SchemaChangeRefused, type SchemaChangeResult, type S
 export { catalogLimits } from "./schemas/limits.ts";
 export { contentBytes, type SchemaTables } from "./schemas/schema-tables.ts";
 export { requireTopicDeletion } from "./topic-deletion.ts";
-export { type PlannedMove, planMoves } from "./balance/plan-moves.ts";
+export { movesOnlyOnCommand, type PlannedMove, planMoves } from "./balance/plan-moves.ts";
 export { crowding, leastOf, type Site, siteOf } from "./balance/sites.ts";
 export { isBalanceMove } from "./facts/balance.ts";

@@ -40,7 +40,7 @@ export function clusterBalanceCommand(context: CommandContext): Command {
 
 async function showPlan(moves: readonly BalanceMove[], json: boolean, { terminal }: CommandContext): Promise<void> {
   await printItems(terminal, json, moves, {
-    emptyMessage: "The cluster is balanced: nothing would move",
+    emptyMessage: "Nothing would move: the cluster is balanced, apart from any partitions that were assigned by hand",
     columns: [{ title: "PARTITION" }, { title: "FROM" }, { title: "TO" }, { title: "COPIES", align: "right" }],
     row: ({ topic, partition, from, to, bytes }) => [
       `${topic}-${partition}`,

@@ -2,8 +2,10 @@ import { pb } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import { expect, test } from "vitest";
 import { continueDrains } from "../brokers/drain-broker.ts";
-import { fence } from "../brokers/fencing.ts";
-import { Decisions } from "../commands/decisions.test.kit.ts";
+import { fence, unfence } from "../brokers/fencing.ts";
+import { demote } from "../brokers/demotion.ts";
+import { registerBroker } from "../brokers/registration.ts";
+import { Decisions, registration } from "../commands/decisions.test.kit.ts";
 import { raiseMetadataVersion } from "../cluster/metadata-version.ts";
 import { changePartition } from "../partitions/partition-change.ts";
 import { Balancer } from "./balancer.ts";
@@ -252,4 +254,64 @@ test("a balance ends although its topic is deleted meanwhile, and covers a topic
   cluster.settle();
   expect(cluster.counts).toEqual([6, 6, 6, 6]);
   expect(cluster.state.balance?.phase).toBe(FINISHED);
+});
+
+test("only an operator's balance moves the only copy of a partition, and a new rate does not make it one", () => {
+  const cluster = new Cluster();
+  cluster.create({ name: "single", partitions: 8, replicationFactor: 1 });
+  const onNewBroker = (): number => cluster.partitions("single").filter(({ replicas }) => replicas.includes(4)).length;
+  cluster.broker(4, 4);
+  cluster.alterBalance({ rate: 5 });
+  cluster.settle();
+  expect([cluster.state.balance?.phase, onNewBroker()]).toEqual([FINISHED, 0]);
+  expect([...cluster.state.events.after(0)].at(-1)?.text).toContain('"ottla cluster balance" moves them too');
+  cluster.alterBalance();
+  cluster.settle();
+  expect(onNewBroker()).toBe(2);
+});
+
+test("a removed broker that is started again with its data directory stays empty", () => {
+  const cluster = new Cluster();
+  const brokerEpoch = cluster.broker(4, 4);
+  cluster.drain(4);
+  cluster.settle();
+  cluster.entry((entry) => void fence(entry, cluster.environment, 4, brokerEpoch, "it has stopped"));
+  expect(cluster.command(1, { case: "removeBroker", value: { nodeId: 4 } }).errorMessage).toBe("");
+  cluster.entry((entry) => {
+    const reply = registerBroker(cluster.context(entry, 4), { ...registration(4, 44), cleanShutdownEpoch: brokerEpoch }, "gone");
+    unfence(entry, cluster.environment, 4, reply.brokerEpoch);
+  });
+  cluster.settle();
+  expect(cluster.counts).toEqual([8, 8, 8, 0]);
+});
+
+test("a balance deletes no replica of a broker with damaged records, and continues when they are repaired", () => {
+  const cluster = balancing();
+  cluster.damaged.add(1);
+  cluster.settle();
+  expect(cluster.counts[0]).toBe(8);
+  expect(cluster.state.balance?.waiting).toContain("broker 1 has damaged records");
+  cluster.damaged.clear();
+  cluster.settle();
+  expect(cluster.counts).toEqual([6, 6, 6, 6]);
+});
+
+test("the moves to a broker that is demoted are cancelled", () => {
+  const cluster = balancing();
+  const broker = cluster.state.brokers.get(4);
+  cluster.entry((entry) => broker && demote(entry, broker, pb.Demotion.create({ evidence: "its disk is slow" })));
+  cluster.lastResort.add(4);
+  cluster.settle();
+  expect(cluster.counts).toEqual([8, 8, 8, 0]);
+  expect(cluster.state.balance).toMatchObject({ phase: RUNNING, movesDone: 0 });
+});
+
+test("a partition that was repaired is still balanced", () => {
+  const cluster = new Cluster();
+  for (const each of cluster.partitions("t").map((record) => ({ ...record })))
+    for (const replicas of [each.replicas.slice(1), each.replicas]) cluster.reassign(each, replicas, 0, true);
+  cluster.catchUp();
+  cluster.broker(4, 4);
+  cluster.settle();
+  expect(cluster.counts).toEqual([6, 6, 6, 6]);
 });

@@ -1,4 +1,4 @@
-import { type PlannedMove, planMoves, siteOf } from "@ottla/metadata";
+import { movesOnlyOnCommand, type PlannedMove, planMoves, siteOf } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import { partitionName } from "../cluster/events.ts";
 import type { Environment } from "../commands/context.ts";
@@ -26,7 +26,7 @@ export class Balancer {
   /** What the brokers have reported since replicas were last copied. An older report would promise space that is taken. */
   readonly #disks = new Map<number, pb.DiskUse>();
   #plan: Plan | null = null;
-  /** The kind of balance and the brokers for which the plan is. */
+  /** What the plan was made for: whether the balance is automatic, and which brokers there are. */
   #basis = "";
 
   constructor(environment: Environment, liveSinceMs: (nodeId: number) => number | null) {
@@ -54,12 +54,12 @@ export class Balancer {
     const moving = movesInProgress(state);
     const completed = balance.movesInProgress - moving.length;
     const waiting = this.#whyBrokersAreNotReady(state, balance, nowMs);
-    if (moving.length > 0) this.#cancelMovesToFullDisks(entry);
+    if (moving.length > 0) this.#cancelUnsafeMoves(entry);
     updateBalance(entry, {
       movesDone: balance.movesDone + Math.max(0, completed),
       movesLeft: Math.max(0, balance.movesLeft - completed),
       movesInProgress: movesInProgress(state).length,
-      // Otherwise the reason may be one that only the next round can take back.
+      // Between rounds, a reason that `#startRound` has given stays until that method looks again.
       ...((waiting !== "" || moving.length > 0) && { waiting }),
     });
     if (waiting !== "" || moving.length > 0) return this.#disks.clear();
@@ -78,13 +78,18 @@ export class Balancer {
     return "";
   }
 
-  /** A disk that had room when the round began can still fill, because producers keep writing. */
-  #cancelMovesToFullDisks(entry: PendingEntry): void {
-    for (const [nodeId, disk] of this.#disks) {
-      if (disk.spareBytes >= reserveBytes(disk, 0) / 2) continue;
-      const arriving = movesInProgress(entry.state).filter(({ adding }) => adding.includes(nodeId));
-      cancelMoves(entry, this.#environment, arriving, `broker ${nodeId} is short of space`);
-      if (arriving.length > 0) this.#plan = null;
+  /** A move that was safe when its round began may not be any more. The next plan has it again. */
+  #cancelUnsafeMoves(entry: PendingEntry): void {
+    const cancel = (nodeId: number, role: "adding" | "replicas", why: string): void => {
+      const moves = movesInProgress(entry.state).filter((record) => record[role].includes(nodeId));
+      cancelMoves(entry, this.#environment, moves, `broker ${nodeId} ${why}`);
+      if (moves.length > 0) this.#plan = null;
+    };
+    for (const { nodeId, demotion } of entry.state.brokers.notDraining()) {
+      const disk = this.#disks.get(nodeId);
+      if (demotion) cancel(nodeId, "adding", "is demoted");
+      if (disk && disk.spareBytes < reserveBytes(disk, 0) / 2) cancel(nodeId, "adding", "is short of space");
+      if (disk?.hasDamage) cancel(nodeId, "replicas", "has damaged records");
     }
   }
 
@@ -119,7 +124,7 @@ export class Balancer {
       const record = recordBefore(state, move);
       // The second move of a partition does not apply yet, and so is left to the next round.
       if (!record) break;
-      obstacle = whyNotMovable(entry, record) || this.#claimSpace(entry, record, move, incomingBytes);
+      obstacle = this.#whyNotMovable(entry, record) || this.#claimSpace(entry, record, move, incomingBytes);
       if (obstacle !== "") break;
       targets.set(record, move.to);
     }
@@ -137,6 +142,16 @@ export class Balancer {
       movesInProgress: copying,
       waiting: targets.size === 0 ? obstacle : "",
     });
+  }
+
+  /** @returns "" if the partition can move */
+  #whyNotMovable(entry: PendingEntry, record: pb.PartitionRecord): string {
+    const name = partitionName(entry, record);
+    if (entry.state.partitions.reassigning.has(record)) return `${name} is being reassigned`;
+    // The replica that a move deletes may be the only one with the damaged file, or with records that an operator has restored.
+    const damaged = record.replicas.find((nodeId) => this.#disks.get(nodeId)?.hasDamage);
+    if (damaged !== undefined) return `broker ${damaged} has damaged records: "ottla cluster status" shows how to repair them`;
+    return record.isr.length < record.replicas.length ? `${name} has a replica that is not in sync` : "";
   }
 
   /** Adds the size of the partition to the bytes that its new broker gets in this round.
@@ -166,17 +181,9 @@ function reserveBytes({ limitBytes, logBytes }: pb.DiskUse, incomingBytes: numbe
   return limitBytes + (logBytes + incomingBytes) / 4;
 }
 
-/** @returns "" if the partition can move */
-function whyNotMovable(entry: PendingEntry, record: pb.PartitionRecord): string {
-  const name = partitionName(entry, record);
-  if (entry.state.partitions.reassigning.has(record)) return `${name} is being reassigned`;
-  return record.isr.length < record.replicas.length ? `${name} has a replica that is not in sync` : "";
-}
-
 function finishedText({ topics }: State, { automatic, movesDone }: pb.Balance): string {
   const text = `The balance has finished after ${movesDone} ${movesDone === 1 ? "move" : "moves"}`;
-  const hasUnknown = [...topics.all()].some(({ partitions }) => partitions.some(({ placedBy }) => placedBy === pb.PlacedBy.UNKNOWN_PLACER));
-  return automatic && hasUnknown
-    ? `${text}. Partitions from before metadata.version 17 have stayed, because an operator may have placed them; "ottla cluster balance" moves them too`
+  return automatic && [...topics.all()].some(({ partitions }) => partitions.some(movesOnlyOnCommand))
+    ? `${text}. Partitions that have one replica, or are older than metadata.version 17, have stayed; "ottla cluster balance" moves them too`
     : text;
 }

@@ -19,9 +19,9 @@ export function alterBalance(context: Context, { rate, cancel }: pb.AlterBalance
       "UNSUPPORTED_VERSION",
       `Cannot balance the cluster: that needs ${METADATA_VERSION} 17, and it runs ${metadataVersionOf(state)}; upgrade all nodes, then run "ottla feature upgrade"`,
     );
-  const wanted = { automatic: false, ...(rate > 0 && { rate }) };
-  if (runningBalance(state)) updateBalance(entry, wanted);
-  else startBalance(entry, wanted, "an operator asked for it");
+  if (!runningBalance(state)) startBalance(entry, rate > 0 ? { rate } : {}, "an operator asked for it");
+  // An operator who slows down an automatic balance has not asked for the moves that it leaves out.
+  else updateBalance(entry, rate > 0 ? { rate } : { automatic: false });
   if (rate > 0) for (const partition of movesInProgress(state)) changePartition(entry, context, partition, { addingRate: rate });
   return {};
 }

@@ -19,7 +19,7 @@ export function movesInProgress({ partitions }: State): pb.PartitionRecord[] {
   return [...partitions.reassigning].filter(isBalanceMove);
 }
 
-/** Called when a broker registers whose id the cluster does not know. A broker that returns, even with an empty disk, is not new. */
+/** Called when a broker joins for the first time. A broker that returns, even with an empty disk, is not new. */
 export function onNewBroker(entry: PendingEntry, config: NodeConfig, nodeId: number): void {
   const { state } = entry;
   if (!config.autoBalanceEnable || state.topics.count === 0 || runningBalance(state) || needsLevel16Forms(metadataVersionOf(state))) return;

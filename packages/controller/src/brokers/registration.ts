@@ -74,7 +74,8 @@ export function registerBroker(context: Context, command: pb.RegisterCommand, fo
   const why = `Broker ${nodeId} registered with epoch ${entry.index}, version ${version}, ${describeStart(command, former)}`;
   writeEvent(entry, "registered", { nodeId }, why + partitionsText(changes, nodeId));
   writeLeaderEvents(entry, changes, `broker ${nodeId} was started again`);
-  if (!former) onNewBroker(entry, context.config, nodeId);
+  // An unknown broker that has been stopped in some epoch was removed. Its supervisor may have restarted it, which must not undo its drain.
+  if (!former && command.cleanShutdownEpoch === 0) onNewBroker(entry, context.config, nodeId);
   return { brokerEpoch: entry.index };
 }
 
@@ -172,7 +173,10 @@ function isOldCopy({ formerIncarnations, cleanShutdownEpoch }: pb.RegisterComman
 
 function describeStart(command: pb.RegisterCommand, former: pb.BrokerRecord | undefined): string {
   const { damaged, directoryId, cleanShutdownEpoch } = command;
-  if (!former) return "for the first time";
+  if (!former)
+    return cleanShutdownEpoch === 0
+      ? "for the first time"
+      : 'after it was removed: stop and remove it again, or give it its share with "ottla cluster balance"';
   if (!sameBytes(former.directoryId, directoryId))
     return "with another data directory: the replicas in its previous directory count as lost, and it copies the records from the leaders";
   if (isOldCopy(command, former)) {

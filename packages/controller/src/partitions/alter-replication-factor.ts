@@ -1,5 +1,5 @@
 import { crowding, isActive, leastOf, siteOf } from "@ottla/metadata";
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { pb, ProtocolError } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Context } from "../commands/context.ts";
@@ -30,12 +30,13 @@ export function alterReplicationFactor(
     );
   const savepoint = entry.mark();
   const changes: PartitionChange[] = [];
+  const leading = new Map<number, number>();
   const partitions = [...topic.partitions].map((before) => ({
     topicId,
     partition: before.partition,
     // `outcomeOf` turns a thrown ProtocolError into the error code of this partition alone.
     ...outcomeOf(() => {
-      const target = targetFor(entry, before, factor);
+      const target = withSharedLeadership(entry.state, before, targetFor(entry, before, factor), leading);
       const change = hasTargetReplicas(before, target) ? null : startReassignment(entry, context, before, target, rate);
       if (change) changes.push(change);
     }),
@@ -60,6 +61,19 @@ function targetFor(entry: PendingEntry, partition: pb.PartitionRecord, factor: n
   }
   while (target.length > factor) target.splice(target.indexOf(leastNeeded(entry.state, partition, target)), 1);
   return target;
+}
+
+/**
+ * Chooses the preferred leader of a partition that had one replica. Otherwise a node that has grown into a cluster would lead everything.
+ * @param leading how many partitions of the topic each broker has been chosen for so far; this function updates it
+ */
+function withSharedLeadership(state: State, before: pb.PartitionRecord, target: number[], leading: Map<number, number>): number[] {
+  if (originalReplicas(before).length > 1 || before.placedBy === pb.PlacedBy.OPERATOR) return target;
+  const others = (nodeId: number): number => state.partitions.load(nodeId).preferred - (nodeId === before.replicas[0] ? 1 : 0);
+  const leader = leastOf(target, (nodeId) => [leading.get(nodeId) ?? 0, others(nodeId)]);
+  if (leader === undefined) return target;
+  leading.set(leader, (leading.get(leader) ?? 0) + 1);
+  return [leader, ...target.filter((nodeId) => nodeId !== leader)];
 }
 
 /**

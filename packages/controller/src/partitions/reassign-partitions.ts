@@ -19,12 +19,14 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
   const { entry } = context;
   const changes: PartitionChange[] = [];
   let cancelsBalance = false;
-  const partitions = call.partitions.map(({ topicId, partition, replicas, cancel }) => ({
+  const partitions = call.partitions.map(({ topicId, partition, replicas, cancel, isRepair }) => ({
     topicId,
     partition,
     ...outcomeOf(() => {
       const before = findPartition(entry.state, topicId, partition);
-      const change = cancel ? checkedCancel(context, before, replicas) : assignByHand(context, before, replicas, call.rate);
+      const change = cancel
+        ? checkedCancel(context, before, replicas)
+        : (isRepair ? startReassignment : assignByHand)(entry, context, before, checkedTarget(context, before, replicas), call.rate);
       if (change) changes.push(change);
       cancelsBalance ||= cancel && isBalanceMove(before);
     }),
@@ -35,10 +37,16 @@ export function reassignPartitions(context: Context, call: pb.ReassignPartitions
   return { partitions };
 }
 
-function assignByHand(context: Context, before: pb.PartitionRecord, replicas: readonly number[], rate: number): PartitionChange | null {
-  const { entry } = context;
+/** Like {@link startReassignment}, but no balance moves the partition afterwards. */
+function assignByHand(
+  entry: PendingEntry,
+  environment: Environment,
+  before: pb.PartitionRecord,
+  target: readonly number[],
+  rate: number,
+): PartitionChange | null {
   const placedBy = pb.PlacedBy.OPERATOR;
-  const change = startReassignment(entry, context, before, checkedTarget(context, before, replicas), rate, placedBy);
+  const change = startReassignment(entry, environment, before, target, rate, placedBy);
   // An operator who names the replicas that the partition has already wants them to stay.
   if (!change && before.placedBy !== placedBy && !needsLevel16Forms(metadataVersionOf(entry.state)))
     entry.write({ case: "partition", value: { ...before, placedBy, partitionEpoch: before.partitionEpoch + 1 } });
@@ -50,7 +58,7 @@ function assignByHand(context: Context, before: pb.PartitionRecord, replicas: re
  * copied.
  * @param target the replicas that the partition has once the reassignment is complete
  * @param rate bytes per second that the leader sends to each added replica, 0 for no limit
- * @param placedBy by default the partition's own, except that the move is not one of a balance
+ * @param placedBy by default it stays, but `BALANCE` becomes `CONTROLLER`, or a balance would take the move for its own
  * @returns null if nothing changes
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync
  */

@@ -1,5 +1,6 @@
 import { pb } from "@ottla/protocol";
 import type { Topic } from "../facts/topics.ts";
+import { replicationFactor } from "../min-in-sync.ts";
 import { type Move, planBalance } from "./plan.ts";
 import { siteOf } from "./sites.ts";
 
@@ -20,9 +21,16 @@ export function planMoves(
     partitions.map((record) => ({
       record,
       replicas: record.replicas.filter((nodeId) => !record.removing.includes(nodeId)),
-      // An assignment of unknown origin may be an operator's, so only an operator's command moves it.
-      isFixed: record.placedBy === pb.PlacedBy.OPERATOR || (automatic && record.placedBy === pb.PlacedBy.UNKNOWN_PLACER),
+      isFixed: record.placedBy === pb.PlacedBy.OPERATOR || (automatic && movesOnlyOnCommand(record)),
     })),
   );
   return planBalance(sites, placed);
+}
+
+/**
+ * Whether a balance that has started by itself leaves the partition alone. An assignment of unknown origin may be an operator's. And the
+ * only copy of a partition must not go to a new broker unasked, because whoever sets up a node may well wipe it and start again.
+ */
+export function movesOnlyOnCommand(record: pb.PartitionRecord): boolean {
+  return record.placedBy === pb.PlacedBy.UNKNOWN_PLACER || replicationFactor(record) === 1;
 }

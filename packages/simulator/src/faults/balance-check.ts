@@ -22,6 +22,8 @@ export async function awaitShare(admin: Admin, { clock, limitMs, evenOn }: Optio
     if (progress?.phase !== "finished") return `the balance is ${JSON.stringify(progress)}`;
     if (evenOn === null) return null;
     for (const { name, partitions } of await admin.describeTopics()) {
+      // A balance that starts by itself moves no partition that has only one replica.
+      if (partitions.some(({ replicas }) => replicas.length === 1)) continue;
       const counts = evenOn.map((nodeId) => partitions.filter(({ replicas }) => replicas.includes(nodeId)).length);
       if (Math.max(...counts) - Math.min(...counts) > 1) return `the brokers have ${counts.join(", ")} replicas of ${name}`;
     }

@@ -31,7 +31,7 @@ export class Operator {
   #topicsCreated = 0;
   /** Whether the spare node has joined, and is left to get its share. */
   #spareStays = false;
-  /** False while the cluster may still know the spare node from an earlier drain, after which it gets no replicas. */
+  /** False once the spare node has joined. If it joins again, no balance starts by itself. */
   #spareIsNew = true;
   #hasMovedByHand = false;
 
@@ -146,7 +146,6 @@ export class Operator {
       if (replicasLeft !== 0) return;
       await spare.stop();
       await this.#retry(() => ottla.admin().removeBroker(spare.nodeId, { timeoutMs: this.#callTimeoutMs }), "BROKER_ID_NOT_REGISTERED");
-      this.#spareIsNew = true;
     });
   }
 
