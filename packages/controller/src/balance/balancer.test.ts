@@ -315,3 +315,12 @@ test("a partition that was repaired is still balanced", () => {
   cluster.settle();
   expect(cluster.counts).toEqual([6, 6, 6, 6]);
 });
+
+test("a cancelled move leaves the partition with the preferred leader that it had", () => {
+  const cluster = new Cluster();
+  const before = cluster.partitions("t").map(({ replicas }) => replicas);
+  cluster.broker(4, 4);
+  cluster.step();
+  cluster.alterBalance({ cancel: true });
+  expect(cluster.partitions("t").map(({ replicas }) => replicas)).toEqual(before);
+});

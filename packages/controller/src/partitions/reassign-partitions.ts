@@ -83,7 +83,11 @@ export function startReassignment(
 /** Returns to the replicas from before the reassignment and removes those that it had added.
  * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync */
 function cancelReassignment(entry: PendingEntry, environment: Environment, before: pb.PartitionRecord): PartitionChange | null {
-  const replicas = originalReplicas(before);
+  const { adding, removing } = before;
+  // A balance puts the new replica in the position of the old one, which gets it back, or the preferred leader would change.
+  const replicas = isBalanceMove(before)
+    ? targetReplicas(before).flatMap((nodeId) => (adding.includes(nodeId) ? removing : nodeId))
+    : originalReplicas(before);
   checkRemoved(entry, environment, before, replicas);
   return changePartition(entry, environment, before, { replicas, adding: [], removing: [], addingRate: 0 });
 }
