@@ -29,7 +29,10 @@ const epochOf = (decisions: Decisions, nodeId: number): number => decisions.stat
 function reassign(decisions: Decisions, replicas: number[], o: { cancel?: boolean; rate?: number } = {}): pb.PartitionOutcome {
   const { reply } = decisions.command(1, {
     case: "reassignPartitions",
-    value: { partitions: [{ topicId: decisions.topicId("t"), partition: 0, replicas, cancel: o.cancel ?? false, isRepair: false }], rate: o.rate ?? 0 },
+    value: {
+      partitions: [{ topicId: decisions.topicId("t"), partition: 0, replicas, cancel: o.cancel ?? false, isRepair: false }],
+      rate: o.rate ?? 0,
+    },
   });
   if (reply.case !== "reassignPartitions") throw new Error("refused");
   const [outcome] = reply.value.partitions;

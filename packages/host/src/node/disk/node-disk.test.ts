@@ -1,8 +1,9 @@
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import fs from "node:fs";
 import { mkdtemp, readdir, readFile, symlink, writeFile } from "node:fs/promises";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { diskContract } from "../../contract/disk-contract.ts";
 import { temporaryDirectory } from "../../contract/temporary-directory.ts";
 import { openFilesLimit } from "../node-host.ts";
@@ -12,6 +13,25 @@ const root = temporaryDirectory();
 const open = async (): Promise<{ disk: NodeDisk; directory: string }> => ({ disk: new NodeDisk(), directory: await mkdtemp(`${root}/`) });
 
 diskContract("real", open);
+
+test.skipIf(process.platform === "win32")("syncs that hang leave a thread for resolving host names", async () => {
+  const { disk, directory } = await open();
+  const files = await Promise.all(Array.from({ length: 40 }, (_, at) => disk.open(`${directory}/${at}`, "create")));
+  // Opening a pipe that has no writer holds a thread of the pool, as a sync on a hung disk does.
+  const pipe = `${directory}/pipe`;
+  execFileSync("mkfifo", [pipe]);
+  const hang = vi.spyOn(fs, "fdatasync").mockImplementation((_, done) => fs.open(pipe, "r", (_error, fd) => fs.close(fd, done)));
+  const syncs = Promise.all(files.map((file) => file.sync()));
+  onTestFinished(async () => {
+    const writer = fs.openSync(pipe, "r+");
+    await syncs;
+    fs.closeSync(writer);
+    hang.mockRestore();
+    await Promise.all(files.map((file) => file.close()));
+  });
+  await expect(lookup("localhost", { family: 4 })).resolves.toMatchObject({ address: "127.0.0.1" });
+  expect(hang).toHaveBeenCalled();
+});
 
 test("what is done in the background never holds up the event loop", async () => {
   const { disk, directory } = await open();

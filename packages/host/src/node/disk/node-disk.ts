@@ -1,20 +1,19 @@
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { type DirectoryLock, type Disk, DiskError, type DiskFile, Limiter, type OpenMode, type OpenOptions } from "@ottla/runtime";
+import { type DirectoryLock, type Disk, DiskError, type DiskFile, type OpenMode, type OpenOptions } from "@ottla/runtime";
 import { BlockSizes } from "./block-sizes.ts";
 import { diskError, hasCode } from "./errors.ts";
 import { lockDirectory } from "./lock.ts";
 import { makeDirectories } from "./make-directories.ts";
 import { type LatencyTrackers, NodeFile, timed } from "./node-file.ts";
 import { LatencyTracker, readLatencyTracker } from "./latency-tracker.ts";
+import { syncThreads } from "./sync-threads.ts";
 import { UncachedReads } from "./uncached-reads.ts";
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
 const fsync = promisify(fs.fsync);
-/** How many directories are synced at once. Each holds a file descriptor while it waits for one of the few threads of the pool. */
-const MAX_DIRECTORY_SYNCS = 16;
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 /**
  * How a directory is opened to be synced. Windows can flush it only if it is open for writing, which Linux does not allow for directories.
@@ -33,7 +32,6 @@ const flags: Record<OpenMode, number> = {
  * a `WindowsDisk` to provide the guarantees of {@link Disk}.
  */
 export class NodeDisk implements Disk {
-  readonly #directorySyncs = new Limiter(MAX_DIRECTORY_SYNCS);
   /** Finds the unit in which a file system counts its blocks, which `statfs` does not always report. */
   readonly #blockSizes = new BlockSizes();
   /** Shared by all files. They tell whether reads and writes are at present fast enough to be done synchronously. */
@@ -94,7 +92,8 @@ export class NodeDisk implements Disk {
         await close(fd);
       }
     };
-    return withDiskError("sync directory", directory, () => this.#directorySyncs.run(sync));
+    // The directory is opened only in its turn, so that waiting syncs hold no file descriptors.
+    return withDiskError("sync directory", directory, () => syncThreads.run(sync));
   }
 
   space(file: string): Promise<{ freeBytes: number; totalBytes: number }> {

@@ -3,6 +3,7 @@ import { promisify } from "node:util";
 import { DiskError, type DiskFile } from "@ottla/runtime";
 import { diskError } from "./errors.ts";
 import type { LatencyTracker } from "./latency-tracker.ts";
+import { syncThreads } from "./sync-threads.ts";
 import type { UncachedReads } from "./uncached-reads.ts";
 
 const pool = {
@@ -10,7 +11,7 @@ const pool = {
   writev: promisify(fs.writev),
   fstat: promisify(fs.fstat),
   ftruncate: promisify(fs.ftruncate),
-  fdatasync: promisify(fs.fdatasync),
+  fdatasync: promisify((fd: number, done: fs.NoParamCallback) => fs.fdatasync(fd, done)),
   close: promisify(fs.close),
 };
 
@@ -129,7 +130,7 @@ export class NodeFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#inPool("sync", () => pool.fdatasync(this.#fd));
+    return this.#inPool("sync", () => syncThreads.run(() => pool.fdatasync(this.#fd)));
   }
 
   async close(): Promise<void> {
