@@ -93,6 +93,13 @@ describe.concurrent.each(["4", "15", "16-release"])("the open transaction in a d
   });
 });
 
+test("the balance of format 17-balance is still known", async () => {
+  await using copy = await copyOf("17-balance");
+  await using node = await startNode(copy.path);
+  await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  expect(await ottla.admin().describeBalance()).toMatchObject({ phase: "finished", automatic: false, rate: 123_456 });
+});
+
 test.each([
   { format: "16-release", level: 16 },
   { format: "16-release", level: 17 },

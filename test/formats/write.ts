@@ -48,6 +48,7 @@ await addSharedPartition(node);
 await leaveShareProgress(node);
 await registerSchemas(node);
 await mirror(node);
+await balance(node);
 await finish(node, folder);
 await dropProducers(folder);
 await backUp(folder);
@@ -60,6 +61,13 @@ async function finish(running: NodeProcess, formatFolder: string): Promise<void>
   await leaveShareMember(running);
   const { code } = await running.stop();
   if (code !== 0) throw new Error(`The node ended with ${code}: ${running.errors}`);
+}
+
+/** A single broker has nothing to move, so this leaves the record of a finished balance. */
+async function balance({ bootstrap }: NodeProcess): Promise<void> {
+  await using ottla = new Ottla({ bootstrap });
+  await ottla.admin().startBalance({ rate: 123_456 });
+  while ((await ottla.admin().describeBalance())?.phase !== "finished") await pause(100);
 }
 
 /** Starts the node again with room for fewer producers than it has, and leaves a producer snapshot that says which it has dropped. */
