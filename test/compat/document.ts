@@ -200,7 +200,7 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 
 ## kafkajs can drop records when a leader changes
 
-One \`send\` or \`sendBatch\` of kafkajs 2.2.4 can go to several brokers. If one of them fails or no longer leads, kafkajs retries only with the brokers that have not answered yet. Records whose new leader has already answered are never sent again. The call resolves all the same, and a transaction commits without them. A restart, a balance or a demotion is enough to cause that.
+One \`send\` or \`sendBatch\` of kafkajs 2.2.4 can go to several brokers. If one of them fails or no longer leads, kafkajs retries only with the brokers that have not answered yet. Records whose new leader has already answered are never sent again. The call resolves all the same, and a transaction commits without them. A restart, a balance or a demotion is enough to cause that, and so is a preferred leader election on Apache Kafka.
 
 Use the [drop-in](../guides/kafkajs.md), which retries each partition. With the original, send to one partition in each call, or check that the result has an entry for each partition that you sent to.
 
