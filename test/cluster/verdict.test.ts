@@ -10,7 +10,8 @@ test.each(["node-1:9093", "node-1:9092"])(
   async (address) => {
     await using nodes = new SimulatedNodes();
     const { clock } = nodes;
-    await nodes.start([1], []);
+    // Only a balance that an operator starts moves partitions with one replica.
+    await nodes.start([1], [], { "auto.balance.enable": "false" });
     const ottla = nodes.client();
     await clock.run(ottla.admin().createTopic({ name: "orders", partitions: 2 }));
     const producer = ottla.producer({ compression: "none" });
