@@ -134,7 +134,7 @@ export class Health {
     );
   }
 
-  /** That of the demoted broker; 0 if there is none, or it is permanently lost. */
+  /** How long the demoted broker must be well before it returns; 0 if no broker is demoted, or it is permanently lost. */
   get #probationMs(): number {
     const { brokers } = this.#invariants.metadata;
     return (

@@ -2,7 +2,7 @@ import { type Clock, gauge, type Logger, type Metric, withFile } from "@ottla/ho
 import type { pb } from "@ottla/protocol";
 import type { TimedDisk } from "./timed-disk.ts";
 
-/** The dot tells the file from a log. */
+/** The name has a dot, so that the file is not taken for a partition's directory. */
 const PROBE_FILE = "sync.probe";
 const PROBE_BYTES = new Uint8Array(512);
 

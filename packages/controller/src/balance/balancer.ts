@@ -13,7 +13,7 @@ const MOVES_PER_ROUND = 50;
 /** An automatic balance starts moves only once every broker has been live for this long, so that brokers that join together share a plan. */
 const SETTLED_AFTER_MS = 10_000;
 
-/** A plan reads every partition, so it is made in slices, one in each step, and serves for many rounds. */
+/** Planning visits every partition, so it is spread over several calls of `step`. The finished plan is reused for many rounds of moves. */
 type Plan = { readonly topicsRevision: number } & (
   | { readonly planning: Generator<void, PlannedMove[]> }
   | { readonly moves: PlannedMove[] }
@@ -78,7 +78,7 @@ export class Balancer {
     return "";
   }
 
-  /** A move that was safe when its round began may not be any more. The next plan has it again. */
+  /** Cancels moves that have become unsafe since their round began. The next plan includes them again. */
   #cancelUnsafeMoves(entry: PendingEntry): void {
     const cancel = (nodeId: number, role: "adding" | "replicas", why: string): void => {
       const moves = movesInProgress(entry.state).filter((record) => record[role].includes(nodeId));

@@ -1,9 +1,9 @@
 // Decides from the brokers' reports whether one of them is sick. ADR 0034 gives the reasons for the rules and their numbers.
 import { pb } from "@ottla/protocol";
 
-/** A disk must be slow in every report of this time. No verdict looks further back. */
+/** A disk must be slow in every report for this long. Older reports are not used. */
 export const DISK_WINDOW_MS = 5000;
-/** The same for connections. It is shorter because a connection counts as failed only after its own timeouts. */
+/** Connections must fail in every report for this long. It is shorter than for a disk, because each failure follows a timeout already. */
 const LINK_WINDOW_MS = 2000;
 /** A disk that syncs faster than this is well, however fast the others are. */
 const SLOW_SYNC_MS = 250;

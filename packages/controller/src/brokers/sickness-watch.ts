@@ -31,7 +31,7 @@ export class SicknessWatch {
     this.#environment = o.environment;
   }
 
-  /** As `SessionReply.wantsProbes`. */
+  /** Whether all brokers should test their disks and connections, because one of them is demoted or may be sick. */
   get wantsProbes(): boolean {
     return this.#wantsProbes;
   }
@@ -82,7 +82,7 @@ export class SicknessWatch {
   #demote(broker: pb.BrokerRecord, sickness: Sickness): void {
     this.#wellSinceMs.clear();
     this.#decideAbout(broker, (entry) => {
-      // The former demoted broker is dead, or only waits for its probation to end. It must not keep the place from one that is sick now.
+      // Only one broker can be demoted. The previous one is dead, or is well and only waits for its probation to end, so its demotion ends.
       for (const other of [...entry.state.brokers.values()])
         if (other.demotion) endDemotion(entry, other, other.demotion, `broker ${broker.nodeId} is sick now, and only one can be demoted`);
       demote(entry, broker, sickness);

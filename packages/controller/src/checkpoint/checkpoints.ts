@@ -117,7 +117,7 @@ export class Checkpoints {
     return (this.#changesSinceWrite >= this.#everyChanges || this.isRenewing) && !this.#writing;
   }
 
-  /** Makes two writes due, which replace all files of both checkpoints, and with them any damage. */
+  /** Schedules a rewrite of both checkpoints, which replaces any damaged file in them. */
   renew(): void {
     if (!this.isRenewing) for (const checkpoint of this.#checkpoints) this.#toRenew.add(checkpoint);
   }

@@ -6,7 +6,7 @@ import { coversOffsets } from "./damage.ts";
 import { writtenEnd } from "./rescan-segment.ts";
 import { uncachedFile } from "./uncached-file.ts";
 
-/** A smaller read counts as this large, because it makes the disk seek all the same. */
+/** The scrub's rate limit charges each read at least this many bytes, because a small read costs a disk seek too. */
 export const MIN_SCRUBBED_BYTES = 64 << 10;
 
 /**

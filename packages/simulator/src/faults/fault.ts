@@ -36,7 +36,7 @@ export type JournalFaultKind = keyof typeof journalFaultWeights;
 /** These faults come on top of the others, in runs with a write journal. */
 const journalFaultWeights = { "power loss at the journal": 6, "failing journal": 2, "damaged journal": 1 };
 
-/** These come on top of the others too. With "unreachable" no other node can connect to the node, but its own connections work. */
+/** Faults that are added to the ordinary ones. With "unreachable", no other node can connect to the node, but its own connections work. */
 const sicknessWeights = { "hung disk": 1, unreachable: 1 };
 
 /** How often each kind of fault is drawn, relative to the others. */

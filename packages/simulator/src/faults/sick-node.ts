@@ -18,7 +18,7 @@ const FAST_SEND_MS = 250;
 /** A new active controller, or a broker that has just started, needs this long until it has enough reports for a verdict. */
 const SETTLE_MS = 2000;
 
-/** Each makes a node sick while its process and its heartbeats go on, and returns the function that cures it. */
+/** Faults that leave a node's process and heartbeats running. Each function injects one, and returns a function that removes it. */
 export const sicknesses = {
   "slow disk"(machine: Machine): () => void {
     machine.slowLatencyMs = (operation) => (operation.startsWith("sync") ? SLOW_SYNC_MS : 0);

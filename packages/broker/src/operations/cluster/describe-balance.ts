@@ -8,7 +8,7 @@ import { relay } from "../relay.ts";
 /** The most planned moves in one answer. The limit keeps the answer within a few megabytes. */
 const MAX_LISTED_MOVES = 50_000;
 
-/** The controllers tell the progress. The broker makes the plan of a dry run itself, because a decision of the controllers cannot pause. */
+/** Gets the progress from the controllers. The broker plans a dry run itself, because that would block the controllers' other decisions. */
 export async function describeBalance(
   components: Components<"access" | "clock" | "controllerLink" | "image">,
   context: RequestContext,

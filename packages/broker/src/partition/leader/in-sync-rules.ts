@@ -22,7 +22,7 @@ export interface EnoughMembers {
    * stays until it lags: should its disk recover in time, the waiting batches are still acknowledged.
    */
   readonly writable: boolean;
-  /** They accept writes, and their brokers are not demoted. Of several replicas one is never enough, because it may fail next. */
+  /** Enough members accept writes and are not demoted. A replicated partition needs two such members even if min.insync.replicas is 1. */
   readonly well: boolean;
 }
 

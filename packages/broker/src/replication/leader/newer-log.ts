@@ -42,7 +42,7 @@ function lacksCommitted({ record, replica: { log } }: Leader, { committedOffset,
  */
 function mayExtendRecoveredLog({ inSync, replica }: Leader, nodeId: number, request: pb.AttachPartition): boolean {
   const { log, openedEndOffset } = replica;
-  // A follower that is in sync has a longer log after many an ordinary failover.
+  // After an ordinary failover, an in-sync follower often has a longer log than the new leader.
   if (log.endOffset !== openedEndOffset || inSync.committed.includes(nodeId)) return false;
   const isLonger = log.lastBatchEpoch >= 0 && request.lastEpoch >= log.lastBatchEpoch && request.endOffset > log.endOffset;
   // The follower must be fit to join the ISR (P8). Where offsets were given up, equal epochs do not prove equal transactions.

@@ -10,7 +10,7 @@ export class OwnLogChecks {
   /** A failing disk damages thousands of logs at once, and each check needs a buffer and a file descriptor. */
   readonly #turns = new Limiter(2);
 
-  /** Whether the leader knows all damage in its log. Begins to find out, if it has not. */
+  /** Whether the leader has checked its whole log for damage. If it has not, this starts the check. */
   isVerified(key: string, leader: Leader): boolean {
     const known = this.#checks.get(key);
     if (known?.leader === leader) return known.isDone;

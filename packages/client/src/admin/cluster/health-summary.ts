@@ -178,7 +178,7 @@ export function healthOf(view: ClusterView, nowMs: number): ClusterHealth {
   return { ...summarizeCluster(view, nowMs), missingRights, cluster, brokers };
 }
 
-/** A demotion does not cover these: it needs another broker that is well. */
+/** Disk problems are reported apart from demotions, because no broker is demoted unless another one is well. */
 function diskTroubles({ nodeId, diskWaitMs = 0, failedLogs = 0 }: LogDirDescription, { nodes }: ClusterDescription): string[] {
   const isDemoted = nodes.some((node) => node.nodeId === nodeId && node.demoted !== undefined);
   return [
@@ -213,7 +213,7 @@ function unreportable(cluster: ClusterDescription, isKafka: boolean): string[] {
   if (isKafka) return ["Kafka's protocol does not report full disks, damaged records or limits"];
   if (lacksSelfCare(cluster, "supportedMax"))
     return ["a node runs an earlier release, which reports neither a slow disk nor damage in files that nobody reads"];
-  // A single broker has no peer to be compared with, so the level changes nothing for it.
+  // A single broker is never demoted, so its metadata.version does not matter here.
   return lacksSelfCare(cluster, "level") && cluster.nodes.filter(({ broker }) => broker).length > 1
     ? ["slow or unreachable brokers are not detected until you finish the upgrade with ottla feature upgrade"]
     : [];

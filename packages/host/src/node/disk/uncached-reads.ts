@@ -16,7 +16,7 @@ declare const WebAssembly: { Memory: new (pages: { initial: number; maximum: num
 
 /** Reads files with O_DIRECT. Node.js offers that only on Linux, and not every file system has it. */
 export class UncachedReads {
-  /** One read at a time uses the memory. */
+  /** All reads share one buffer, so they run one at a time. */
   readonly #turns = new Limiter(1);
   #memory: Uint8Array | null = null;
   #isSupported = process.platform === "linux" && "WebAssembly" in globalThis;
