@@ -9,7 +9,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   RecordPlace: { partition: "uint32", offset: "uint64" },
   ReadRequest: { topic: "string", from: "string", follow: "bool", partition: "uint32?", limit: "uint64" },
   ReadResponse: { records: "RecordMessage[]", openTransaction: "string" },
-  ProduceRequest: { correlationId: "uint32", acks: "sint32", timeoutMs: "uint32", partitions: "ProducePartition[]", transactionalId: "string", verifyOnly: "bool?" },
+  ProduceRequest: { correlationId: "uint32", acks: "sint32", timeoutMs: "uint32", partitions: "ProducePartition[]", transactionalId: "string" },
   ProducePartition: { topicId: "bytes", partition: "uint32", records: "bytes" },
   ProduceResponse: { correlationId: "uint32", partitions: "ProducedPartition[]", heldMs: "uint32" },
   ProducedPartition: { topicId: "bytes", partition: "uint32", errorCode: "int32", errorMessage: "string", notAppended: "bool", baseOffset: "sint64", logAppendTimeMs: "sint64", logStartOffset: "sint64", leader: "LeaderHint?", errorDetails: "ErrorDetails?" },

@@ -239,11 +239,9 @@ export interface ProduceRequest {
   partitions: ProducePartition[];
   /** The id of a transactional producer, otherwise empty. The partitions become part of its transaction, which begins if there is none. */
   transactionalId: string;
-  /** The partitions must be part of the open transaction already. A broker sets this when it forwards the batches of a Kafka client (transactions v1). */
-  verifyOnly: boolean | undefined;
 }
 export const ProduceRequest: MessageType<ProduceRequest> = messageType<ProduceRequest>({
-  empty: () => ({ correlationId: 0, acks: 0, timeoutMs: 0, partitions: [], transactionalId: "", verifyOnly: undefined }),
+  empty: () => ({ correlationId: 0, acks: 0, timeoutMs: 0, partitions: [], transactionalId: "" }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ProduceRequest");
@@ -263,16 +261,12 @@ export const ProduceRequest: MessageType<ProduceRequest> = messageType<ProduceRe
         case 42:
           m.transactionalId = r.string("ProduceRequest.transactionalId");
           break;
-        case 48:
-          m.verifyOnly = r.bool("ProduceRequest.verifyOnly");
-          break;
         default:
           r.skip(tag, "ProduceRequest");
       }
     }
   },
   write: (w, m) => {
-    if (m.verifyOnly !== undefined) w.bool(m.verifyOnly).tag(48);
     if (m.transactionalId !== "") w.string(m.transactionalId).tag(42);
     w.messages(m.partitions, ProducePartition, 34, "ProduceRequest.partitions");
     if (m.timeoutMs !== 0) w.uint32(m.timeoutMs, "ProduceRequest.timeoutMs").tag(24);
