@@ -39,7 +39,7 @@ export class FormerCluster {
   whyNotFound(): string | null {
     if (!this.#foundsAlone) return null;
     if (this.#caller !== null)
-      return `this controller is empty, and ${this.#caller} has called it: it waits to receive the state of that cluster instead of founding a second one. If this node was its only voter, restore it (docs/operations/restore-cluster.md). To found a new cluster here, stop the nodes of the old one and restart this node`;
+      return `this controller is empty, and ${this.#caller} has called it: it waits to receive the state of that cluster instead of founding a second one. If this node was its only voter, restore it (docs/operations/restore.md). To found a new cluster here, stop the nodes of the old one and restart this node`;
     return this.#listeningMs > 0 && this.#clock.monotonicMs() < this.#listensSinceMs + this.#listeningMs
       ? "this controller is empty: before it founds a cluster, it listens for a moment for the nodes of a former one"
       : null;
