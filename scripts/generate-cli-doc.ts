@@ -4,7 +4,6 @@ import { withClusterOptions } from "../packages/cli/src/invocation.ts";
 import { createProgram } from "../packages/cli/src/program.ts";
 import { writeGenerated } from "./support/write-generated.ts";
 
-const PAGE_WIDTH = 120;
 const REGISTRY_GROUP = "Options for the schema registry:";
 
 const program = createProgram({
@@ -41,43 +40,10 @@ const registryOptions = commands
 
 const takesAll = (command: Command, options: readonly Option[]): boolean => options.every((option) => has(command.options, option));
 
-function ownOptions(command: Command): Option[] {
-  const listedAbove = [connectionOptions, registryOptions].filter((options) => takesAll(command, options)).flat();
-  return command.options.filter((option) => !option.hidden && !has(listedAbove, option));
-}
-
-type Item = readonly [term: string, description: string];
-
-/** Leaves out the defaults that say nothing: those of a switch and of a list. */
-function optionItem(option: Option): Item {
-  return [option.flags, help.optionDescription(option).replace(/ ?\(default: (?:false|\[\])\)$/, "")];
-}
-
-function block(heading: readonly string[], items: readonly Item[]): string {
-  const termWidth = Math.max(0, ...items.map(([term]) => term.length));
-  const lines = items.map(([term, description]) => {
-    const wrapped = help.boxWrap(description, PAGE_WIDTH - termWidth - 6).replaceAll("\n", `\n${" ".repeat(termWidth + 6)}`);
-    return `    ${term.padEnd(termWidth)}  ${wrapped}`.trimEnd();
-  });
-  return [...heading, ...lines].join("\n");
-}
-
-/** The page explains only the flags of these commands, for which the guides and the HTTP reference link to it. */
-const EXPLAINED = ["produce", "consume"];
-
-const indented = (text: string): string => help.boxWrap(text, PAGE_WIDTH - 2).replaceAll(/^/gm, "  ");
-
-function commandBlock(command: Command): string {
-  const usage = `${pathOf(command)} ${command.usage().replace("[options]", "").trim()}`.trim();
-  const heading = [usage, indented(command.description())];
-  const options = ownOptions(command);
-  if (command.parent === program && EXPLAINED.includes(command.name())) return block(heading, options.map(optionItem));
-  const flags = options.map(({ short, long }) => [short, long].filter(Boolean).join("|")).join(" ");
-  return [...heading, ...(flags === "" ? [] : [indented(flags)])].join("\n");
-}
-
-function section(parent: Command): string {
-  return `## ${pathOf(parent)}\n\n\`\`\`\n${leaves(parent).map(commandBlock).join("\n\n")}\n\`\`\`\n`;
+function section(command: Command): string {
+  const names = subcommands(command).map((child) => `\`${child.name()}\``);
+  const description = command.description().replace(/^./, (first) => first.toUpperCase());
+  return `## ${pathOf(command)}\n\n${description}.${names.length === 0 ? "" : ` Commands: ${names.join(", ")}.`}\n`;
 }
 
 function table(options: readonly Option[]): string {
@@ -92,9 +58,8 @@ const text = `# CLI reference
 
 <!-- Generated from the help of the commands by npm run generate. Do not edit. -->
 
-This page lists the commands and their flags. \`ottla COMMAND --help\` explains each flag, with its default and examples.
+This page lists the commands, and the options that they share. \`ottla COMMAND --help\` explains each flag of a command, with its default and examples.
 
-${commands.map((command) => `[\`${command.name()}\`](#ottla-${command.name()})`).join(", ")}
 
 ## Connection options
 

@@ -1,10 +1,38 @@
-// Writes docs/reference/settings.md from the schema of the settings. With --check: says whether it is up to date instead.
+// Writes docs/reference/settings.md and docs/internals/tuning-settings.md from the schema of the settings.
+// With --check: says whether it is up to date instead.
 import { clusterSettingRows, groupSettingReference, nodeSettingRows, type SettingRow, topicSettingRows } from "@ottla/settings";
 import { writeGenerated } from "./support/write-generated.ts";
 
 const nodeRows = nodeSettingRows();
 const topics = topicSettingRows();
 const groups = groupSettingReference();
+
+/** Timers, buffers and bookkeeping that fit by themselves, or that a tool sets. The manual only names them. */
+const TUNING = [
+  /^controller\.(heartbeat|election|log)\./,
+  /^broker\.heartbeat\./,
+  /^queued\./,
+  /^(socket\.request\.max\.bytes|fetch\.max\.bytes|max\.incremental\.fetch\.session\.cache\.slots)$/,
+  /^(log\.)?index\.interval\.bytes$/,
+  /^log\.(cache\.bytes|cleaner\.backoff\.ms)$/,
+  /^compression\.\w+\.level$/,
+  /^remote\.backup\.check\.bytes$/,
+  /^group\.(initial\.rebalance\.delay|lag\.sample\.interval)\.ms$/,
+  /^(group\.)?(consumer|share)\.heartbeat\.interval\.ms$/,
+  /^group\.((consumer\.|share\.)?max\.size|share\.max\.share\.sessions|m(in|ax)\.session\.timeout\.ms)$/,
+  /^offsets\.retention\.check\.interval\.ms$/,
+  /^sasl\.(server\.max\.receive\.size|oauthbearer\.jwks\.endpoint\.(refresh|retry)\.)/,
+  /^connection\.failed\.authentication\.delay\.ms$/,
+  /^mirror\.(?!source$)/,
+  /\.replication\.throttled\./,
+];
+const isTuning = ({ name }: SettingRow): boolean => TUNING.some((pattern) => pattern.test(name));
+const everyday = (rows: readonly SettingRow[]): SettingRow[] => rows.filter((row) => !isTuning(row));
+
+/** Kafka's topic settings that Ottla translates into its own, instead of ignoring them. */
+const TRANSLATED = new Set(["flush.messages", "flush.ms", "message.timestamp.difference.max.ms"]);
+const translated = topics.withoutEffect.filter(({ name }) => TRANSLATED.has(name));
+const ignored = topics.withoutEffect.filter(({ name }) => !TRANSLATED.has(name));
 
 const text = `# Settings reference
 
@@ -51,30 +79,58 @@ The \`ssl.*\` settings, \`sasl.enabled.mechanisms\` and \`connections.max.reauth
 
 These are read at startup.
 
-${nodeRows.map(section).join("\n")}
+${everyday(nodeRows).map(section).join("\n")}
 ## Dynamic broker settings
 
 These are stored in the cluster and apply immediately. Set them with \`ottla config alter --node ID --set name=value\` or Kafka's tools. \`kafka-reassign-partitions --throttle\` sets the replication rates, and \`--verify\` removes them.
 
-${clusterSettingRows().map(section).join("\n")}
+${everyday(clusterSettingRows()).map(section).join("\n")}
 ## Topic settings
 
 A topic without its own value uses the node's setting.
 
-${overriding(topics.effective)}
+${overriding([...everyday(topics.effective), ...translated])}
 ## Ignored topic settings
 
-Kafka's other topic settings are validated and stored, because tools expect them: ${names(topics.withoutEffect)}. Only three of them have an effect, because they protect data: \`flush.messages\` and \`flush.ms\` tighten an inherited \`flush.policy\`, and \`message.timestamp.difference.max.ms\` the inherited limits on timestamps.
+Kafka's other topic settings are validated and stored, because tools expect them, but have no effect: ${names(ignored)}.
 
 ## Group settings
 
 You can set these before the group exists, also with Kafka's tools. A group without its own value uses the node's setting.
 
-${overriding(groups.effective)}
+${overriding(everyday(groups.effective))}
 ## Ignored group settings
 
 Kafka's other group settings are validated and stored, but have no effect: ${names(groups.withoutEffect)}.
+
+## Tuning settings
+
+You should not need to change these. \`ottla config list\` explains those of a node, and the internals [explain all of them](../internals/tuning-settings.md).
+
+- Node: ${names(nodeRows.filter(isTuning))}.
+- Dynamic: ${names(clusterSettingRows().filter(isTuning))}.
+- Topic: ${names(topics.effective.filter(isTuning))}.
+- Group: ${names(groups.effective.filter(isTuning))}.
 `;
+
+const tuningText = `# Tuning settings
+
+<!-- Generated from packages/settings/src by npm run generate. Do not edit. -->
+
+These are the timers, buffers and bookkeeping that the [settings reference](../reference/settings.md) only names. That page says how to set them.
+
+## Node settings
+
+${nodeRows.filter(isTuning).map(section).join("\n")}
+## Dynamic broker settings
+
+${clusterSettingRows().filter(isTuning).map(section).join("\n")}
+## Topic settings
+
+${overriding(topics.effective.filter(isTuning))}
+## Group settings
+
+${overriding(groups.effective.filter(isTuning))}`;
 
 function names(rows: readonly SettingRow[]): string {
   return rows.map((row) => `\`${row.name}\``).join(", ");
@@ -120,3 +176,4 @@ function plain(value: string): string {
 }
 
 writeGenerated("docs/reference/settings.md", text);
+writeGenerated("docs/internals/tuning-settings.md", tuningText);

@@ -8,12 +8,20 @@ const FIRST_OWN_CODE = 10_000;
 /** Kafka's codes for features that Ottla lacks, and for requests between Kafka's own nodes. The page only names them. */
 const FOREIGN = new Set([11, 61, 62, 63, 64, 65, 66, 94, 97, 98, 99, 108, 109, 116, 117, 118, 130, 131, 132, 135, 136]);
 
-const foreign = Object.entries(errors)
-  .filter(([, { code }]) => FOREIGN.has(code))
-  .map(([name, { code }]) => `${name} (${code})`);
+/** Codes that a client library handles by itself, or that only nodes exchange. The page only names these too. */
+const OF_THE_PROTOCOL = new Set([
+  4, 14, 16, 21, 34, 41, 46, 51, 52, 70, 71, 74, 75, 77, 79, 88, 95, 103, 106, 107, 110, 113, 114, 115, 119, 122, 123, 124, 129,
+]);
+
+function names(keep: (row: ErrorRow) => boolean): string {
+  return Object.entries(errors)
+    .filter(([, row]) => keep(row))
+    .map(([name, { code }]) => `${name} (${code})`)
+    .join(", ");
+}
 
 function table(keep: (row: ErrorRow) => boolean): string {
-  const rows = Object.entries(errors).filter(([, row]) => keep(row) && !FOREIGN.has(row.code));
+  const rows = Object.entries(errors).filter(([, row]) => keep(row) && !FOREIGN.has(row.code) && !OF_THE_PROTOCOL.has(row.code));
   const lines = rows.map(([name, { code, retriable, meaning }]) => `| ${code} | ${name} | ${retriable ? "yes" : ""} | ${meaning} |`);
   return `| Code | Name | Retriable | Meaning |\n|---|---|---|---|\n${lines.join("\n")}`;
 }
@@ -39,7 +47,9 @@ Some errors also have \`error.details\` (\`error_details\` in gRPC responses):
 
 ${table((row) => row.code < FIRST_OWN_CODE)}
 
-These concern Kafka's own nodes, or features that Ottla lacks, and are not retriable: ${foreign.join(", ")}.
+These matter only to client libraries and nodes, and are retriable: ${names((row) => OF_THE_PROTOCOL.has(row.code) && row.retriable)}. These are not: ${names((row) => OF_THE_PROTOCOL.has(row.code) && !row.retriable)}.
+
+These concern Kafka's own nodes, or features that Ottla lacks, and are not retriable: ${names((row) => FOREIGN.has(row.code))}.
 
 ## Ottla's error codes
 

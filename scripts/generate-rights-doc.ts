@@ -1,5 +1,5 @@
-// Writes docs/reference/acls.md from the table that brokers check. `npx tsx scripts/generate-rights-doc.ts [--check]`; --check only
-// compares.
+// Writes docs/reference/acls.md, and docs/internals/permissions-by-request.md from the table that brokers check.
+// With --check it only compares.
 import { type Requirement, requiredRights } from "../packages/metadata/src/access/required-rights.ts";
 import { accessOperations, resourceTypes, type ResourceType } from "../packages/protocol/src/access/names.ts";
 import { formatOperation, resourceTypeWord } from "../packages/protocol/src/access/words.ts";
@@ -37,6 +37,9 @@ These are the permissions that clients need once the [authorizer](../operations/
 | Consumer that commits in a transaction | read topic, read group, write transactional-id |
 | Job worker | read topic, read group; create topic and write topic for its [dead-letter topic](share-groups.md#dead-letters) |
 | Tool that shows topics and their settings | describe topic, describe-configs topic |
+| Administrator of topics | create topic, delete topic, alter topic, alter-configs topic |
+| Administrator of groups | read topic, read group, delete group, alter-configs group |
+| Administrator of brokers, users, ACLs and quotas | alter cluster, alter-configs cluster |
 
 - \`read\`, \`write\`, \`delete\` and \`alter\` imply \`describe\`. \`alter-configs\` implies \`describe-configs\`.
 - A resource that a client may not describe is left out of lists, and gives the same error whether it exists or not. A subscription pattern matches only topics that the client may describe.
@@ -44,7 +47,12 @@ These are the permissions that clients need once the [authorizer](../operations/
 - An idempotent producer needs \`idempotent-write cluster\` only if it may not write to any topic.
 - Anyone may ask about their own permissions (\`explainAccess\` without a principal).
 
-## Permissions by request
+When a request is denied, the broker's log and \`ottla acl explain\` name the missing permission. The internals list the [permissions of each request](../internals/permissions-by-request.md).
+`;
+
+const byRequest = `# Permissions by request
+
+<!-- Generated from packages/metadata/src/access/required-rights.ts by npm run generate. Do not edit. -->
 
 A request needs each permission in its row, for the resources that it names. For example, an offset commit outside a transaction needs no permission on a transactional id.
 
@@ -54,3 +62,4 @@ ${rows.join("\n")}
 `;
 
 writeGenerated("docs/reference/acls.md", text);
+writeGenerated("docs/internals/permissions-by-request.md", byRequest);

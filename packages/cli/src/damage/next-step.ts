@@ -1,4 +1,5 @@
-// Chooses what an operator must do next about damaged records. docs/reference/damaged-records.md gives the reasons for the steps.
+// Chooses what an operator must do next about damaged records.
+// docs/internals/mechanisms/damaged-records.md gives the reasons for the steps.
 import type { DamagedPartition, ReplicaLog } from "./damaged-partitions.ts";
 
 /** The damaged replica on `nodeId` is removed and added again, so that it copies the repaired replica on `sourceId`. */
