@@ -7,7 +7,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   RecordHeader: { name: "string", value: "bytes?" },
   WriteResponse: { places: "RecordPlace[]" },
   RecordPlace: { partition: "uint32", offset: "uint64" },
-  ReadRequest: { topic: "string", from: "string", follow: "bool", partition: "uint32?", limit: "uint64" },
+  ReadRequest: { topic: "string", from: "string", follow: "bool", partition: "uint32?", limit: "uint64", onlyLooks: "bool" },
   ReadResponse: { records: "RecordMessage[]", openTransaction: "string" },
   ProduceRequest: { correlationId: "uint32", acks: "sint32", timeoutMs: "uint32", partitions: "ProducePartition[]", transactionalId: "string" },
   ProducePartition: { topicId: "bytes", partition: "uint32", records: "bytes" },

@@ -167,9 +167,11 @@ export interface ReadRequest {
   partition: number | undefined;
   /** Stops after so many; 0: no limit. */
   limit: number;
+  /** A read from an offset fails if compaction has removed tombstones after that offset. Set this if you keep nothing from earlier records. */
+  onlyLooks: boolean;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType<ReadRequest>({
-  empty: () => ({ topic: "", from: "", follow: false, partition: undefined, limit: 0 }),
+  empty: () => ({ topic: "", from: "", follow: false, partition: undefined, limit: 0, onlyLooks: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ReadRequest");
@@ -189,12 +191,16 @@ export const ReadRequest: MessageType<ReadRequest> = messageType<ReadRequest>({
         case 40:
           m.limit = r.uint64("ReadRequest.limit");
           break;
+        case 48:
+          m.onlyLooks = r.bool("ReadRequest.onlyLooks");
+          break;
         default:
           r.skip(tag, "ReadRequest");
       }
     }
   },
   write: (w, m) => {
+    if (m.onlyLooks) w.bool(m.onlyLooks).tag(48);
     if (m.limit !== 0) w.uint64(m.limit, "ReadRequest.limit").tag(40);
     if (m.partition !== undefined) w.uint32(m.partition, "ReadRequest.partition").tag(32);
     if (m.follow) w.bool(m.follow).tag(24);
