@@ -5,6 +5,7 @@ import type { EpochCache } from "../log/epoch-cache.ts";
 import { claimedSize, verifyBatch } from "../segment/verify.ts";
 import { withWrongBytesForErrors } from "../segment/unreadable.ts";
 import { FileWindow } from "../segment/file-window.ts";
+import { batchAt } from "../segment/read-batch.ts";
 
 /** The most offsets that one batch can span, because the delta of its last offset is a signed 32-bit number. */
 export const MAX_OFFSETS_OF_BATCH = 2 ** 31;
@@ -120,10 +121,8 @@ export class SegmentSource {
   }
 
   async #read(): Promise<SourceBatch> {
-    const head = await this.#window.readAt(this.#position, 12);
-    const size = head === null ? null : claimedSize(head);
-    const bytes = size === null ? null : await this.#window.readAt(this.#position, size);
-    if (bytes === null) throw this.#unreadable("there is no batch");
+    const bytes = await batchAt(this.#window, this.#position);
+    if (typeof bytes === "string") throw this.#unreadable(bytes);
     return this.#verified(bytes);
   }
 

@@ -1,7 +1,7 @@
 import type { DiskFile } from "@ottla/host";
 import { ProtocolError, readBatchHeader } from "@ottla/protocol";
 import { readIndexFiles, removeIndexFiles, writeIndexFiles } from "../segment/index-files.ts";
-import { batchAt } from "../segment/inspect.ts";
+import { batchAt } from "../segment/read-batch.ts";
 import type { Segment } from "../segment/segment.ts";
 import { type IndexEntry, SegmentIndex } from "../segment/segment-index.ts";
 import { FileWindow } from "../segment/file-window.ts";

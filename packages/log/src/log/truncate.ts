@@ -1,7 +1,7 @@
 import { assert } from "@ottla/protocol";
 import { truncateCompactionState } from "../compaction/compaction-state.ts";
 import { type Mark, markAtSegmentStart } from "../directory/mark.ts";
-import { batchAt } from "../segment/inspect.ts";
+import { batchAt } from "../segment/read-batch.ts";
 import { removeIndexFiles } from "../segment/index-files.ts";
 import { Segment } from "../segment/segment.ts";
 import { headerCrcOf, verifyBatch } from "../segment/verify.ts";

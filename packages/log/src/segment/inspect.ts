@@ -2,7 +2,8 @@ import type { Clock } from "@ottla/host";
 import type { BatchHeader } from "@ottla/protocol";
 import type { EpochCache } from "../log/epoch-cache.ts";
 import { findNextValidBatch } from "./resync.ts";
-import { claimedSize, type ExpectedBatch, headerCrcOf, verifyBatch } from "./verify.ts";
+import { batchAt } from "./read-batch.ts";
+import { type ExpectedBatch, headerCrcOf, verifyBatch } from "./verify.ts";
 import { FileWindow } from "./file-window.ts";
 import { type ReadableFile, withWrongBytesForErrors } from "./unreadable.ts";
 
@@ -107,16 +108,6 @@ export async function inspectSegment(options: InspectOptions): Promise<SegmentIn
   // The file ends before the synced mark, so the batches up to the mark are missing.
   if (offset < mark.offset) skipDamageTo(mark.offset, Math.max(position, mark.position));
   return { endOffset: offset, endPosition: position, damage, torn: null, hasReadErrors };
-}
-
-/** Reads the batch at a position. Returns a string with the reason if there is none. */
-export async function batchAt(window: FileWindow, position: number): Promise<Uint8Array | string> {
-  // The first 12 bytes of a batch are its base offset and its length.
-  const head = window.peek(position, 12) ?? (await window.readAt(position, 12));
-  if (head === null) return "the file ends within its header";
-  const size = claimedSize(head);
-  if (size === null) return "its length is impossible";
-  return window.peek(position, size) ?? (await window.readAt(position, size)) ?? `the file ends within its ${size} bytes`;
 }
 
 /**

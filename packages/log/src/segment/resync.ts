@@ -1,6 +1,7 @@
 import { BATCH_HEADER_BYTES, batchCrcMatches } from "@ottla/protocol";
 import { claimedSize, type ExpectedBatch, verifyBatch } from "./verify.ts";
 import type { FileWindow } from "./file-window.ts";
+import { batchAt } from "./read-batch.ts";
 
 /** The position of the magic byte in a record batch. */
 const MAGIC_AT = 16;
@@ -59,10 +60,9 @@ async function acceptableBatchAt(
   if (head === null || size === null || position + size > options.limit) return null;
   const offset = offsetOf(head);
   if (offset <= options.expected.offset || offset >= options.untilOffset) return null;
-  const batch = await window.readAt(position, size);
-  if (batch === null) return null;
-  // For an invalid batch `verifyBatch` returns the reason, as a string.
-  const header = verifyBatch(batch, { ...options.expected, offset });
+  const batch = await batchAt(window, position);
+  // For an invalid batch `batchAt` and `verifyBatch` return the reason, as a string.
+  const header = typeof batch === "string" ? batch : verifyBatch(batch, { ...options.expected, offset });
   if (typeof header === "string" || header.lastOffset >= options.untilOffset) return null;
   return (await isContradicted(window, position + size, header.lastOffset + 1)) ? null : { offset, position };
 }
@@ -72,10 +72,8 @@ async function acceptableBatchAt(
  * candidate's offset may then be damaged: the CRC of a batch does not cover its offset.
  */
 async function isContradicted(window: FileWindow, position: number, nextOffset: number): Promise<boolean> {
-  const head = await window.readAt(position, 12);
-  const size = head === null ? null : claimedSize(head);
-  const batch = size === null ? null : await window.readAt(position, size);
-  return batch !== null && batchCrcMatches(batch) && offsetOf(batch) !== nextOffset;
+  const batch = await batchAt(window, position);
+  return typeof batch !== "string" && batchCrcMatches(batch) && offsetOf(batch) !== nextOffset;
 }
 
 function offsetOf(batch: Uint8Array): number {

@@ -28,6 +28,11 @@ test("the addon and the table agree on any bytes at any place in a buffer", asyn
   );
 });
 
+test.each([crc32c, tableCrc32c])("a CRC can be computed piece by piece", (crc) => {
+  const bytes = Uint8Array.from({ length: 200 }, (_, at) => at * 7);
+  for (let cut = 0; cut <= bytes.length; cut++) expect(crc(bytes.subarray(cut), crc(bytes.subarray(0, cut)))).toBe(crc(bytes));
+});
+
 // As Apache Kafka's own tests have them, so that a key goes to the same partition whichever client sends it.
 test.each([
   ["21", -973932308],

@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 
-type Crc32c = (bytes: Uint8Array) => number;
+type Crc32c = (bytes: Uint8Array, before?: number) => number;
 
 const POLYNOMIAL = 0x82f63b78;
 // For fewer bytes the JavaScript version is faster than a call of the native addon.
@@ -19,10 +19,10 @@ for (let byte = 0; byte < 256; byte++) {
 const effect = (row: number, byte: number): number => table[row * 256 + (byte & 255)] as number;
 
 /** Computes the CRC in JavaScript, eight bytes at a time ("slicing by 8"). */
-export function tableCrc32c(bytes: Uint8Array): number {
+export function tableCrc32c(bytes: Uint8Array, before = 0): number {
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const stepsEnd = bytes.length - (bytes.length % 8);
-  let crc = -1;
+  let crc = ~before;
   for (let at = 0; at < stepsEnd; at += 8) {
     const low = crc ^ words.getInt32(at, true);
     const high = words.getInt32(at + 4, true);
@@ -41,8 +41,8 @@ export function tableCrc32c(bytes: Uint8Array): number {
 }
 
 /** Takes one byte at a time. V8 keeps a short array on its heap, and would have to move it out for a DataView. */
-function shortCrc32c(bytes: Uint8Array): number {
-  let crc = -1;
+function shortCrc32c(bytes: Uint8Array, before: number): number {
+  let crc = ~before;
   for (let at = 0; at < bytes.length; at++) crc = effect(0, crc ^ (bytes[at] as number)) ^ (crc >>> 8);
   return (crc ^ -1) >>> 0;
 }
@@ -55,7 +55,7 @@ export function loadNativeCrc32c(): Crc32c | undefined {
   try {
     // A bundler does not follow this call, and would fail on the binary if it did.
     const addon: { crc32c: Crc32c } = createRequire(import.meta.url)("@node-rs/crc32");
-    return (bytes) => addon.crc32c(bytes);
+    return (bytes, before) => addon.crc32c(bytes, before);
   } catch {
     return undefined;
   }
@@ -63,9 +63,10 @@ export function loadNativeCrc32c(): Crc32c | undefined {
 
 let crcOfLargeInputs: Crc32c | undefined;
 
-/** The CRC-32C (Castagnoli) of the bytes as an unsigned number. */
-export function crc32c(bytes: Uint8Array): number {
-  if (bytes.length < NATIVE_FROM_BYTES) return shortCrc32c(bytes);
+/** The CRC-32C (Castagnoli) of the bytes as an unsigned number.
+ * @param before the CRC of the bytes that precede these, to compute one CRC piece by piece */
+export function crc32c(bytes: Uint8Array, before?: number): number {
+  if (bytes.length < NATIVE_FROM_BYTES) return shortCrc32c(bytes, before ?? 0);
   crcOfLargeInputs ??= loadNativeCrc32c() ?? tableCrc32c;
-  return crcOfLargeInputs(bytes);
+  return crcOfLargeInputs(bytes, before);
 }
