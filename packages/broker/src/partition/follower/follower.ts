@@ -2,6 +2,7 @@ import { batches, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { messageOf } from "@ottla/host";
 import { BatchReassembler } from "./chunks.ts";
 import { LogStart } from "./log-start.ts";
+import { NewCopy } from "./new-copy.ts";
 import { CommittedByLeader } from "./committed-by-leader.ts";
 import { resetLog, skipLostOffsets, truncateLog, type ProducerSnapshotAt } from "./realign.ts";
 import { mayHaveGivenUp } from "../producers/walk-log.ts";
@@ -50,6 +51,7 @@ export class Follower {
   readonly #chunks = new BatchReassembler();
   readonly #logStart: LogStart;
   readonly #committed: CommittedByLeader;
+  readonly #newCopy: NewCopy;
   /** The partition's metadata from the controllers: its leader, leader epoch and ISR. */
   #record: pb.PartitionRecord;
   /** The current truncation or reset of the log, during which nothing may be appended. */
@@ -68,6 +70,7 @@ export class Follower {
     this.topicId = uuidToBytes(replica.topicId);
     this.#retry = new AttachRetry(replica, this.leader, () => this.#attachAgain());
     this.#committed = new CommittedByLeader(replica);
+    this.#newCopy = new NewCopy(replica);
     this.#logStart = new LogStart(replica, () => !this.#ended && this.#stage !== "changing log");
   }
 
@@ -147,6 +150,7 @@ export class Follower {
     if (producers.matchesLog) this.#stage = "attaching";
     this.#retry.cancel();
     this.#chunks.drop();
+    this.#newCopy.reset();
     this.#reportedDamaged = log.isDamaged;
     const open = producers.matchesLog && log.endOffset < this.#copiedFrom ? producers.transactionsOpenBefore(Infinity) : [];
     return {
@@ -302,6 +306,7 @@ export class Follower {
     if (this.#stage !== "attached") return;
     this.replica.raiseHighWatermark(Math.min(highWatermark, this.replica.log.endOffset));
     this.#committed.raiseTo(highWatermark);
+    this.#newCopy.onHighWatermark(this.#record, highWatermark);
     this.#logStart.raiseTo(logStartOffset);
   }
 
@@ -347,7 +352,7 @@ export class Follower {
       // `relaxed` lets the leader count records that are written but not yet synced. With flush policy `commit` it is false, even while the
       // log still has its relaxed-durability flag from an earlier policy: a leader that has not yet seen the change to `commit` must not
       // count unsynced records either.
-      relaxed: log.relaxedDurability && settings.flushPolicy.kind !== "commit",
+      relaxed: log.relaxedDurability && settings.flushPolicy.kind !== "commit" && !this.#newCopy.awaitsSync(this.#record),
       damaged: log.isDamaged,
       refusesWrites: this.#reportedRefusal,
     };
