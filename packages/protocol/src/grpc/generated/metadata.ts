@@ -886,9 +886,15 @@ export interface PartitionRecord {
   completeSinceEpoch: number | undefined;
   /** Since metadata.version 17. */
   placedBy: PlacedBy;
+  /** Since metadata.version 17, as the next two: no operator has accepted a loss after this leader epoch. Absent if that is `complete_since_epoch`. */
+  guardedSinceEpoch: number | undefined;
+  /** No replica has been in sync throughout, and none has joined the leader since. The leader's log may thus be an old copy. */
+  isUnconfirmed: boolean;
+  /** Replicas out of sync that may have the only copy of acknowledged records. They drop no records and are not moved away. */
+  guarded: number[];
 }
 export const PartitionRecord: MessageType<PartitionRecord> = messageType<PartitionRecord>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], isr: [], elr: [], leader: 0, leaderEpoch: 0, partitionEpoch: 0, leaderBrokerEpoch: 0, adding: [], removing: [], lastEligible: [], addingRate: 0, reports: [], completeSinceEpoch: undefined, placedBy: 0 }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], isr: [], elr: [], leader: 0, leaderEpoch: 0, partitionEpoch: 0, leaderBrokerEpoch: 0, adding: [], removing: [], lastEligible: [], addingRate: 0, reports: [], completeSinceEpoch: undefined, placedBy: 0, guardedSinceEpoch: undefined, isUnconfirmed: false, guarded: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("PartitionRecord");
@@ -959,12 +965,27 @@ export const PartitionRecord: MessageType<PartitionRecord> = messageType<Partiti
         case 160:
           m.placedBy = r.int32("PartitionRecord.placedBy");
           break;
+        case 168:
+          m.guardedSinceEpoch = r.uint32("PartitionRecord.guardedSinceEpoch");
+          break;
+        case 176:
+          m.isUnconfirmed = r.bool("PartitionRecord.isUnconfirmed");
+          break;
+        case 184:
+          r.push(m.guarded, r.int32("PartitionRecord.guarded"), "PartitionRecord.guarded");
+          break;
+        case 186:
+          r.packed(m.guarded, "PartitionRecord.guarded", (packed, item) => packed.int32(item));
+          break;
         default:
           r.skip(tag, "PartitionRecord");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.guarded, (packed, value, item) => packed.int32(value, item), 186, "PartitionRecord.guarded");
+    if (m.isUnconfirmed) w.bool(m.isUnconfirmed).tag(176);
+    if (m.guardedSinceEpoch !== undefined) w.uint32(m.guardedSinceEpoch, "PartitionRecord.guardedSinceEpoch").tag(168);
     if (m.placedBy !== 0) w.int32(m.placedBy, "PartitionRecord.placedBy").tag(160);
     if (m.completeSinceEpoch !== undefined) w.uint32(m.completeSinceEpoch, "PartitionRecord.completeSinceEpoch").tag(120);
     w.messages(m.reports, ReplicaReport, 114, "PartitionRecord.reports");
@@ -999,9 +1020,11 @@ export interface ReplicaReport {
   nodeId: number;
   lastEpoch: number;
   endOffset: number;
+  /** The broker came back with another data directory, or with an old copy. Since metadata.version 17. */
+  isReplaced: boolean;
 }
 export const ReplicaReport: MessageType<ReplicaReport> = messageType<ReplicaReport>({
-  empty: () => ({ nodeId: 0, lastEpoch: 0, endOffset: 0 }),
+  empty: () => ({ nodeId: 0, lastEpoch: 0, endOffset: 0, isReplaced: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ReplicaReport");
@@ -1015,12 +1038,16 @@ export const ReplicaReport: MessageType<ReplicaReport> = messageType<ReplicaRepo
         case 24:
           m.endOffset = r.uint64("ReplicaReport.endOffset");
           break;
+        case 32:
+          m.isReplaced = r.bool("ReplicaReport.isReplaced");
+          break;
         default:
           r.skip(tag, "ReplicaReport");
       }
     }
   },
   write: (w, m) => {
+    if (m.isReplaced) w.bool(m.isReplaced).tag(32);
     if (m.endOffset !== 0) w.uint64(m.endOffset, "ReplicaReport.endOffset").tag(24);
     if (m.lastEpoch !== 0) w.sint32(m.lastEpoch, "ReplicaReport.lastEpoch").tag(16);
     if (m.nodeId !== 0) w.int32(m.nodeId, "ReplicaReport.nodeId").tag(8);

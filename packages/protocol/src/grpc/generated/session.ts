@@ -1577,9 +1577,11 @@ export interface AlterPartition {
   damaged: number[];
   /** The first replica of `isr` has a newer log than the leader, and is to lead instead. Since metadata.version 17. */
   handsOver: boolean;
+  /** Replicas that have committed records which the leader lacks, to be added to the partition's `guarded`. Since metadata.version 17. */
+  guarded: number[];
 }
 export const AlterPartition: MessageType<AlterPartition> = messageType<AlterPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, partitionEpoch: 0, isr: [], reason: "", damaged: [], handsOver: false }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, partitionEpoch: 0, isr: [], reason: "", damaged: [], handsOver: false, guarded: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AlterPartition");
@@ -1611,12 +1613,19 @@ export const AlterPartition: MessageType<AlterPartition> = messageType<AlterPart
         case 64:
           m.handsOver = r.bool("AlterPartition.handsOver");
           break;
+        case 72:
+          r.push(m.guarded, r.int32("AlterPartition.guarded"), "AlterPartition.guarded");
+          break;
+        case 74:
+          r.packed(m.guarded, "AlterPartition.guarded", (packed, item) => packed.int32(item));
+          break;
         default:
           r.skip(tag, "AlterPartition");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.guarded, (packed, value, item) => packed.int32(value, item), 74, "AlterPartition.guarded");
     if (m.handsOver) w.bool(m.handsOver).tag(64);
     w.packed(m.damaged, (packed, value, item) => packed.int32(value, item), 58, "AlterPartition.damaged");
     if (m.reason !== "") w.string(m.reason).tag(50);
