@@ -7,7 +7,7 @@ const BROKERS = [2, 3, 4];
 const SETTLE_MS = 20_000;
 
 /** Node 1 is the controller. The topic "orders" has one partition on the three brokers, and a first record. */
-async function cluster() {
+async function cluster(configs: Record<string, string> = {}) {
   const nodes = new SimulatedNodes();
   const { clock } = nodes;
   await nodes.start([1], [1], { "process.roles": "controller" });
@@ -17,7 +17,7 @@ async function cluster() {
   await clock.run(
     client()
       .admin()
-      .createTopic({ name: "orders", assignments: [BROKERS] }),
+      .createTopic({ name: "orders", assignments: [BROKERS], configs }),
   );
   await send("first");
   const settle = () => clock.advance(SETTLE_MS);
@@ -27,6 +27,7 @@ async function cluster() {
   };
   return {
     nodes,
+    client,
     send,
     settle,
     start,
@@ -120,28 +121,127 @@ test.each([
   expect([await at.read(), await at.troubles()]).toEqual([["first", "second", "third"], []]);
 });
 
-test.each([
-  { broker: 2, left: ["first", "since"] },
-  { broker: 4, left: ["first", "second"] },
-])("if the snapshot has taken writes, both logs stay until broker $broker is chosen", { tags: "slow" }, async ({ broker, left }) => {
-  await using at = await cluster();
-  const snapshot = await at.nodes.copy(2);
+type Cluster = Awaited<ReturnType<typeof cluster>>;
+
+interface Restore {
+  /** Whether broker 4 has saved a high watermark that covers "second". */
+  readonly isSaved: boolean;
+  /** Torn snapshots lead by an unclean election. */
+  readonly isTorn: boolean;
+  /** What broker 3 comes back with. Only an empty directory shows the controllers that something was replaced. */
+  readonly third: "empty" | "snapshot";
+}
+
+/** Leaves "second" on broker 4 alone, which is down, while a snapshot of broker 2 leads and has committed "since". */
+async function writeToSnapshot(at: Cluster, { isSaved, isTorn, third }: Restore): Promise<void> {
+  const snapshots = [await at.nodes.copy(2), await at.nodes.copy(3)];
+  if (isTorn) snapshots.forEach(tear);
   await at.send("second");
-  await at.settle();
+  if (isSaved) await at.settle();
   await at.killAll();
-  await at.nodes.replace(2, snapshot);
-  await at.nodes.replace(3);
+  await at.nodes.replace(2, snapshots[0]);
+  await at.nodes.replace(3, third === "snapshot" ? snapshots[1] : undefined);
   await at.start(2, 3);
   await at.send("since");
+}
+
+const RESTORES: Restore[] = [
+  { isSaved: true, isTorn: false, third: "empty" },
+  { isSaved: true, isTorn: true, third: "snapshot" },
+  { isSaved: false, isTorn: false, third: "empty" },
+  { isSaved: false, isTorn: true, third: "empty" },
+];
+
+test.each(
+  RESTORES.flatMap((restore) => [
+    { restore, broker: 2, left: ["first", "since"] },
+    { restore, broker: 4, left: ["first", "second"] },
+  ]),
+)("if the snapshot has taken writes, both logs stay until one is chosen: %j", { tags: "slow" }, async ({ restore, broker, left }) => {
+  await using at = await cluster();
+  await writeToSnapshot(at, restore);
   await at.start(4);
   expect(await at.read()).toEqual(["first", "since"]);
   expect(await at.troubles()).toEqual(["1 partition is under-replicated"]);
   const why = await at.whyHeldUp(4);
-  expect(why).toContain("Broker 4 keeps committed records of partition 0 of topic orders");
+  expect(why).toContain("Broker 4 keeps records of partition 0 of topic orders");
   expect(why).toContain(`ottla partition elect-leader orders 0 --unclean --broker ${broker}`);
   await expect(at.elect(1)).rejects.toThrow("choose a live broker among its replicas");
   await at.elect(broker);
   await at.settle();
   expect([await at.read(), await at.troubles()]).toEqual([left, []]);
   await expect(at.elect(3)).rejects.toThrow("All replicas of orders-0 are in sync");
+});
+
+test("a topic that allows unclean elections drops what their winner lacks", { tags: "slow" }, async () => {
+  await using at = await cluster({ "unclean.leader.election.enable": "true" });
+  await writeToSnapshot(at, { isSaved: true, isTorn: true, third: "empty" });
+  await at.start(4);
+  expect([await at.read(), await at.troubles()]).toEqual([["first", "since"], []]);
+});
+
+test.each<Restore>([
+  { isSaved: false, isTorn: false, third: "snapshot" },
+  { isSaved: false, isTorn: false, third: "empty" },
+  { isSaved: true, isTorn: true, third: "snapshot" },
+])("a marker that a snapshot writes by itself costs no record: %j", { tags: "slow" }, async ({ isSaved, isTorn, third }) => {
+  await using at = await cluster();
+  const { clock } = at.nodes;
+  const [sent, copied] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const producer = at.client().producer({ transactionalId: "checkout" });
+  const committed = producer.transaction(async (transaction) => {
+    await transaction.send("orders", { value: "paid" });
+    sent.resolve();
+    await copied.promise;
+  });
+  await clock.run(sent.promise);
+  const snapshots = [await at.nodes.copy(2), await at.nodes.copy(3)];
+  copied.resolve();
+  await clock.run(committed);
+  await at.send("second");
+  if (isTorn) snapshots.forEach(tear);
+  if (isSaved) await at.settle();
+  await at.killAll();
+  await at.nodes.replace(2, snapshots[0]);
+  await at.nodes.replace(3, third === "snapshot" ? snapshots[1] : undefined);
+  // A torn snapshot is elected only once the other candidate has reported, and the two then commit the marker.
+  await at.start(...(isTorn ? [2, 3] : [2]));
+  await at.start(4);
+  if (isTorn) await at.elect(4);
+  else await at.start(3);
+  await at.settle();
+  expect([await at.read(), await at.troubles()]).toEqual([["first", "paid", "second"], []]);
+});
+
+test("a replica that keeps its log is neither drained nor reassigned", { tags: "slow" }, async () => {
+  await using at = await cluster();
+  await writeToSnapshot(at, { isSaved: true, isTorn: false, third: "snapshot" });
+  await at.start(4, 5);
+  const { clock } = at.nodes;
+  const admin = at.client().admin();
+  const choice = "ottla partition elect-leader orders 0 --unclean --broker 4";
+  await expect(clock.run(admin.drainBroker(4))).rejects.toThrow(choice);
+  await expect(clock.run(admin.reassignPartitions([{ topic: "orders", partition: 0, replicas: [2, 3] }]))).rejects.toThrow(choice);
+  await at.elect(4);
+  await at.settle();
+  await clock.run(admin.drainBroker(4));
+  await at.settle();
+  expect(await clock.run(admin.drainBroker(4))).toMatchObject({ replicasLeft: 0 });
+  expect([await at.read(), await at.troubles()]).toEqual([["first", "second"], []]);
+});
+
+test("a move that began before the restore waits for the replica that it would delete", { tags: "slow" }, async () => {
+  await using at = await cluster();
+  const { clock } = at.nodes;
+  await at.start(5);
+  at.nodes.kill(5);
+  const move = { topic: "orders", partition: 0, replicas: [2, 3, 5] };
+  await clock.run(at.client().admin().reassignPartitions([move]));
+  await writeToSnapshot(at, { isSaved: true, isTorn: false, third: "empty" });
+  await at.start(5);
+  await at.start(4);
+  await at.elect(4);
+  await at.settle();
+  expect(await clock.run(at.client().admin().listReassignments())).toEqual([]);
+  expect([await at.read(), await at.troubles()]).toEqual([["first", "second"], []]);
 });

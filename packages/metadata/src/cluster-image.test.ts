@@ -27,6 +27,9 @@ const partition = (number: number, at: number, leaderEpoch = 0): Of => ({
     addingRate: 0,
     reports: [],
     completeSinceEpoch: undefined,
+    guardedSinceEpoch: undefined,
+    isUnconfirmed: false,
+    guarded: [],
     placedBy: 0,
   },
 });

@@ -83,9 +83,13 @@ export class Healing {
       void operator.electUnclean();
     };
     const election = isNodeLost ? clock.after(UNCLEAN_ELECTION_AFTER_MS, electUnclean) : null;
+    const choice = clock.after(UNCLEAN_ELECTION_AFTER_MS, () => {
+      if ([...invariants.metadata.partitions.values()].some(({ record }) => record.guarded.length > 0)) void operator.keepLeadersLogs();
+    });
     // "L11" and "healing" are for the message of a violation: the missed target, and the event that the wait follows.
     const ms = await health.until("L11", HEALED_WITHIN_MS, "healing", () => health.recovered);
     election?.cancel();
+    choice.cancel();
     trace.note(`all replicas are in sync ${Math.round(ms)} ms after healing`);
     this.timings.push({ target: `L11 all replicas in sync once ${outcome}`, limitMs: HEALED_WITHIN_MS, ms });
     // A balance waits for a lost node until an operator drains it.

@@ -110,6 +110,9 @@ export class StandInController {
       addingRate: 0,
       reports: [],
       completeSinceEpoch: undefined,
+      guardedSinceEpoch: undefined,
+      isUnconfirmed: false,
+      guarded: [],
       placedBy: 0,
       ...changes,
     };

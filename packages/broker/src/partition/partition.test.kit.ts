@@ -156,6 +156,9 @@ export function recordOf(partial: Partial<pb.PartitionRecord> = {}): pb.Partitio
     addingRate: 0,
     reports: [],
     completeSinceEpoch: undefined,
+    guardedSinceEpoch: undefined,
+    isUnconfirmed: false,
+    guarded: [],
     placedBy: 0,
     ...partial,
   };

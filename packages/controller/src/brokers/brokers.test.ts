@@ -129,8 +129,8 @@ test("when all candidates may lack records, the longest log is elected after eno
   expect(only(decisions), "the third may be intact").toMatchObject({ leader: -1, elr: [c], lastEligible: [a, b, c] });
   const waited = structuredClone(only(decisions).reports);
   expect(waited).toEqual([
-    { nodeId: a, lastEpoch: 1, endOffset: 900 },
-    { nodeId: b, lastEpoch: 2, endOffset: 700 },
+    { nodeId: a, lastEpoch: 1, endOffset: 900, isReplaced: false },
+    { nodeId: b, lastEpoch: 2, endOffset: 700, isReplaced: false },
   ]);
   electNow();
   expect(only(decisions)).toMatchObject({ leader: b, isr: [b], elr: [], lastEligible: [], reports: [] });
@@ -219,7 +219,7 @@ test("the report of an unclean replica is dropped once a leader acts, because th
   expect(only(decisions).reports.map(({ nodeId }) => nodeId)).toEqual([c]);
   const { leader, leaderEpoch, partitionEpoch } = only(decisions);
   const isr = [a].map((nodeId) => ({ nodeId, brokerEpoch: present(decisions, nodeId).brokerEpoch }));
-  const asked = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, damaged: [], handsOver: false, reason: "" };
+  const asked = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, damaged: [], handsOver: false, guarded: [], reason: "" };
   decisions.command(leader, { case: "alterPartitions", value: { partitions: [asked] } });
   expect(only(decisions)).toMatchObject({ isr: [a], elr: [b], reports: [] });
 });
@@ -308,7 +308,11 @@ function rejoin(decisions: Decisions, partition: number, isr: number[]): void {
   const members = isr.map((nodeId) => ({ nodeId, brokerEpoch: epochOf(decisions, nodeId) }));
   decisions.command(leader, {
     case: "alterPartitions",
-    value: { partitions: [{ topicId, partition, leaderEpoch, partitionEpoch, isr: members, damaged: [], handsOver: false, reason: "" }] },
+    value: {
+      partitions: [
+        { topicId, partition, leaderEpoch, partitionEpoch, isr: members, damaged: [], handsOver: false, guarded: [], reason: "" },
+      ],
+    },
   });
 }
 

@@ -5,6 +5,7 @@ import { movesInProgress } from "../balance/progress.ts";
 import type { Environment, Context } from "../commands/context.ts";
 import { partitionName, writeEvent } from "../cluster/events.ts";
 import { failedOutcome } from "../commands/outcome.ts";
+import { requireGuardedStay } from "../partitions/guarded-replicas.ts";
 import type { PartitionChange } from "../partitions/partition-change.ts";
 import { placeOneMore } from "../topics/placement.ts";
 import {
@@ -82,9 +83,10 @@ function moveOff(entry: PendingEntry, environment: Environment, nodeId: number, 
   for (const before of hosted) {
     const { topicId, partition } = before;
     try {
-      // This replica is already moving off the broker. The move is stuck if a destination is down.
+      // This replica is already moving off the broker. The move is stuck if a destination is down, or the replica is guarded.
       if (before.removing.includes(nodeId)) {
         requireLiveDestinations(entry, before);
+        requireGuardedStay(entry, before, targetReplicas(before));
         continue;
       }
       // Find the target before checking `MAX_MOVING`, so that a partition without one is reported as stuck even if it is not its turn yet.

@@ -144,8 +144,8 @@ function uncleanReplicas(command: pb.RegisterCommand, former: pb.BrokerRecord): 
   const replaced = !sameBytes(former.directoryId, directoryId) || isOldCopy(command, former);
   return (partition) => {
     const damage = named.size === 0 ? undefined : named.get(topicOf(partition.topicId))?.get(partition.partition);
-    if (damage) return { nodeId, lastEpoch: damage.lastEpoch, endOffset: damage.endOffset };
-    return replaced ? { nodeId, lastEpoch: -1, endOffset: 0 } : null;
+    if (damage) return { nodeId, lastEpoch: damage.lastEpoch, endOffset: damage.endOffset, isReplaced: replaced };
+    return replaced ? { nodeId, lastEpoch: -1, endOffset: 0, isReplaced: true } : null;
   };
 }
 

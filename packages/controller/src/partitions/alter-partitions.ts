@@ -33,7 +33,13 @@ export function alterPartitions(context: Context, command: pb.AlterPartitionsCom
       // Replicas with damaged logs may lack acknowledged records. Passing them as `unclean` keeps them out of the eligible leader replicas
       // (KIP-966).
       const successor = request.handsOver ? isr[0] : undefined;
-      const wanted = { isr, unclean: request.damaged, byLeader: true, ...(successor !== undefined && { leader: successor }) };
+      const wanted = {
+        isr,
+        unclean: request.damaged,
+        guarded: request.guarded,
+        byLeader: true,
+        ...(successor !== undefined && { leader: successor }),
+      };
       const change = changePartition(entry, context, before, wanted);
       if (change) {
         changes.push(change);

@@ -83,7 +83,7 @@ function electAny(context: Context, before: pb.PartitionRecord): void {
   const name = partitionName(entry, before);
   if (hasLeader(entry.state, before))
     throw new ProtocolError("ELECTION_NOT_NEEDED", `${name} is led by broker ${before.leader}, so no unclean election is needed`);
-  if (!electUnclean(entry, context, before, "an operator asked for an unclean election"))
+  if (!electUnclean(entry, context, before, "an operator asked for an unclean election", { acceptsLoss: true }))
     throw new ProtocolError(
       "ELIGIBLE_LEADERS_NOT_AVAILABLE",
       `None of the replicas [${before.replicas.join(", ")}] of ${name} is live; start one of these brokers`,
@@ -102,7 +102,7 @@ function electChosen(context: Context, before: pb.PartitionRecord, nodeId: numbe
     );
   if (isr.length === replicas.length)
     throw new ProtocolError("INVALID_REQUEST", `All replicas of ${name} are in sync, so it needs no unclean election`);
-  const change = changePartition(entry, context, before, { forced: nodeId });
+  const change = changePartition(entry, context, before, { forced: nodeId, acceptsLoss: true });
   if (change)
     writeEvent(
       entry,

@@ -224,6 +224,7 @@ class Model {
             })),
             damaged,
             handsOver: false,
+            guarded: [],
             reason: "",
           },
         ],

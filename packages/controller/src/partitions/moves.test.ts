@@ -48,7 +48,18 @@ function inSync(decisions: Decisions, isr: number[], partition = 0, change: Part
     case: "alterPartitions",
     value: {
       partitions: [
-        { topicId, partition, leaderEpoch, partitionEpoch, isr: members, damaged: [], handsOver: false, reason: "caught up", ...change },
+        {
+          topicId,
+          partition,
+          leaderEpoch,
+          partitionEpoch,
+          isr: members,
+          damaged: [],
+          handsOver: false,
+          guarded: [],
+          reason: "caught up",
+          ...change,
+        },
       ],
     },
   });

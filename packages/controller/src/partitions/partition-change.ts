@@ -5,6 +5,7 @@ import { hasForgottenElection, hasUncleanEvent } from "../cluster/events.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Environment } from "../commands/context.ts";
+import { deriveGuard } from "./guarded-replicas.ts";
 
 /** The requested change of a partition. {@link changePartition} derives everything else from it. */
 interface RequestedChange {
@@ -18,8 +19,12 @@ interface RequestedChange {
   readonly unclean?: readonly number[];
   /** The replica that is to lead, if it is in sync. */
   readonly leader?: number;
-  /** The replica that is to lead although it may lack acknowledged records: an unclean election. All others follow its log. */
+  /** The replica that is to lead although it may lack acknowledged records: an unclean election. */
   readonly forced?: number;
+  /** Whether an operator has asked for that election, by a command or a setting. Only then do the others drop committed records. */
+  readonly acceptsLoss?: boolean;
+  /** Replicas that have committed records which the leader lacks. */
+  readonly guarded?: readonly number[];
   /** New reports from unclean replicas about where their logs end. */
   readonly reports?: readonly pb.ReplicaReport[];
   /**
@@ -62,6 +67,8 @@ export function changePartition(
   const leaderEpoch = resumes ? unusedLeaderEpoch(nextEpoch, entry.decidedAtMs) : nextEpoch;
   const completeSinceEpoch = wanted.forced === undefined ? completeSince(state, before) : leaderEpoch;
   const after = { ...derived, leaderEpoch, partitionEpoch: before.partitionEpoch + 1, completeSinceEpoch };
+  if (wanted.forced !== undefined)
+    after.guardedSinceEpoch = wanted.acceptsLoss ? undefined : (before.guardedSinceEpoch ?? completeSince(state, before));
   assertValidPartition(state, after);
   entry.write({ case: "partition", value: after });
   return { before, after };
@@ -118,13 +125,15 @@ function derive(state: State, environment: Environment, before: pb.PartitionReco
   next.lastEligible = leader ? [] : onlyReplicas(before.leader === -1 ? before.lastEligible : [...new Set([...before.isr, ...before.elr])]);
   // Discard the reports only when a leader has proved that it leads, or is forced. A normal election is not enough: the new leader may die
   // at once and come back with a shortened log. The reports are then needed to find the longest log.
-  const reports = wanted.byLeader || wanted.forced !== undefined ? [] : [...(wanted.reports ?? []), ...before.reports];
+  const allReports = [...(wanted.reports ?? []), ...before.reports];
+  const reports = wanted.byLeader || wanted.forced !== undefined ? [] : allReports;
   // For each replica that is neither in sync nor eligible, only its newest report is kept.
   const isInSyncOrEligible = (nodeId: number): boolean => next.isr.includes(nodeId) || next.elr.includes(nodeId);
   next.reports = next.replicas.flatMap((nodeId) =>
     isInSyncOrEligible(nodeId) ? [] : (reports.find((report) => report.nodeId === nodeId) ?? []),
   );
-  return next;
+  const guard = wanted.acceptsLoss ? { isUnconfirmed: false, guarded: [] } : deriveGuard(before, next, allReports, wanted.guarded ?? []);
+  return Object.assign(next, guard);
 }
 
 /**
@@ -174,12 +183,13 @@ export function bestSuccessor(
 
 /**
  * Completes a reassignment once all added replicas are in sync, by removing the old ones. Returns the partition unchanged if too few
- * replicas would stay in sync.
+ * replicas would stay in sync, or if an old one is guarded.
  */
 function completeReassignment(state: State, environment: Environment, partition: pb.PartitionRecord): pb.PartitionRecord {
   const { adding, removing, replicas, isr, elr, leader } = partition;
   if (adding.length === 0 && removing.length === 0) return partition;
   if (leader === -1 || !adding.every((nodeId) => isr.includes(nodeId))) return partition;
+  if (partition.guarded.some((nodeId) => removing.includes(nodeId))) return partition;
   const kept = { ...partition, replicas: replicas.filter((nodeId) => !removing.includes(nodeId)), adding: [] };
   const inSync = isr.filter((nodeId) => kept.replicas.includes(nodeId));
   const keepsMinIsr = inSync.length >= minInSyncOf(state, environment, kept);
@@ -200,6 +210,7 @@ function sameReplicaState(a: pb.PartitionRecord, b: pb.PartitionRecord): boolean
     sameMembers(a.adding, b.adding) &&
     sameMembers(a.removing, b.removing) &&
     sameMembers(a.lastEligible, b.lastEligible) &&
+    sameMembers(a.guarded, b.guarded) &&
     a.reports.length === b.reports.length &&
     a.reports.every((report, at) => sameReport(report, b.reports[at]))
   );

@@ -7,6 +7,7 @@ import type { Environment, Context } from "../commands/context.ts";
 import { describePartitions, formatNodeIds, partitionName, writeEvent, writePartitionEvents } from "../cluster/events.ts";
 import { failedOutcome, outcomeOf } from "../commands/outcome.ts";
 import { findPartition } from "../topics/find-topic.ts";
+import { requireGuardedStay } from "./guarded-replicas.ts";
 import { writeLeaderEvents } from "./leader-events.ts";
 import { changePartition, hasLeader, minInSyncOf, sameList, type PartitionChange } from "./partition-change.ts";
 import { checkReplicaCount } from "../topics/placement.ts";
@@ -60,7 +61,7 @@ function assignByHand(
  * @param rate bytes per second that the leader sends to each added replica, 0 for no limit
  * @param placedBy by default it stays, but `BALANCE` becomes `CONTROLLER`, or a balance would take the move for its own
  * @returns null if nothing changes
- * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync
+ * @throws ProtocolError NOT_ENOUGH_REPLICAS when too few replicas would stay in sync, or a guarded one would be removed
  */
 export function startReassignment(
   entry: PendingEntry,
@@ -76,6 +77,7 @@ export function startReassignment(
   // The replicas in `removing` stay until the reassignment is complete.
   const replicas = [...target, ...removing];
   checkRemoved(entry, environment, before, replicas);
+  requireGuardedStay(entry, before, target);
   const addingRate = adding.length > 0 ? rate : 0;
   return changePartition(entry, environment, { ...before, placedBy }, { replicas, adding, removing, addingRate });
 }
@@ -89,6 +91,7 @@ function cancelReassignment(entry: PendingEntry, environment: Environment, befor
     ? targetReplicas(before).flatMap((nodeId) => (adding.includes(nodeId) ? removing : nodeId))
     : originalReplicas(before);
   checkRemoved(entry, environment, before, replicas);
+  requireGuardedStay(entry, before, replicas);
   return changePartition(entry, environment, before, { replicas, adding: [], removing: [], addingRate: 0 });
 }
 

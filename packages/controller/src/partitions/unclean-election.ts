@@ -21,8 +21,8 @@ function recoveryStage(state: State, environment: Environment, partition: pb.Par
 }
 
 /**
- * Elects the replica with the longest reported log, and writes an event that acknowledged records may be lost. The other replicas then
- * truncate to the new leader's log. The longest log is the one with the latest epoch and then the highest end offset; a damaged log counts
+ * Elects the replica with the longest reported log, and writes an event that acknowledged records may be lost. A replica that proves
+ * such a loss keeps its records (P25). The longest log is the one with the latest epoch and then the highest end offset; a damaged log counts
  * up to its first damage. The winner need not be a candidate. It may have lost records earlier, but if its log is the longest, it has every
  * committed record that the others have. An empty log wins only if all replicas are empty, because the others would delete the only copies.
  * @param isWaitOver false: all candidates must have reported, and the broker with the longest log must be live. True: "enough" reports
@@ -42,11 +42,13 @@ export function electLongestLog(
   const longest = longestLog(partition, (report) => !isWaitOver || isLive(report));
   if (!longest || !isLive(longest)) return null;
   const holders = possibleHolders(partition);
-  if (longest.endOffset === 0 && holders.length > 0)
-    return holders.some((nodeId) => state.brokers.isActive(nodeId))
-      ? electUnclean(entry, environment, partition, "the candidates that are back have empty logs, so a replica that was out of sync leads")
-      : null;
-  const change = changePartition(entry, environment, partition, { forced: longest.nodeId });
+  const acceptsLoss = allowsUncleanElection(state, environment, partition);
+  if (longest.endOffset === 0 && holders.length > 0) {
+    const why = "the candidates that are back have empty logs, so a replica that was out of sync leads";
+    const isHolderLive = holders.some((nodeId) => state.brokers.isActive(nodeId));
+    return isHolderLive ? electUnclean(entry, environment, partition, why, { acceptsLoss }) : null;
+  }
+  const change = changePartition(entry, environment, partition, { forced: longest.nodeId, acceptsLoss });
   if (change)
     writeLossEvent(
       entry,
@@ -70,7 +72,8 @@ export function canElectUnclean(state: State, environment: Environment, partitio
 export function electAfterWait(entry: PendingEntry, environment: Environment, partition: pb.PartitionRecord): PartitionChange | null {
   const recovered = electLongestLog(entry, environment, partition, { isWaitOver: true });
   if (recovered || !allowsUncleanElection(entry.state, environment, partition)) return recovered;
-  return electUnclean(entry, environment, partition, `no broker that was in sync came back in time, and ${UNCLEAN_ELECTION} is true`);
+  const why = `no broker that was in sync came back in time, and ${UNCLEAN_ELECTION} is true`;
+  return electUnclean(entry, environment, partition, why, { acceptsLoss: true });
 }
 
 /** Elects any live replica, and an empty one last: the one with the longest reported log, else an established replica, else one that is
@@ -82,6 +85,7 @@ export function electUnclean(
   environment: Environment,
   partition: pb.PartitionRecord,
   why: string,
+  { acceptsLoss }: { readonly acceptsLoss: boolean },
 ): PartitionChange | null {
   const live = liveReplicas(entry.state, partition);
   const holders = possibleHolders(partition).filter((nodeId) => live.includes(nodeId));
@@ -89,7 +93,7 @@ export function electUnclean(
   const longest = longestLog(partition, ({ nodeId }) => choices.includes(nodeId));
   const elected = longest?.nodeId ?? choices.find((nodeId) => !partition.adding.includes(nodeId)) ?? choices[0];
   if (elected === undefined) return null;
-  const change = changePartition(entry, environment, partition, { forced: elected });
+  const change = changePartition(entry, environment, partition, { forced: elected, acceptsLoss });
   if (change) writeLossEvent(entry, change, why, longest);
   return change;
 }

@@ -19,7 +19,7 @@ export function storedForm(state: State, record: AnyRecord): AnyRecord {
     case "removeInitialSettings":
       return { case: "config", value: initialSettingsAtLevel16(state, record.value.group, undefined) };
     case "partition":
-      return { case: "partition", value: { ...record.value, placedBy: pb.PlacedBy.UNKNOWN_PLACER } };
+      return { case: "partition", value: partitionAtLevel16(record.value) };
     case "group":
       return { case: "group", value: groupAtLevel16(record.value) };
     case "shareProgress":
@@ -27,6 +27,11 @@ export function storedForm(state: State, record: AnyRecord): AnyRecord {
     default:
       return record;
   }
+}
+
+function partitionAtLevel16(record: pb.PartitionRecord): pb.PartitionRecord {
+  const reports = record.reports.map((report) => ({ ...report, isReplaced: false }));
+  return { ...record, reports, placedBy: pb.PlacedBy.UNKNOWN_PLACER, guardedSinceEpoch: undefined, isUnconfirmed: false, guarded: [] };
 }
 
 /** Up to level 16 `leader` has the ids of a share group's members as JSON. */

@@ -163,5 +163,8 @@ export function newPartition(state: State, topicId: Uint8Array, partition: numbe
     addingRate: 0,
     reports: [],
     completeSinceEpoch: undefined,
+    guardedSinceEpoch: undefined,
+    isUnconfirmed: false,
+    guarded: [],
   };
 }

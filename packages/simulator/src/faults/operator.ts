@@ -175,6 +175,20 @@ export class Operator {
     });
   }
 
+  /** Chooses the leader's log wherever a replica keeps its own and waits for that choice (P25). */
+  async keepLeadersLogs(): Promise<void> {
+    while (this.#busy) await delay(this.#context.clock, 500);
+    await this.#perform("choose the leaders' logs", async (ottla) => {
+      for (const { partitions } of await ottla.admin().describeLogDirs())
+        for (const { topic, partition, hindered } of partitions) {
+          const leader = /To keep the leader's instead, run ".* --broker (\d+)"/.exec(hindered)?.[1];
+          if (topic === null || leader === undefined) continue;
+          await ottla.admin().electLeaders([{ topic, partition }], { unclean: true, broker: Number(leader) });
+          this.#context.note(`the operator chose the log of node ${leader} for ${topic}-${partition}`);
+        }
+    });
+  }
+
   /** Aborts the transactions that are in doubt. Used when records may be lost anyway. */
   async abortInDoubt(): Promise<void> {
     while (this.#busy) await delay(this.#context.clock, 500);

@@ -21,6 +21,9 @@ export class Elections {
   /** Returns the current length of the clients' history. */
   readonly #eventCount: () => number;
 
+  /** The partitions of which a replica's directory was replaced. */
+  readonly #replaced = new Set<string>();
+
   constructor(ledger: Ledger, eventCount: () => number) {
     this.#ledger = ledger;
     this.#eventCount = eventCount;
@@ -39,6 +42,7 @@ export class Elections {
     const ledger = this.#ledger;
     // Marks the partition for the next run of the checks.
     ledger.changedLogs.add(log);
+    this.#checkGuarded(log, record);
     if (former === null || record.leader < 0 || record.leaderEpoch === former.leaderEpoch) return;
     // While a partition has no leader, `lastEligible` lists the replicas that were in the ISR or ELR when it last had one.
     const eligible = former.leader < 0 ? [...former.isr, ...former.elr, ...former.lastEligible] : [...former.isr, ...former.elr];
@@ -52,6 +56,16 @@ export class Elections {
         "P21",
         `${ledger.nameOf(log)}: node ${record.leader} was elected although it was not eligible, and no loss was recorded; ${recordText(record)}, before ${recordText(former)}`,
       );
+  }
+
+  /** Crashes and power cuts that lose no committed record never leave a choice to an operator (P25). */
+  #checkGuarded(log: string, record: pb.PartitionRecord): void {
+    if (record.reports.some(({ isReplaced }) => isReplaced)) this.#replaced.add(log);
+    if (record.guarded.length === 0 || this.#replaced.has(log) || this.losses.some((loss) => loss.log === log)) return;
+    throw new Violation(
+      "P25",
+      `${this.#ledger.nameOf(log)}: nodes ${record.guarded.join(",")} are guarded, but no disk was replaced and no record was lost; ${recordText(record)}`,
+    );
   }
 
   /**

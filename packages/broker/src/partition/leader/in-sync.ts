@@ -18,6 +18,8 @@ export interface InSyncProposal {
   readonly isr: readonly pb.InSyncReplica[];
   /** The removed replicas that have lost records. */
   readonly damaged: readonly number[];
+  /** The replicas that have committed records which the leader lacks. */
+  readonly guarded: readonly number[];
   /** Whether the first replica of `isr` is to lead instead of this one. */
   readonly handsOver: boolean;
   readonly reason: string;
@@ -212,9 +214,9 @@ export class InSync {
    * time.
    */
   proposeIfNeeded(): void {
+    if (!this.#mayPropose || this.#record.replicas.length === 1) return;
     const { environment } = this.#replica;
     const nowMs = environment.clock.monotonicMs();
-    if (this.#ended || this.#pending !== null || nowMs < this.#pausedUntilMs || this.#record.replicas.length === 1) return;
     this.#updateLagsBehindFastest(nowMs);
     const enough = this.#rules.enoughMembers(this.#record, this.#remotes);
     const shouldLeave = this.#record.isr.flatMap(
@@ -231,10 +233,7 @@ export class InSync {
     const damagedEligible = this.#record.elr.filter((nodeId) => this.#remotes.get(nodeId)?.reported.damaged === true);
     if (leaving.length === 0 && joining.length === 0 && damagedEligible.length === 0) return;
     const staying = this.#record.isr.filter((nodeId) => !leaving.some((each) => each.nodeId === nodeId));
-    const isr = [...staying, ...joining].flatMap((nodeId) => {
-      const brokerEpoch = environment.peers.brokerEpoch(nodeId);
-      return brokerEpoch === null ? [] : { nodeId, brokerEpoch };
-    });
+    const isr = this.#withBrokerEpochs([...staying, ...joining]);
     const reasons = [
       ...leaving.map(({ why }) => why),
       ...damagedEligible.map(damagedLogReason),
@@ -249,14 +248,30 @@ export class InSync {
    * high watermark cannot rise, because the maximal set has a member whose log is unknown.
    */
   proposeSuccessor(successor: pb.InSyncReplica): void {
-    const { clock, nodeId: ownId, peers } = this.#replica.environment;
-    if (this.#ended || this.#pending !== null || clock.monotonicMs() < this.#pausedUntilMs) return;
+    if (!this.#mayPropose) return;
+    const ownId = this.#replica.environment.nodeId;
     this.#remotes.delete(successor.nodeId);
-    const staying = this.#record.isr.flatMap((nodeId) => {
-      const brokerEpoch = peers.brokerEpoch(nodeId);
-      return brokerEpoch === null || nodeId === ownId || nodeId === successor.nodeId ? [] : { nodeId, brokerEpoch };
-    });
+    const staying = this.#withBrokerEpochs(this.#record.isr.filter((nodeId) => nodeId !== ownId && nodeId !== successor.nodeId));
     this.#propose([successor, ...staying], [], `broker ${successor.nodeId} has records that broker ${ownId} lacks`, { handsOver: true });
+  }
+
+  /** Tells the controllers that a follower keeps committed records which this leader lacks, so that no move deletes them (P25). */
+  proposeGuarded(nodeId: number): void {
+    const { isr, guarded } = this.#record;
+    if (!this.#mayPropose || guarded.includes(nodeId)) return;
+    const others = this.#withBrokerEpochs(isr.filter((each) => each !== nodeId));
+    this.#propose(others, [], `broker ${nodeId} keeps records that its leader lacks`, { guarded: [nodeId] });
+  }
+
+  get #mayPropose(): boolean {
+    return !this.#ended && this.#pending === null && this.#replica.environment.clock.monotonicMs() >= this.#pausedUntilMs;
+  }
+
+  #withBrokerEpochs(nodeIds: readonly number[]): pb.InSyncReplica[] {
+    return nodeIds.flatMap((nodeId) => {
+      const brokerEpoch = this.#replica.environment.peers.brokerEpoch(nodeId);
+      return brokerEpoch === null ? [] : { nodeId, brokerEpoch };
+    });
   }
 
   #updateLagsBehindFastest(nowMs: number): void {
@@ -266,7 +281,12 @@ export class InSync {
     for (const remote of this.#remotes.values()) remote.lagBehindFastest.update(this.#rules.heldBy(remote), heldByFastest, nowMs);
   }
 
-  #propose(isr: pb.InSyncReplica[], damaged: number[], reason: string, { handsOver } = { handsOver: false }): void {
+  #propose(
+    isr: pb.InSyncReplica[],
+    damaged: number[],
+    reason: string,
+    { handsOver = false, guarded = [] }: Partial<Pick<InSyncProposal, "handsOver" | "guarded">> = {},
+  ): void {
     const { leaderEpoch, partitionEpoch } = this.#record;
     const proposal: InSyncProposal = {
       replica: this.#replica,
@@ -274,6 +294,7 @@ export class InSync {
       partitionEpoch,
       isr,
       damaged,
+      guarded,
       handsOver,
       reason,
       isOpen: () => !this.#ended && this.#pending === proposal,

@@ -71,6 +71,8 @@ export class Leader {
   readonly replica: Replica;
   /** Whether this leader has asked the controllers to tier the partition. They may do so even if the request has timed out. */
   hasProposedTiering = false;
+  /** Whether this leader has appended anything but transaction markers, which any later leader would write again. */
+  hasTakenRecords = false;
   /** Until this monotonic time, the partition counts as having a share group, for which the default retention keeps delayed jobs. */
   hasShareGroupUntilMs = -Infinity;
   /** The appended batches that wait for their acknowledgement. */
@@ -239,6 +241,7 @@ export class Leader {
     if (appendTimeMs !== -1) stampAppendTime(batch, nowMs);
     else correctMaxTimestamp(batch, times.latest);
     const { baseOffset, lastOffset } = log.append(batch, this.epoch);
+    this.hasTakenRecords = true;
     producers.record(header, baseOffset, nowMs, appendTimeMs, this.epoch);
     metrics.recordAppend(header.recordCount, batch.length);
     if (header.codec !== "none" && checked === null) metrics.uncheckedBatches++;
@@ -262,6 +265,7 @@ export class Leader {
       if (this.#hasTooFewInSync) throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
       for (const { header, bytes } of batches) {
         log.append(bytes, this.epoch);
+        this.hasTakenRecords = true;
         producers.record(header, header.baseOffset, nowMs, -1, this.epoch);
         metrics.recordAppend(header.recordCount, bytes.length);
         appendedBytes += bytes.length;

@@ -75,9 +75,19 @@ export class InSyncChanges {
   }
 }
 
-function encode({ replica, leaderEpoch, partitionEpoch, isr, damaged, handsOver, reason }: InSyncProposal): pb.AlterPartition {
+function encode({ replica, leaderEpoch, partitionEpoch, isr, damaged, guarded, handsOver, reason }: InSyncProposal): pb.AlterPartition {
   const topicId = uuidToBytes(replica.topicId);
-  return { topicId, partition: replica.index, leaderEpoch, partitionEpoch, isr: [...isr], damaged: [...damaged], handsOver, reason };
+  return {
+    topicId,
+    partition: replica.index,
+    leaderEpoch,
+    partitionEpoch,
+    isr: [...isr],
+    damaged: [...damaged],
+    guarded: [...guarded],
+    handsOver,
+    reason,
+  };
 }
 
 function settle(proposal: InSyncProposal, altered: pb.AlteredPartition | undefined): void {
