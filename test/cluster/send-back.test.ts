@@ -212,6 +212,30 @@ describe.each([
     expect(await drain("mail")).toEqual(["tea", "tea", "jam"]);
   });
 
+  test("cannot replay an original whose edited copy went to another partition, but can replay what follows it", async () => {
+    const { ottla, run, drain, admin } = await shopOfMailTeam();
+    await run(ottla.admin().createPartitions("orders", 2));
+    const { signal } = new AbortController();
+    const edited = { key: "d", value: "green tea", headers: [] };
+    await run(sendBack(ottla, "failed", { records: ["0/0"], edited, again: false, force: false, signal }));
+    await run(ottla.producer().send("orders", { value: "jam", partition: 0 }));
+    expect((await drain("mail")).toSorted()).toEqual(["green tea", "jam"]);
+    const rewind = (...offsets: number[]) =>
+      run(
+        admin.commitGroupOffsets(
+          "mail",
+          offsets.map((offset, partition) => ({ topic: "orders", partition, offset })),
+        ),
+      );
+    const refusal = /"mail" may process.*twice.*offset 0 of orders-1/;
+    await expect(rewind(0)).rejects.toThrow(refusal);
+    await run(ottla.producer().send("orders", { value: "ham", partition: 1 }));
+    expect(await drain("mail")).toEqual(["ham"]);
+    await expect(rewind(0, 1)).rejects.toThrow(refusal);
+    await rewind(1, 1);
+    expect((await drain("mail")).toSorted()).toEqual(["ham", "jam"]);
+  });
+
   test("resets the group if nothing was ever sent back, which is all that the cluster tells of other topics", async () => {
     const { ottla, run, drain, admin } = await shopOfMailTeam();
     const errorOf = (topic: string) => run(admin.describeTopics([topic])).catch(({ error }: { error: string }) => error);

@@ -32,7 +32,7 @@ export { MAX_DECODED_HEADERS, RecordCursor } from "./batch/record-cursor.ts";
 export { RecordScanner } from "./batch/record-scanner.ts";
 export { RecordCheck, type RecordTimes } from "./batch/record-times.ts";
 export { DATABASE_MARK, databaseOffsetsAdvice } from "./database-offsets.ts";
-export { COPY_STAYS_NOTICE, ONLY_FOR, onlyForValue, SEND_BACK_TOPIC } from "./batch/only-for.ts";
+export { COPY_STAYS_NOTICE, MOVED_FROM, ONLY_FOR, onlyForValue, SEND_BACK_TOPIC } from "./batch/only-for.ts";
 export { DELIVER_AT, type DecodedRecord, type Header, type RecordToEncode, type RecordView } from "./batch/record.ts";
 export { findRecordIndexes, keylessRecords, MAX_INVALID_RECORDS } from "./batch/records-where.ts";
 export { type AcceptsSchema, type RecordWithoutSchema, SchemaIdScan } from "./batch/schema-id-scan.ts";

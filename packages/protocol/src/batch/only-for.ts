@@ -5,6 +5,9 @@
  */
 export const ONLY_FOR = "ottla-only-for";
 
+/** The header of a copy that may be in another partition than its original, because its key was edited. The value is `PARTITION/OFFSET`. */
+export const MOVED_FROM = "ottla-moved-from";
+
 /** The topic that remembers what was sent back. */
 export const SEND_BACK_TOPIC = "ottla-send-back";
 

@@ -1,7 +1,7 @@
 // Sends dead letters back to their topics, for `ottla topic send-back` and the console (ADR 0033).
 import type { Ottla, OutgoingRecord, Producer, ReceivedRecord } from "@ottla/client";
 import { ensureTopic, type LastOriginal } from "@ottla/client/internal";
-import { limits, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
+import { limits, MOVED_FROM, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
 import { advice, option } from "../advice.ts";
 import { InputError, UsageError } from "../errors.ts";
 import { type DeadLetter, deadLetterOf, type HeaderPair, originalOf } from "./dead-letter.ts";
@@ -235,11 +235,15 @@ class Sending {
     const content = edited ?? (letter.lacksOriginal ? await originalOf(this.#ottla, letter, signal) : stored);
     if (content === null) return null;
     const { key = null, value } = content;
-    const address = onlyFor === null ? [] : [[ONLY_FOR, onlyForValue(letter.topic, onlyFor)] as const];
-    const own = content.headers.filter(([name]) => name !== ONLY_FOR).slice(0, limits.recordHeaders - address.length);
     // The record returns to the partition that it was read from, which another producer's partitioner may have chosen.
     const hasSameKey = edited === undefined || (key === null ? record.key === null : record.key?.equals(Buffer.from(key)) === true);
     const place = hasSameKey && letter.partition !== null && letter.partition < partitionCount && { partition: letter.partition };
+    const address: HeaderPair[] = onlyFor === null ? [] : [[ONLY_FOR, onlyForValue(letter.topic, onlyFor)]];
+    if (onlyFor !== null && place === false && letter.partition !== null && letter.offset !== null)
+      address.unshift([MOVED_FROM, `${letter.partition}/${letter.offset}`]);
+    const own = content.headers
+      .filter(([name]) => name !== ONLY_FOR && name !== MOVED_FROM)
+      .slice(0, limits.recordHeaders - address.length);
     return { key, value, headers: [...own, ...address], ...place };
   }
 

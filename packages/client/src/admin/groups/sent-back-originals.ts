@@ -1,6 +1,6 @@
 // A dead letter that was sent back is in its topic twice, as the original and as the copy. So a reset must not move the group that failed
 // back before the original (ADR 0033). The sender notes where the originals are, as docs/internals/formats/send-back.md describes.
-import { ONLY_FOR, onlyForValue, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
+import { MOVED_FROM, ONLY_FOR, onlyForValue, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
 import { stallDeadline } from "@ottla/runtime";
 import type { ClientContext } from "../../client-context.ts";
 import type { Assignable } from "../../consumer/api.ts";
@@ -93,23 +93,31 @@ async function findRepeatedOriginals(
 }
 
 /**
- * The check for a user who may not read {@link SEND_BACK_TOPIC}. A copy follows its original, so the group reads both only if a copy for it
- * is among the records that it is to read. A copy does not say where its original is, so any such copy refuses the reset.
+ * The check for a user who may not read {@link SEND_BACK_TOPIC}. Most copies follow their original in its partition and do not say where it
+ * is, so any copy among the records that the group is to read refuses the reset. A copy with an edited key names its original, and may be
+ * anywhere in the other partitions.
  */
 async function checkForCopies(client: ClientContext, { group, offsets, howToForce }: Replay, limits: CallOptions): Promise<void> {
   const lacks = `you lack the permission Read on topic "${SEND_BACK_TOPIC}"`;
   for (const [topic, places] of Map.groupBy(offsets, (each) => each.topic)) {
     const address = onlyForValue(topic, group);
-    const assign = places.map(({ partition, offset }) => ({ topic, partition, offset }));
+    const starts = new Map(places.map(({ partition, offset }) => [partition, offset]));
+    const isReplayed = (partition: number, offset: number): boolean => offset >= (starts.get(partition) ?? Infinity);
+    // A partition is searched from its beginning unless it is the only one that is replayed.
+    const assign: Assignable[] = [{ topic, offset: "beginning" }];
+    if (places.length === 1) assign.push(...places.map(({ partition, offset }) => ({ topic, partition, offset })));
     client.cluster.logger.info({ group }, `Searching "${topic}" for dead letters that were sent back to the group, because ${lacks}`);
     try {
-      for await (const { partition, offset, headers } of readToEnd(client, topic, assign, limits))
-        if (String(headers.findLast(({ key }) => key === ONLY_FOR)?.value) === address)
+      for await (const { partition, offset, headers } of readToEnd(client, topic, assign, limits)) {
+        if (String(headers.findLast(({ key }) => key === ONLY_FOR)?.value) !== address) continue;
+        const original = /^(\d+)\/(\d+)$/.exec(String(headers.findLast(({ key }) => key === MOVED_FROM)?.value));
+        if (original === null ? isReplayed(partition, offset) : isReplayed(Number(original[1]), Number(original[2])))
           throw new ProtocolError(
             "POLICY_VIOLATION",
             `Cannot replay: group "${group}" may process a dead letter twice, as the original and as the copy that was sent back to it at offset ${offset} of ${topic}-${partition}. ` +
               `A reset to after the original is safe, but to find the original ${lacks}. ${waysOut(howToForce)}`,
           );
+      }
     } catch (error) {
       // This user can only plan a reset: committing an offset needs the permission Read on its topic too.
       if (!isDenial(error)) throw error;
