@@ -35,7 +35,9 @@ async function start(nodes: SimulatedNodes, bootstrap = "node-1:9093") {
     await compactAfter(0);
     await compactAfter(days);
   };
-  const readAll = async (options: { group?: string; assign?: Assignable[]; count?: number } = {}): Promise<string[]> => {
+  const readAll = async (
+    options: { group?: string; assign?: Assignable[]; count?: number; onlyLooks?: boolean } = {},
+  ): Promise<string[]> => {
     const found: string[] = [];
     const assign: Assignable[] = options.assign ?? ["users"];
     const consumer = ottla.consumer({ ...options, assign, until: "end" });
@@ -81,7 +83,7 @@ test("new readers, and a group that has got its tombstone, log nothing", SLOW, a
   expect(await readAll({ group: "cache" })).toContain("ann=null");
   await compactAfter(0);
   expect(await readAll({ group: "new" })).not.toContain("ann=null");
-  await readAll({ assign: [{ topic: "users", offset: 1 }], count: 1 });
+  await readAll({ assign: [{ topic: "users", offset: 1 }], count: 1, onlyLooks: true });
   await readAll({ group: "cache" });
   expect(errors).toEqual([]);
 });
@@ -108,6 +110,24 @@ describe.each([
     const { errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
     await deleteAndWait(2);
     await readAll({ assign: [{ ...USERS, offset: 1 }] });
+    expect(errors).toEqual(MISSED);
+  });
+
+  test("a program that reads a number of records from its stored offset logs an error", async () => {
+    await using nodes = new SimulatedNodes();
+    const { errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    await deleteAndWait(2);
+    expect(await readAll({ assign: [{ ...USERS, offset: 1 }], count: 1 })).toEqual(["bob=Bob"]);
+    expect(errors).toEqual(MISSED);
+  });
+
+  test("a program that stops at the first record after its stored offset logs an error", async () => {
+    await using nodes = new SimulatedNodes();
+    const { clock, ottla, errors, deleteAndWait } = await start(nodes, bootstrap);
+    await deleteAndWait(2);
+    const consumer = ottla.consumer({ assign: [{ ...USERS, offset: 1 }] });
+    await clock.run(consumer[Symbol.asyncIterator]().next());
+    await clock.run(consumer.close());
     expect(errors).toEqual(MISSED);
   });
 
@@ -140,7 +160,7 @@ describe.each([
     await deleteAndWait(2);
     for (const offset of [0, "beginning", { timestamp: 1 }] as const) await readAll({ assign: [{ ...USERS, offset }] });
     const lookUp = async (): Promise<string> => {
-      await using consumer = ottla.consumer({ assign: [{ ...USERS, offset: 1 }] });
+      await using consumer = ottla.consumer({ assign: [{ ...USERS, offset: 1 }], onlyLooks: true });
       for await (const { key } of consumer) return String(key);
       return "";
     };

@@ -299,6 +299,8 @@ async function openConsumer(
       assign: [...assign, ...followedTopics],
       offsetReset: "earliest",
       includesSentBack: true,
+      // A script may have stored the offset.
+      onlyLooks: from?.kind !== "offset",
     }),
     isMember: false,
   };

@@ -45,20 +45,19 @@ interface ReadOptions {
   readonly onDecodeError?: OnDecodeError;
   /** Stop after this many records, including those that cannot be decoded. */
   readonly count?: number;
+  /** The program keeps nothing from the records before the offset that it gives in `assign` or `seek`. So it is not told if compaction has
+   * removed tombstones after that offset. */
+  readonly onlyLooks?: boolean;
   /** Closes the consumer when it aborts, like `close`. */
   readonly signal?: AbortSignal;
   /** For a reader that has built state from the records: if the cluster has lost records that this consumer has read, reading fails with
    * OFFSET_OUT_OF_RANGE whatever `offsetReset` says.
    * @internal */
   readonly failsOnLostRecords?: boolean;
-  /** For a reader that continues state which it can rebuild: called if compaction may have removed tombstones that it has not read. If
-   * this returns true, reading fails with OFFSET_OUT_OF_RANGE. Nothing is logged in either case.
+  /** For a reader that continues state which it can rebuild: called if compaction may have removed tombstones that it has not read,
+   * below the offset `removedTo`. If this returns true, reading fails with OFFSET_OUT_OF_RANGE. Nothing is logged in either case.
    * @internal */
-  readonly failsOnMissedTombstones?: (partition: TopicPartition) => boolean;
-  /** For a reader that has no state from the records before its start offset, so that it needs none of their tombstones. `includesSentBack`
-   * implies it, and so does `count` without a group.
-   * @internal */
-  readonly onlyLooks?: boolean;
+  readonly failsOnMissedTombstones?: (partition: TopicPartition, removedTo: number) => boolean;
   /** For a reader that needs only what the log still has: a start offset whose record is deleted is not logged as an error.
    * @internal */
   readonly expectsDeletedRecords?: boolean;
@@ -66,6 +65,7 @@ interface ReadOptions {
    * @internal */
   readonly expectsOpenTransactions?: boolean;
   /** For a reader without a group that shows or copies the log: it also gets the dead letters that were sent back to a group.
+   * It is the default of `onlyLooks` too.
    * @internal */
   readonly includesSentBack?: boolean;
   /** @internal */

@@ -32,7 +32,7 @@ export interface ConsumerSettings {
   readonly membership: GroupSettings | null;
   readonly offsetReset: "earliest" | "latest" | "none";
   readonly failsOnLostRecords: boolean;
-  readonly failsOnMissedTombstones: ((partition: TopicPartition) => boolean) | null;
+  readonly failsOnMissedTombstones: ((partition: TopicPartition, removedTo: number) => boolean) | null;
   readonly onlyLooks: boolean;
   readonly expectsDeletedRecords: boolean;
   readonly expectsOpenTransactions: boolean;
@@ -61,6 +61,7 @@ export interface ConsumerSettings {
 const OPTIONS = [
   ...["assign", "topics", "group", "shareGroup", "offsetReset", "autoCommit", "autoCommitIntervalMs", "isolation", "maxWaitMs", "minBytes"],
   ...["maxBytes", "maxPartitionBytes", "prefetchBytes", "maxDecompressedBytes", "until", "count", "signal", "rack", "onDecodeError"],
+  "onlyLooks",
 ];
 const OPTIONS_OF_MEMBERS = [
   "instanceId",
@@ -95,7 +96,6 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   const {
     failsOnLostRecords = false,
     failsOnMissedTombstones = null,
-    onlyLooks = false,
     expectsDeletedRecords = false,
     expectsOpenTransactions = false,
     includesSentBack = false,
@@ -125,7 +125,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     offsetReset: enumOption("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     failsOnLostRecords,
     failsOnMissedTombstones,
-    onlyLooks: onlyLooks || includesSentBack || (group === null && options.count !== undefined),
+    onlyLooks: enumOption("onlyLooks", options.onlyLooks, includesSentBack, [true, false]),
     expectsDeletedRecords,
     expectsOpenTransactions,
     addressee: group ?? (includesSentBack ? null : ""),

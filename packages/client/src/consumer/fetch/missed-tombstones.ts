@@ -22,8 +22,6 @@ export function readUntilOf({ offsets, readUntilLastSeek }: Partition): number {
 export class MissedTombstones {
   readonly #settings: TombstoneSettings;
   readonly #logger: Logger;
-  /** The reports that wait until the reader has passed the offset `until`. */
-  readonly #deferred = new Map<Partition, { readonly until: number; readonly report: () => void }>();
 
   constructor(settings: TombstoneSettings, logger: Logger) {
     this.#settings = settings;
@@ -41,20 +39,9 @@ export class MissedTombstones {
       partition.needsTombstonesFrom = Math.max(partition.needsTombstonesFrom ?? 0, readUntil);
       return;
     }
-    this.#deferred.delete(partition);
     partition.needsTombstonesFrom = null;
     // A reader that jumps ahead after it has read records skips the rest on purpose.
     partition.givenStartOffset = readUntil < 0 ? offset : -1;
-  }
-
-  /** Called when the reader asks for more records. */
-  onReadingContinues(): void {
-    if (this.#deferred.size === 0) return;
-    for (const [partition, { until, report }] of this.#deferred) {
-      if (partition.position < until) continue;
-      this.#deferred.delete(partition);
-      report();
-    }
   }
 
   /** Call this before the records of the answer are buffered.
@@ -75,19 +62,16 @@ export class MissedTombstones {
     // The broker counts removed transaction markers too, and a stored offset does not tell when the reading began.
     const what = `${reader} may have missed tombstones in offsets ${from} to ${tombstonesRemovedTo - 1} of ${label}, because compaction has removed tombstones or transaction markers there`;
     if (failsOnMissedTombstones !== null)
-      return failsOnMissedTombstones(place) ? new ConsumeError("OFFSET_OUT_OF_RANGE", place.topic, place.partition, what) : null;
+      return failsOnMissedTombstones(place, tombstonesRemovedTo)
+        ? new ConsumeError("OFFSET_OUT_OF_RANGE", place.topic, place.partition, what)
+        : null;
     // A running compaction raises `tombstonesRemovedTo` bit by bit, which must not repeat the message for each fetch.
     partition.needsTombstonesFrom = notNeededNow;
     // A client without a logger reports only errors.
-    const report = (): void =>
-      this.#logger[expectsDeletedRecords ? "debug" : "error"](
-        { ...place, from, to: tombstonesRemovedTo },
-        `${what}; continuing. State that was built from earlier records may keep deleted keys: discard it and read the topic from the beginning (for a stream application, run "ottla streams reset"). Nothing is wrong if there is no such state, or if the reading began at the beginning less than delete.retention.ms ago, and was only interrupted. Raise that setting to allow longer pauses`,
-      );
-    // Without a group, the reader may only want a few records at that offset. A reader that catches up reads past the removed tombstones.
-    // If it stops before them, its next start finds them missing again.
-    if (mayBeStoredOffset && group === null) this.#deferred.set(partition, { until: tombstonesRemovedTo, report });
-    else report();
+    this.#logger[expectsDeletedRecords ? "debug" : "error"](
+      { ...place, from, to: tombstonesRemovedTo },
+      `${what}; continuing. State that was built from earlier records may keep deleted keys: discard it and read the topic from the beginning (for a stream application, run "ottla streams reset"). Nothing is wrong if there is no such state, or if the reading began at the beginning less than delete.retention.ms ago, and was only interrupted. Raise that setting to allow longer pauses`,
+    );
     return null;
   }
 }

@@ -221,7 +221,6 @@ export class Partitions {
       // This may abort either signal.
       this.#ready.fill?.finishEarlyDeliveries();
       if (this.#options.signal.aborted || signal?.aborted) return null;
-      this.#missedTombstones.onReadingContinues();
       this.#ready.fill?.update(this.#all, this.#failure !== null);
       const decoding = this.#ready.next(this.#all);
       if (decoding !== null) {
