@@ -8,6 +8,7 @@ export { describeSegments } from "./admin/cluster/segments.ts";
 export { DATABASE_RESET_MARK, findDatabaseAdvice } from "./admin/groups/reset-rules.ts";
 export { checkReplay, LAST_ORIGINAL_PREFIX, type LastOriginal, lastOriginalOf } from "./admin/groups/sent-back-originals.ts";
 export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";
+export { describeCompaction } from "./admin/topics/compaction.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
 export { openTransactionNotice, waitForStableEnds } from "./consumer/partitions/stable-ends.ts";
 export { withoutOnlyForMark } from "./consumer/offsets/only-for-mark.ts";

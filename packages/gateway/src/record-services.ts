@@ -50,10 +50,10 @@ async function write(client: ConnectedClient, bytes: Uint8Array, session: Sessio
 }
 
 async function read({ ottla, owner }: ConnectedClient, bytes: Uint8Array, session: Session, signal: AbortSignal): Promise<void> {
-  const { topic, from, follow, partition, limit } = pb.ReadRequest.decode(bytes);
+  const { topic, from, follow, partition, limit, onlyLooks } = pb.ReadRequest.decode(bytes);
   const plan = await planRead(
     ottla,
-    { owner, topic, from: from || "beginning", follow, partition, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
+    { owner, topic, from: from || "beginning", follow, partition, onlyLooks, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
     signal,
   );
   let remaining = plan.limit;

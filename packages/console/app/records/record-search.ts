@@ -26,6 +26,8 @@ export interface SearchResult {
   readonly warning: string | null;
   /** Which records an open transaction hides. */
   readonly openTransaction: string | null;
+  /** Where compaction has removed tombstones. */
+  readonly missedTombstones: string | null;
   readonly error: string | null;
 }
 
@@ -40,6 +42,7 @@ const initialResult: SearchResult = {
   isDisconnected: false,
   warning: null,
   openTransaction: null,
+  missedTombstones: null,
   error: null,
 };
 
@@ -74,6 +77,7 @@ export function useSearch(topic: string, query: RecordQuery, round: number): [Se
     if (query.partition !== "") selection.set("partition", query.partition);
     if (hasRegistry) selection.set("decode", "try");
     selection.set("sent-back", "true");
+    selection.set("only-looks", "true");
     let result = initialResult;
     let collect = (): void => {};
     const show = (): void => {
@@ -124,7 +128,12 @@ async function readPage(run: Run): Promise<void> {
     if (progress !== undefined) run.change({ progress });
     if (page === undefined) return;
     const cursors = direction === "older" ? { older: page.next, newer: page.previous } : { older: page.previous, newer: page.next };
-    run.change({ cursors, warning: page.warning ?? null, openTransaction: page.openTransaction ?? null });
+    run.change({
+      cursors,
+      warning: page.warning ?? null,
+      openTransaction: page.openTransaction ?? null,
+      missedTombstones: page.missedTombstones ?? null,
+    });
   };
   for await (const more of readRecords(`${path}?${parameters.toString()}`, run.signal, onReport, posted)) {
     const records = isReversed ? [...more.toReversed(), ...run.result.records] : [...run.result.records, ...more];

@@ -81,6 +81,7 @@ export interface Report {
     readonly previous: string | null;
     readonly warning?: string;
     readonly openTransaction?: string;
+    readonly missedTombstones?: string;
   };
 }
 

@@ -77,6 +77,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
           {openTransaction}
         </p>
       )}
+      {result.missedTombstones === null ? null : <p class="decode-warning">{result.missedTombstones}</p>}
       {!hasRegistry && !isNode && records.some(looksEncoded) ? (
         <p class="decode-warning">
           These values seem to have a schema. To read and search their fields, start <code>ottla console</code> with{" "}

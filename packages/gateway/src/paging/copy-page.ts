@@ -3,6 +3,7 @@ import type { Ottla } from "@ottla/client";
 import { type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla/records";
 import { CHARGE_EVERY_MS, nextPiece, type ResponseOutput } from "../reading/copy-records.ts";
 import { compileFilter } from "../filter/filter.ts";
+import { tombstoneCheck } from "../reading/needed-tombstones.ts";
 import { decodeBySchema, decodeInParts, ISOLATION, type Part, PREFETCH_BYTES, PROGRESS_EVERY_MS } from "../reading/reading.ts";
 import { withTopic, writeCursor } from "./cursor.ts";
 import { type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
@@ -75,8 +76,14 @@ export async function copyPage(copy: PageCopy): Promise<void> {
     if (pieces.length > 0) await output.write(Buffer.concat(pieces));
   }
   const { next: end } = merge;
-  const next = end === null ? null : withTopic(writeCursor(end), plan.topicId);
-  const page = { next, previous, warning: decoder?.registryProblem ?? undefined, openTransaction: plan.openTransaction ?? undefined };
+  const next = end === null ? null : withTopic(writeCursor(end, plan.neededTombstones), plan.topicId);
+  const page = {
+    next,
+    previous,
+    warning: decoder?.registryProblem ?? undefined,
+    openTransaction: plan.openTransaction ?? undefined,
+    missedTombstones: plan.missedTombstones ?? undefined,
+  };
   await output.write(`${JSON.stringify({ page })}\n`);
 }
 
@@ -108,7 +115,7 @@ async function* readWindows({ ottla, plan, decoder, output, signal }: PageCopy, 
     until: "end",
     expectsOpenTransactions: true,
     includesSentBack: plan.includesSentBack,
-    onlyLooks: true,
+    ...tombstoneCheck(plan.requiresTombstones ? plan.neededTombstones : null),
     offsetReset: "earliest",
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,

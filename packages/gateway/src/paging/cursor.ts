@@ -1,23 +1,34 @@
 // A cursor is the text for a place between two pages, which is one offset for each partition: `o0.5k.3-1z`. The partitions that it does not
 // list are at offset 0.
 import { UsageError } from "@ottla/records";
+import type { NeededTombstones } from "../reading/needed-tombstones.ts";
 import type { Boundary } from "./merge.ts";
 
 const HEAD = "o0";
 const RADIX = 36;
 /** Precedes the mark of the topic. */
 const TOPIC_ENTRY = ".zzzzzz-";
+/** Precedes a second list of offsets: the {@link NeededTombstones}. */
+const TOMBSTONES_ENTRY = ".zzzzzy-0";
 /** How many partitions are left out before this one, if any, and its offset. */
 const ENTRY = /^(?:([\da-z]{1,6})-)?([\da-z]{1,11})$/;
 
 /** @param boundaries in the order of partitions */
-export function writeCursor(boundaries: readonly Boundary[]): string {
+export function writeCursor(boundaries: readonly Boundary[], neededTombstones: NeededTombstones = new Map()): string {
+  const ahead = boundaries.flatMap(({ partition, offset }) => {
+    const from = neededTombstones.get(partition) ?? 0;
+    return from > offset ? { partition, offset: from } : [];
+  });
+  return writeList(HEAD, boundaries) + (ahead.length === 0 ? "" : writeList(TOMBSTONES_ENTRY, ahead));
+}
+
+function writeList(head: string, boundaries: readonly Boundary[]): string {
   const listed = boundaries.filter(({ offset }) => offset > 0);
   const entries = listed.map(({ partition, offset }, at) => {
     const skipped = partition - (listed[at - 1]?.partition ?? -1) - 1;
     return `${skipped === 0 ? "" : `${digits(skipped)}-`}${digits(offset)}`;
   });
-  return [HEAD, ...entries].join(".");
+  return [head, ...entries].join(".");
 }
 
 /** Ties a cursor to its topic, because its offsets mean other records in a later topic of that name. */
@@ -44,6 +55,12 @@ export function parseCursor(text: string): Map<number, number> {
   }
   if (head === HEAD && [...offsets.values()].every(Number.isSafeInteger)) return offsets;
   throw new UsageError(`cursor is ${JSON.stringify(text.slice(0, 60))}; it must be the "next" or "previous" of a page, unchanged`);
+}
+
+/** @param cursor one that {@link parseCursor} accepts */
+export function neededTombstonesOf(cursor: string): NeededTombstones {
+  const [, list = ""] = cursor.split(TOMBSTONES_ENTRY);
+  return parseCursor(`${HEAD}${list}`);
 }
 
 function digits(value: number): string {

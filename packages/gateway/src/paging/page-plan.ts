@@ -2,8 +2,9 @@ import type { Ottla } from "@ottla/client";
 import { assert } from "@ottla/protocol";
 import { findEndOffsets, findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
 import { compileFilter, type Filter } from "../filter/filter.ts";
+import { findNeededTombstones, missedTombstonesError, missedTombstonesHint, type NeededTombstones } from "../reading/needed-tombstones.ts";
 import { ISOLATION, partitionsOf, type RecordSelection } from "../reading/reading.ts";
-import { checkTopic, parseCursor, withTopic, writeCursor } from "./cursor.ts";
+import { checkTopic, neededTombstonesOf, parseCursor, withTopic, writeCursor } from "./cursor.ts";
 import type { Direction, OffsetRange } from "./merge.ts";
 
 const DEFAULT_RECORDS = 100;
@@ -21,6 +22,12 @@ export interface PagePlan {
   readonly previous: string | null;
   /** What to tell the reader if an open transaction hides the newest records of the topic; otherwise null. */
   readonly openTransaction: string | null;
+  /** What the cursors carry. */
+  readonly neededTombstones: NeededTombstones;
+  /** Whether the page fails if it lacks one of them. */
+  readonly requiresTombstones: boolean;
+  /** What to tell a reader that only looks if tombstones are gone; otherwise null. */
+  readonly missedTombstones: string | null;
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
   readonly includesSentBack: boolean;
@@ -63,10 +70,14 @@ export async function planPage(
     offsets = ranges.map(({ start, end }) => (place.kind === "end" ? end : start));
   else offsets = await findStartOffsets(ottla, partitions, place, options, () => {});
   const logs = ranges.map((range, at) => ({ ...range, from: clamp(offsets[at] ?? 0, range) }));
+  const boundaries = logs.map(({ partition, from }) => ({ topic, partition, offset: from }));
+  // A reader that goes backwards continues no state.
+  const continues = direction === "newer" && (place instanceof Map || place.kind === "offset");
+  const { needed, missed } = await findNeededTombstones(ottla, boundaries, continues ? neededTombstonesOf(cursor ?? "") : null, signal);
+  const requiresTombstones = direction === "newer" && wanted.onlyLooks !== true;
+  if (missed !== null && requiresTombstones) throw missedTombstonesError(missed);
   const hasPrevious = logs.some(({ start, from, end }) => (direction === "newer" ? start < from : from < end));
-  const previous = hasPrevious
-    ? withTopic(writeCursor(logs.map(({ partition, from }) => ({ partition, offset: from }))), described.id)
-    : null;
+  const previous = hasPrevious ? withTopic(writeCursor(boundaries, needed), described.id) : null;
   return {
     owner: wanted.owner,
     topic,
@@ -75,6 +86,9 @@ export async function planPage(
     logs,
     previous,
     openTransaction,
+    neededTombstones: needed,
+    requiresTombstones,
+    missedTombstones: missed && missedTombstonesHint(missed),
     filter,
     decode,
     includesSentBack,

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { parseCursor, writeCursor } from "./cursor.ts";
+import { neededTombstonesOf, parseCursor, withTopic, writeCursor } from "./cursor.ts";
 import { type Direction, type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
 
 /** A `hidden` entry, such as a transaction marker, is never read. An `other` is a record that the filter rejects. */
@@ -104,6 +104,13 @@ test("if timestamps never fall within a partition, both directions sort by times
     }),
     runs,
   );
+});
+
+test("a cursor gives back its offsets, and from where the reader needs tombstones while that is ahead", () => {
+  const boundaries = [7, 0, 50].map((offset, partition) => ({ partition, offset }));
+  const cursor = withTopic(writeCursor(boundaries, new Map([7, 30, 90].entries())), "AAAAAQAAAAAAAAAAAAAAAA");
+  expect(boundaries.map(({ partition }) => parseCursor(cursor).get(partition) ?? 0)).toEqual([7, 0, 50]);
+  expect(boundaries.map(({ partition }) => neededTombstonesOf(cursor).get(partition))).toEqual([undefined, 30, 90]);
 });
 
 test.each(["", "x1", "o0..2", "t5", "o0.-2", "o0.zzzzzzzzzzz"])("%j is not a cursor", (text) => {

@@ -25,6 +25,14 @@ test.each([3, 40, 10_000])("each id gives back the offsets of %i partitions, and
   expect(parseResumePosition(idOf(position.positionEvent)).offsets).toEqual(offsets);
 });
 
+test.each([3, 40])("an id of %i partitions gives back from where the reader needs tombstones", (partitions) => {
+  const offsets = each(partitions, 5);
+  const starts = Array.from(offsets, ([partition, offset]) => ({ partition, offset }));
+  const position = new EventPosition({ topicTag: 4711, starts, limit: Infinity, neededTombstones: new Map([[1, 900]]) });
+  const resumed = parseResumePosition(idOf(position.positionEvent));
+  expect([resumed.offsets, resumed.neededTombstones?.get(1)]).toEqual([offsets, 900]);
+});
+
 test("the id for 10,000 partitions is shorter than 128 KiB, whatever their offsets", { tags: "slow" }, () => {
   expect(positionAt(each(10_000, Number.MAX_SAFE_INTEGER), 5).positionEvent.length).toBeLessThan(121_000);
 });

@@ -1,5 +1,6 @@
 import type { ConsumerRecord } from "@ottla/client";
 import { UsageError } from "@ottla/records";
+import type { NeededTombstones } from "./needed-tombstones.ts";
 
 /** With more partitions than this, event ids use the short form. */
 const MAX_PARTITIONS_IN_LONG_ID = 32;
@@ -12,6 +13,7 @@ interface StreamStart {
   readonly starts: readonly Pick<ConsumerRecord, "partition" | "offset">[];
   /** The most records that may follow; Infinity without a limit. */
   readonly limit: number;
+  readonly neededTombstones?: NeededTombstones | null;
 }
 
 /** A number that tells a topic from an earlier one of the same name: the first 32 bits of its random id.
@@ -28,6 +30,8 @@ export function topicTagOf(topicId: string): number {
  * Servers and proxies limit the length of a header, so with many partitions the id has a short form. It lists only the offsets, in the
  * order of the partitions, in base 36 and separated by dots. Offset 0 is written as the empty string. `all:f.m..1` stands for
  * `0:15,1:22,2:0,3:1`.
+ *
+ * If the reader has {@link NeededTombstones}, they precede the offsets, always in the short form.
  */
 export class EventPosition {
   readonly #prefix: string;
@@ -40,8 +44,9 @@ export class EventPosition {
    */
   #shortIdCache: { readonly partition: number; readonly before: string; readonly after: string } | null = null;
 
-  constructor({ topicTag, starts, limit }: StreamStart) {
-    this.#prefix = `${TOPIC_TAG_NAME}:${topicTag},`;
+  constructor({ topicTag, starts, limit, neededTombstones }: StreamStart) {
+    const needed = neededTombstones?.size ? `all:${shortOffsets(neededTombstones).join(".")},` : "";
+    this.#prefix = `${TOPIC_TAG_NAME}:${topicTag},${needed}`;
     this.#offsets = new Map(starts.map(({ partition, offset }) => [partition, offset]));
     this.#left = limit;
   }
@@ -77,8 +82,7 @@ export class EventPosition {
     if (this.#offsets.size <= MAX_PARTITIONS_IN_LONG_ID)
       return `${this.#prefix}${Array.from(this.#offsets, (pair) => pair.join(":")).join()}${left}`;
     if (this.#shortIdCache?.partition !== partition) {
-      const all: string[] = [];
-      for (const [at, offset] of this.#offsets) all[at] = shortOffset(offset);
+      const all = shortOffsets(this.#offsets);
       this.#shortIdCache = {
         partition,
         before: [...all.slice(0, partition), ""].join("."),
@@ -87,6 +91,12 @@ export class EventPosition {
     }
     return `${this.#prefix}all:${this.#shortIdCache.before}${shortOffset(this.#offsets.get(partition) ?? 0)}${this.#shortIdCache.after}${left}`;
   }
+}
+
+function shortOffsets(offsets: ReadonlyMap<number, number>): string[] {
+  const all: string[] = [];
+  for (const [partition, offset] of offsets) all[partition] = shortOffset(offset);
+  return all;
 }
 
 function shortOffset(offset: number): string {
@@ -108,6 +118,7 @@ export interface ResumePosition {
   readonly topicTag: number | undefined;
   /** The next offset of each partition; empty without an earlier request. */
   readonly offsets: ReadonlyMap<number, number>;
+  readonly neededTombstones?: NeededTombstones | undefined;
   /** The most records that may still follow; undefined if the id has no count, so the request's `limit` applies. */
   readonly left: number | undefined;
 }
@@ -116,20 +127,25 @@ export interface ResumePosition {
  * @param id the id of the last event received; empty if there is none
  * @throws UsageError for a malformed id */
 export function parseResumePosition(id: string): ResumePosition {
-  const offsets = new Map<number, number>();
+  const longForm = new Map<number, number>();
+  const lists: Map<number, number>[] = [];
   let left: number | undefined;
   let topicTag: number | undefined;
   for (const part of id === "" ? [] : id.split(",")) {
     const [, name, number] = /^(\d+|left):(\d+)$/.exec(part) ?? [];
     if (name === "left") left = Number(number);
     else if (name === TOPIC_TAG_NAME) topicTag = Number(number);
-    else if (name !== undefined) offsets.set(Number(name), Number(number));
-    else if (/^all:[\da-z.]+$/.test(part))
-      for (const [partition, text] of part.slice("all:".length).split(".").entries()) offsets.set(partition, parseInt(text || "0", 36));
+    else if (name !== undefined) longForm.set(Number(name), Number(number));
+    else if (/^all:[\da-z.]+$/.test(part)) lists.push(parseShortOffsets(part.slice("all:".length)));
     else throw invalidIdError(id);
   }
-  if (![...offsets.values(), left ?? 0].every(Number.isSafeInteger)) throw invalidIdError(id);
-  return { topicTag, offsets, left };
+  if (longForm.size > 0) lists.push(longForm);
+  if (![...lists.flatMap((list) => [...list.values()]), left ?? 0].every(Number.isSafeInteger)) throw invalidIdError(id);
+  return { topicTag, offsets: lists.at(-1) ?? new Map(), neededTombstones: lists.at(-2), left };
+}
+
+function parseShortOffsets(text: string): Map<number, number> {
+  return new Map(text.split(".").map((offset, partition) => [partition, parseInt(offset || "0", 36)]));
 }
 
 function invalidIdError(id: string): UsageError {

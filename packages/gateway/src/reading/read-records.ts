@@ -28,6 +28,7 @@ const parameterNames = [
   "progress",
   "decode",
   "sent-back",
+  "only-looks",
   "page",
   "cursor",
 ];
@@ -76,6 +77,7 @@ export async function readRecords(
     limit: resumed.left ?? given.integer("limit", 1) ?? Infinity,
     progress: given.flag("progress"),
     includesSentBack: given.flag("sent-back"),
+    onlyLooks: given.flag("only-looks"),
     resumed,
   };
   const output: ResponseOutput = {

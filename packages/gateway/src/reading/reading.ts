@@ -14,6 +14,7 @@ import {
 import type { UnreadBatch } from "@ottla/client/internal";
 import { type ResumePosition, topicTagOf } from "./event-position.ts";
 import { type Filter, compileFilter } from "../filter/filter.ts";
+import { findNeededTombstones, missedTombstonesError, type NeededTombstones, tombstoneCheck } from "./needed-tombstones.ts";
 import { holdBatches } from "./read-budget.ts";
 
 export const ISOLATION = "read_committed";
@@ -47,6 +48,8 @@ export interface RecordSelection {
   readonly progress?: boolean | undefined;
   /** Whether to return the dead letters that were sent back to a group too, and not only their originals. */
   readonly includesSentBack?: boolean | undefined;
+  /** Whether the reader keeps nothing from earlier records, so that it needs no tombstones. */
+  readonly onlyLooks?: boolean | undefined;
   /** Where an earlier request stopped. It overrides `from`. */
   readonly resumed?: ResumePosition;
 }
@@ -68,6 +71,8 @@ export interface ReadPlan {
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
   readonly includesSentBack: boolean;
+  /** Null for a reader that only looks. */
+  readonly neededTombstones: NeededTombstones | null;
   readonly limit: number;
   /** The offset range of each partition against which progress is measured; null if no progress was requested. */
   readonly progressRanges: readonly (Offset & { readonly end: number })[] | null;
@@ -116,6 +121,10 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   // A resumed request has no offset for a partition that was added since the earlier request. It reads that one from 0, as the earlier
   // request would have.
   const starts = partitions.map((each, at) => ({ ...each, offset: resumedOffsets?.get(each.partition) ?? fromOffsets[at] ?? 0 }));
+  const continues = isResumed || fromPosition.kind === "offset";
+  const earlier = continues ? (resumed?.neededTombstones ?? new Map<number, number>()) : null;
+  const tombstones = wanted.onlyLooks === true ? null : await findNeededTombstones(ottla, starts, earlier, signal);
+  if (tombstones?.missed) throw missedTombstonesError(tombstones.missed);
   const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, found?.ends.endOffsetOf(start) ?? 0) }));
   return {
     owner: wanted.owner,
@@ -127,6 +136,7 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
     filter,
     decode,
     includesSentBack,
+    neededTombstones: tombstones?.needed ?? null,
     limit,
     progressRanges: progress ? ranges : null,
   };
@@ -144,7 +154,7 @@ export function partitionsOf({ partitions }: TopicDescription, { topic, partitio
  * @param onProgress called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
-  { owner, followedTopic, starts, ends: endOffsets, filter, limit, progressRanges, includesSentBack }: ReadPlan,
+  { owner, followedTopic, starts, ends: endOffsets, filter, limit, progressRanges, includesSentBack, neededTombstones }: ReadPlan,
   signal: AbortSignal,
   onProgress: (progress: ReadProgress) => void = () => {},
   decoder: RecordDecoder | null = null,
@@ -164,7 +174,7 @@ export async function* readBatches(
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,
     includesSentBack,
-    onlyLooks: true,
+    ...tombstoneCheck(neededTombstones),
     signal,
     ...until,
   });

@@ -1,0 +1,62 @@
+import { ProtocolError } from "@ottla/protocol";
+import type { CallLimits, Cluster } from "../../connection/cluster.ts";
+import { requestFromLeaders } from "../../connection/leader-requests.ts";
+import { listOffsets } from "../../connection/list-offsets.ts";
+import type { TopicPartition } from "../../records.ts";
+import { LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
+import { resolvedTopic, withTopics } from "./resolve.ts";
+
+/** How far a log is compacted. */
+export interface Compaction {
+  readonly logStartOffset: number;
+  /** The first offset that was never compacted. */
+  readonly compactedTo: number;
+  /** Below this offset, tombstones and transaction markers may be missing. */
+  readonly tombstonesRemovedTo: number;
+}
+
+/**
+ * Asks the leaders how far some partitions of one topic are compacted. Only the answer to a fetch says that, so this fetches at the ends of
+ * the logs, where there is nothing to transfer.
+ * @returns the answers by partition, without the partitions that failed; none from Apache Kafka, which does not tell
+ */
+export async function describeCompaction(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  limits: CallLimits,
+): Promise<Map<number, Compaction>> {
+  if (!cluster.isOttla) return new Map();
+  return await withTopics(cluster, "read", partitions, limits, async (topics) => {
+    const queries = partitions.map(({ topic, partition }) => ({
+      topic: resolvedTopic(topics, topic),
+      partition,
+      timestamp: LATEST_TIMESTAMP,
+    }));
+    const ends = [...(await listOffsets(cluster, queries, 0, limits))].flatMap(([query, end]) =>
+      end instanceof ProtocolError ? [] : { ...query, offset: end.offset },
+    );
+    const answers = await requestFromLeaders(
+      cluster,
+      ends,
+      async (batch, limitsOfBatch) => {
+        const wanted = batch.map(({ topic, partition, offset }) => ({
+          topicId: topic.idBytes,
+          partition,
+          fetchOffset: offset,
+          maxBytes: 1,
+          leaderEpoch: cluster.metadata.partition(topic.id, partition)?.leaderEpoch ?? -1,
+          lastEpoch: undefined,
+          fromLeader: true,
+        }));
+        const request = { maxWaitMs: 0, minBytes: 0, maxBytes: 1, isolation: 0, rack: "", partitions: wanted };
+        return (
+          await cluster.retry("fetch", limitsOfBatch, (transport, attempt) => transport.fetch(() => request, { ...attempt, what: "Fetch" }))
+        ).partitions;
+      },
+      limits,
+    );
+    return new Map(
+      [...answers].flatMap(([{ partition }, answer]) => (answer instanceof ProtocolError ? [] : [[partition, answer] as const])),
+    );
+  });
+}
