@@ -86,6 +86,11 @@ function delayOf(ms: number, bytes: number): number {
   return Math.max(0, ms - bytes * MS_PER_BYTE);
 }
 
+/** How long the event loop has been idle so far. Runtimes that do not measure it count as always idle. */
+export function idleMs(): number {
+  return performance.nodeTiming?.idleTime ?? performance.now();
+}
+
 /** Only Node.js on Linux is known to count the reads that miss the page cache. */
 export function readLatencyTracker(): LatencyTracker {
   const isCounted = process.platform === "linux" && !("bun" in process.versions || "deno" in process.versions);

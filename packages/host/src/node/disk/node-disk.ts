@@ -4,6 +4,7 @@ import { promisify } from "node:util";
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, type OpenMode, type OpenOptions } from "@ottla/runtime";
 import { BlockSizes } from "./block-sizes.ts";
 import { diskError, hasCode } from "./errors.ts";
+import { HangGuard } from "./hang-guard.ts";
 import { lockDirectory } from "./lock.ts";
 import { makeDirectories } from "./make-directories.ts";
 import { type LatencyTrackers, NodeFile, timed } from "./node-file.ts";
@@ -35,12 +36,12 @@ export class NodeDisk implements Disk {
   /** Finds the unit in which a file system counts its blocks, which `statfs` does not always report. */
   readonly #blockSizes = new BlockSizes();
   /** Shared by all files. They tell whether reads and writes are at present fast enough to be done synchronously. */
-  readonly #latencies: LatencyTrackers = { read: readLatencyTracker(), write: new LatencyTracker() };
+  readonly #latencies: LatencyTrackers = { read: readLatencyTracker(), write: new LatencyTracker(), hangs: new HangGuard() };
   readonly #uncached = new UncachedReads();
 
   open(file: string, mode: OpenMode, { background = false, uncached = false }: OpenOptions = {}): Promise<DiskFile> {
     // With more partitions than open files, every write reopens its segment. The thread pool would take thirty times as long for that.
-    const isQuick = mode === "write" && !background && this.#latencies.read.isFast;
+    const isQuick = mode === "write" && !background && this.#latencies.read.isFast && !this.#latencies.hangs.isOverdue;
     return withDiskError("open", file, async () => {
       const directFd = uncached && mode === "read" ? await this.#uncached.open(file) : null;
       if (directFd !== null)
@@ -93,7 +94,7 @@ export class NodeDisk implements Disk {
       }
     };
     // The directory is opened only in its turn, so that waiting syncs hold no file descriptors.
-    return withDiskError("sync directory", directory, () => syncThreads.run(sync));
+    return withDiskError("sync directory", directory, () => this.#latencies.hangs.watchSync(syncThreads.run(sync)));
   }
 
   space(file: string): Promise<{ freeBytes: number; totalBytes: number }> {

@@ -2,13 +2,16 @@ import fs from "node:fs";
 import { promisify } from "node:util";
 import { DiskError, type DiskFile } from "@ottla/runtime";
 import { diskError } from "./errors.ts";
-import type { LatencyTracker } from "./latency-tracker.ts";
+import type { HangGuard } from "./hang-guard.ts";
+import { idleMs, type LatencyTracker } from "./latency-tracker.ts";
 import { syncThreads } from "./sync-threads.ts";
 import type { UncachedReads } from "./uncached-reads.ts";
 
 const pool = {
   read: promisify(fs.read),
-  writev: promisify(fs.writev),
+  writev: promisify((fd: number, parts: Uint8Array[], at: number, done: (error: Error | null, bytes: number) => void) =>
+    fs.writev(fd, parts, at, done),
+  ),
   fstat: promisify(fs.fstat),
   ftruncate: promisify(fs.ftruncate),
   fdatasync: promisify((fd: number, done: fs.NoParamCallback) => fs.fdatasync(fd, done)),
@@ -27,6 +30,7 @@ const PARTS_PER_CALL = 1024;
 export interface LatencyTrackers {
   readonly read: LatencyTracker;
   readonly write: LatencyTracker;
+  readonly hangs: HangGuard;
 }
 
 /**
@@ -40,6 +44,8 @@ export class NodeFile implements DiskFile {
   readonly #background: boolean;
   readonly #closesQuickly: boolean;
   readonly #uncached: UncachedReads | undefined;
+  /** The writes that have not ended yet. */
+  readonly #writes = new Set<{ readonly from: number; readonly until: number; readonly done: Promise<void> }>();
   #inFlight = 0;
   #closing = false;
   /**
@@ -75,7 +81,7 @@ export class NodeFile implements DiskFile {
     const uncached = this.#uncached;
     if (uncached !== undefined) return this.#inPool("read", () => uncached.read(this.#fd, this.path, into, position));
     const latency = this.#latencies.read;
-    if (!this.#background && into.byteLength <= (latency.isSteady ? SYNC_CACHED_READ_BYTES : SYNC_READ_BYTES) && latency.isFast)
+    if (into.byteLength <= (latency.isSteady ? SYNC_CACHED_READ_BYTES : SYNC_READ_BYTES) && this.#mayBlock(latency))
       return this.#runNow("read", () => timed(latency, into.byteLength, () => readAllSync(this.#fd, into, position)));
     return this.#inPool("read", async () => {
       const record = startPoolTiming(latency, into.byteLength);
@@ -100,29 +106,18 @@ export class NodeFile implements DiskFile {
   }
 
   write(parts: readonly Uint8Array[], position: number): Promise<void> {
-    const latency = this.#latencies.write;
     const bytes = parts.reduce((sum, part) => sum + part.byteLength, 0);
-    if (!this.#background && bytes <= SYNC_WRITE_BYTES && latency.isFast) {
-      return this.#runNow("write", () => {
-        const first = parts[0];
-        timed(latency, bytes, () =>
-          parts.length === 1 && first !== undefined
-            ? writeAllSync(this.#fd, first, position)
-            : writeAllPartsSync(this.#fd, parts, position),
-        );
-      });
-    }
-    return this.#inPool("write", async () => {
-      const record = startPoolTiming(latency, bytes);
-      let at = position;
-      let remaining = parts;
-      while (remaining.length > 0) {
-        const { bytesWritten } = await pool.writev(this.#fd, remaining.slice(0, PARTS_PER_CALL), at);
-        at += bytesWritten;
-        remaining = remainingParts(remaining, bytesWritten);
-      }
-      record();
-    });
+    if (this.#writes.size === 0 && this.#mayBlockToWrite(bytes) && this.#latencies.hangs.hasJustAnswered)
+      return this.#runNow("write", () => this.#writeNow(parts, position, bytes));
+    // Writes take different ways to the disk, and a later one must not be overwritten by an earlier one.
+    const earlier = [...this.#writes].filter(({ from, until }) => from < position + bytes && position < until).map(({ done }) => done);
+    const done = this.#inPool("write", async () => {
+      if (earlier.length > 0) await Promise.allSettled(earlier);
+      await this.#writeWhenSafe(parts, position, bytes);
+    }).finally(() => this.#writes.delete(write));
+    const write = { from: position, until: position + bytes, done };
+    this.#writes.add(write);
+    return done;
   }
 
   truncate(size: number): Promise<void> {
@@ -130,7 +125,7 @@ export class NodeFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#inPool("sync", () => syncThreads.run(() => pool.fdatasync(this.#fd)));
+    return this.#inPool("sync", () => this.#latencies.hangs.watchSync(syncThreads.run(() => pool.fdatasync(this.#fd))));
   }
 
   async close(): Promise<void> {
@@ -144,11 +139,52 @@ export class NodeFile implements DiskFile {
     try {
       const latency = this.#latencies.write;
       // Closing a deleted file frees its blocks, which takes long for a large one.
-      if (this.#closesQuickly && latency.isFast && fs.fstatSync(this.#fd).nlink > 0) timed(latency, 0, () => fs.closeSync(this.#fd));
+      if (this.#closesQuickly && this.#mayBlock(latency) && fs.fstatSync(this.#fd).nlink > 0)
+        timed(latency, 0, () => fs.closeSync(this.#fd));
       else await pool.close(this.#fd);
     } catch (error) {
       throw diskError("close", this.path, error);
     }
+  }
+
+  #mayBlock(latency: LatencyTracker): boolean {
+    return !this.#background && latency.isFast && !this.#latencies.hangs.isOverdue;
+  }
+
+  #mayBlockToWrite(bytes: number): boolean {
+    return bytes <= SYNC_WRITE_BYTES && this.#mayBlock(this.#latencies.write);
+  }
+
+  async #writeWhenSafe(parts: readonly Uint8Array[], position: number, bytes: number): Promise<void> {
+    const { hangs } = this.#latencies;
+    const inPool = (): Promise<void> => syncThreads.run(() => this.#writeInPool(parts, position, bytes));
+    while (this.#mayBlockToWrite(bytes)) {
+      if (hangs.hasJustAnswered) return this.#writeNow(parts, position, bytes);
+      const { nextAnswer } = hangs;
+      if (nextAnswer === null) return hangs.probe(inPool);
+      await nextAnswer;
+    }
+    return inPool();
+  }
+
+  #writeNow(parts: readonly Uint8Array[], position: number, bytes: number): void {
+    const first = parts[0];
+    timed(this.#latencies.write, bytes, () =>
+      parts.length === 1 && first !== undefined ? writeAllSync(this.#fd, first, position) : writeAllPartsSync(this.#fd, parts, position),
+    );
+    this.#latencies.hangs.onAnswered();
+  }
+
+  async #writeInPool(parts: readonly Uint8Array[], position: number, bytes: number): Promise<void> {
+    const record = startPoolTiming(this.#latencies.write, bytes);
+    let at = position;
+    let remaining = parts;
+    while (remaining.length > 0) {
+      const bytesWritten = await pool.writev(this.#fd, remaining.slice(0, PARTS_PER_CALL), at);
+      at += bytesWritten;
+      remaining = remainingParts(remaining, bytesWritten);
+    }
+    record();
   }
 
   #runNow<T>(operation: string, run: () => T): Promise<T> {
@@ -189,11 +225,6 @@ function startPoolTiming(latency: LatencyTracker, bytes: number): () => void {
     const endedMs = performance.now();
     latency.recordInPool(startedMs, endedMs, bytes, endedMs - startedMs - (idleMs() - idleBeforeMs));
   };
-}
-
-/** Runtimes that do not measure it count as always idle. */
-function idleMs(): number {
-  return performance.nodeTiming?.idleTime ?? performance.now();
 }
 
 function readAllSync(fd: number, into: Uint8Array, position: number): number {
