@@ -180,12 +180,8 @@ test("a topic that allows unclean elections drops what their winner lacks", { ta
   expect([await at.read(), await at.troubles()]).toEqual([["first", "since"], []]);
 });
 
-test.each<Restore>([
-  { isSaved: false, isTorn: false, third: "snapshot" },
-  { isSaved: false, isTorn: false, third: "empty" },
-  { isSaved: true, isTorn: true, third: "snapshot" },
-])("a marker that a snapshot writes by itself costs no record: %j", { tags: "slow" }, async ({ isSaved, isTorn, third }) => {
-  await using at = await cluster();
+/** Commits "paid" in a transaction, and returns snapshots of brokers 2 and 3 in which it is still open. */
+async function snapshotsInTransaction(at: Cluster): Promise<Copy[]> {
   const { clock } = at.nodes;
   const [sent, copied] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   const producer = at.client().producer({ transactionalId: "checkout" });
@@ -198,6 +194,16 @@ test.each<Restore>([
   const snapshots = [await at.nodes.copy(2), await at.nodes.copy(3)];
   copied.resolve();
   await clock.run(committed);
+  return snapshots;
+}
+
+test.each<Restore>([
+  { isSaved: false, isTorn: false, third: "snapshot" },
+  { isSaved: false, isTorn: false, third: "empty" },
+  { isSaved: true, isTorn: true, third: "snapshot" },
+])("a marker that a snapshot writes by itself costs no record: %j", { tags: "slow" }, async ({ isSaved, isTorn, third }) => {
+  await using at = await cluster();
+  const snapshots = await snapshotsInTransaction(at);
   await at.send("second");
   if (isTorn) snapshots.forEach(tear);
   if (isSaved) await at.settle();
@@ -244,4 +250,25 @@ test("a move that began before the restore waits for the replica that it would d
   await at.settle();
   expect(await clock.run(at.client().admin().listReassignments())).toEqual([]);
   expect([await at.read(), await at.troubles()]).toEqual([["first", "second"], []]);
+});
+
+test.each([false, true])("in the manual's order, snapshots cost no record that lacks proof; torn: %s", { tags: "slow" }, async (isTorn) => {
+  await using at = await cluster();
+  const snapshots = await snapshotsInTransaction(at);
+  if (isTorn) snapshots.forEach(tear);
+  await at.send("second");
+  await at.killAll();
+  await at.nodes.replace(2, snapshots[0]);
+  await at.nodes.replace(3, snapshots[1]);
+  await at.start(4);
+  await at.start(2, 3);
+  expect([await at.read(), await at.troubles()]).toEqual([["first", "paid", "second"], []]);
+});
+
+test("a replica whose disk is lost after all needs no choice", { tags: "slow" }, async () => {
+  await using at = await cluster();
+  await writeToSnapshot(at, { isSaved: true, isTorn: false, third: "empty" });
+  await at.nodes.replace(4);
+  await at.start(4);
+  expect([await at.read(), await at.troubles()]).toEqual([["first", "since"], []]);
 });

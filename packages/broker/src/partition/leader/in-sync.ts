@@ -7,6 +7,9 @@ import { type ReportedLog, RemoteReplica } from "./remote-replica.ts";
 /** The backoff before the next proposal, after the controllers have refused one. */
 const PAUSE_AFTER_REFUSAL_MS = 500;
 
+/** The longest time for which a leader that has just restarted waits to compare its log with those of all live replicas. */
+const COMPARE_LOGS_WITHIN_MS = 2000;
+
 /** With these errors the controllers refuse a proposal because they have newer metadata of the partition. */
 const newerMetadataErrors: ReadonlySet<string> = new Set(["INVALID_UPDATE_VERSION", "FENCED_LEADER_EPOCH", "NOT_LEADER_OR_FOLLOWER"]);
 
@@ -45,6 +48,7 @@ export class InSync {
   #maximal: readonly number[];
   #pending: InSyncProposal | null = null;
   #pausedUntilMs = -Infinity;
+  readonly #comparesUntilMs: number;
   #ended = false;
 
   /** @param startOffset the offset at which this leader epoch begins
@@ -54,6 +58,8 @@ export class InSync {
     this.#record = record;
     this.#rules = new InSyncRules(replica, startOffset, commitAwaitedUntilMs);
     this.#maximal = record.isr;
+    const mayBeOldCopy = record.isUnconfirmed && startOffset === replica.openedEndOffset;
+    this.#comparesUntilMs = mayBeOldCopy ? replica.environment.clock.monotonicMs() + COMPARE_LOGS_WITHIN_MS : -Infinity;
   }
 
   get committed(): readonly number[] {
@@ -225,7 +231,7 @@ export class InSync {
     // When all members should leave, the leader stays: one replica has to lead.
     const leaving =
       shouldLeave.length < this.#record.isr.length ? shouldLeave : shouldLeave.filter(({ nodeId }) => nodeId !== environment.nodeId);
-    const joining = this.#record.replicas.filter(
+    const joining = (this.#awaitsLiveReplica(nowMs) ? [] : this.#record.replicas).filter(
       (nodeId) => !this.#record.isr.includes(nodeId) && this.#rules.mayJoin(this.#record, this.#remotes.get(nodeId), enough, nowMs),
     );
     // An ELR member with a damaged log must be removed from the ELR: only then may it truncate its log at the damage and fetch the rest
@@ -261,6 +267,17 @@ export class InSync {
     if (!this.#mayPropose || guarded.includes(nodeId)) return;
     const others = this.#withBrokerEpochs(isr.filter((each) => each !== nodeId));
     this.#propose(others, [], `broker ${nodeId} keeps records that its leader lacks`, { guarded: [nodeId] });
+  }
+
+  /**
+   * Whether a live replica that has not attached yet may have a newer log. Until it has, no follower joins: the two could commit
+   * something, if only a marker, and this leader could then no longer hand over (P25).
+   */
+  #awaitsLiveReplica(nowMs: number): boolean {
+    if (nowMs >= this.#comparesUntilMs) return false;
+    const { nodeId: ownId, peers } = this.#replica.environment;
+    const unheard = this.#record.replicas.filter((nodeId) => nodeId !== ownId && !this.#remotes.has(nodeId));
+    return this.#withBrokerEpochs(unheard).some(({ nodeId, brokerEpoch }) => peers.mayJoin(nodeId, brokerEpoch));
   }
 
   get #mayPropose(): boolean {
