@@ -1,4 +1,4 @@
-// Writes docs/reference/http-calls.md: every call of client.proto as the HTTP API takes it. `npx tsx scripts/generate-http-doc.ts
+// Writes docs/internals/http-calls.md: every call of client.proto as the HTTP API takes it. `npx tsx scripts/generate-http-doc.ts
 // [--check]`; --check only compares.
 import { callFromJson, type CallName } from "../packages/protocol/src/grpc/json.ts";
 import { writeGenerated } from "./support/write-generated.ts";
@@ -141,4 +141,4 @@ curl localhost:9094/api/createTopics -d '{"topics":[{"name":"orders","partitions
 ${rows.join("\n")}
 `;
 
-writeGenerated("docs/reference/http-calls.md", text);
+writeGenerated("docs/internals/http-calls.md", text);
