@@ -33,7 +33,7 @@ const processes = [
   "packages/registry/src/schema-thread.test.ts",
   "packages/streams/src/state/damage.test.ts",
   "test/{command,fault,http,kafkajs,kubernetes}/**/*.test.ts",
-  "test/cluster/{busy-worker,real-sockets}.test.ts",
+  "test/cluster/{busy-worker,kafkajs-leaders,real-sockets}.test.ts",
   "test/fuzz/kafka.test.ts",
   "test/kit/{capture,unknown-runner}.test.ts",
   "test/listeners/{grpc-batches,grpc-streams,node-listener}.test.ts",

@@ -21,7 +21,7 @@ const LAYERS: Readonly<Record<string, Layers>> = {
     exceptions: ["program/step.ts > dsl/table.ts"],
   },
   "@ottla/broker": {
-    order: `timeouts.ts versions.ts budget.ts bulk.ts ask-broker.ts client-warnings.ts log-level.ts open-log-directory.ts
+    order: `timeouts.ts done-within.ts versions.ts budget.ts bulk.ts ask-broker.ts client-warnings.ts log-level.ts open-log-directory.ts
       authentication access
       partition transactions replication membership schemas tiered restore remote share-groups metrics
       operations operations.ts clients catching-up.ts broker-options.ts shutdown.ts broker.ts index.ts`,

@@ -198,11 +198,11 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 - \`kafka-cluster.sh unregister\` removes only a stopped broker without replicas. Run \`ottla broker drain\` first.
 - Cancelling or replacing a reassignment fails with \`NOT_ENOUGH_REPLICAS\` if fewer than \`min.insync.replicas\` would stay in sync, or if a removed replica may be the last with acknowledged records. Wait until more replicas are in sync, or let the reassignment finish. Kafka rejects it only if no replica would stay in sync.
 
-## kafkajs can drop records when a leader changes
+## kafkajs can drop records when a broker fails
 
-One \`send\` or \`sendBatch\` of kafkajs 2.2.4 can go to several brokers. If one of them fails or no longer leads, kafkajs retries only with the brokers that have not answered yet. Records whose new leader has already answered are never sent again. The call resolves all the same, and a transaction commits without them. A restart, a balance or a demotion is enough to cause that, and so is a preferred leader election on Apache Kafka.
+If one \`send\` of kafkajs 2.2.4 goes to several brokers and one of them fails it, for example because that broker dies, kafkajs may resolve the call without some of the records, as it does on Kafka; the [drop-in](../guides/kafkajs.md) does not. With \`idempotent: true\` or transactions, that can also happen to a send at the moment in which a stopping broker closes the connection.
 
-Use the [drop-in](../guides/kafkajs.md), which retries each partition. With the original, send to one partition in each call, or check that the result has an entry for each partition that you sent to.
+A move of a leader loses nothing, because the old leader forwards the records to the new one. It does so for clients that send Produce up to version 7 and do not name their software, and for six minutes, so do not raise kafkajs's \`metadataMaxAge\` above its default of five.
 
 ## Slow librdkafka producers with many partitions
 

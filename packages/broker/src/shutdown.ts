@@ -1,8 +1,9 @@
-import { type Clock, delay, type Logger } from "@ottla/host";
+import type { Clock, Logger } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import { ProtocolError } from "@ottla/protocol";
 import type { Membership } from "./membership/membership.ts";
 import type { ClientConnections } from "./clients/client-connections.ts";
+import { doneWithin } from "./done-within.ts";
 import type { Compactor } from "./partition/cleanup/compactor.ts";
 import type { Partitions } from "./partition/partitions.ts";
 import type { Retention } from "./partition/cleanup/retention.ts";
@@ -101,17 +102,4 @@ export async function shutDown(components: ShutdownComponents): Promise<void> {
   // After a failure the logs may be incomplete. The clean-shutdown marker is then not written, so that the next start checks them.
   if (hasFailed() || brokerEpoch === undefined) await directory.close();
   else await directory.close({ brokerEpoch });
-}
-
-async function doneWithin(clock: Clock, ms: number, work: Promise<unknown>): Promise<boolean> {
-  const cancelTimer = new AbortController();
-  const inTime = await Promise.race([
-    work.then(() => true),
-    delay(clock, ms, cancelTimer.signal).then(
-      () => false,
-      () => false,
-    ),
-  ]);
-  cancelTimer.abort();
-  return inTime;
 }

@@ -191,6 +191,7 @@ export class ClientConnections {
         return connection.arriving;
       },
       send: (frame) => connection.send(frame),
+      endSending: connection.endSending?.bind(connection),
       close: (reason) => connection.close(reason),
     };
     const { principal, kafkaPrincipal } = session.identity;

@@ -16,7 +16,7 @@ const input = { topic: TRANSFERS_TOPIC, partition: 0 };
 const LATE_REQUEST_ODDS = 6;
 const PAUSE_MAX_MS = 200;
 
-type Options = RestartingProgramOptions & Omit<RetryingConnectionOptions, "withFaults">;
+type Options = RestartingProgramOptions & Omit<RetryingConnectionOptions, "isNamed" | "withFaults">;
 
 /**
  * A producer with transactions v1 that keeps its epoch after aborts and retries, as Java's client up to 3.9 and librdkafka do. Many of its
@@ -33,10 +33,12 @@ export class ProducerV1 extends RestartingProgram<Options> {
     super(options, "transfer");
     const { host, random } = options;
     const late = { clock: host.clock, random, odds: LATE_REQUEST_ODDS, isEnabled: () => !this.stopping.aborted };
-    const connect = (): RetryingConnection => new RetryingConnection({ ...options, withFaults: (each) => withLateRequests(each, late) });
+    const connect = (isNamed = true): RetryingConnection =>
+      new RetryingConnection({ ...options, isNamed, withFaults: (each) => withLateRequests(each, late) });
     this.#coordinator = connect();
     this.#groupCoordinator = connect();
-    this.#leaders = Array.from({ length: TRANSFERS_PARTITIONS }, connect);
+    // The batches of partition 0 go to any broker, which forwards them.
+    this.#leaders = Array.from({ length: TRANSFERS_PARTITIONS }, (_, partition) => connect(partition > 0));
   }
 
   /** @param read the values that readers of committed records get at the end of the run */

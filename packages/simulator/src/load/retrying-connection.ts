@@ -14,6 +14,8 @@ export interface RetryingConnectionOptions {
   readonly hostNames: readonly string[];
   readonly roundTripMs: number;
   readonly hasSasl: boolean;
+  /** Whether the client names its software. Brokers forward the batches of one that does not. */
+  readonly isNamed: boolean;
   withFaults(connection: DialledConnection): DialledConnection;
 }
 
@@ -51,7 +53,7 @@ export class RetryingConnection {
   }
 
   async #connect(): Promise<TransactionsV1Connection> {
-    const { host, random, hostNames, hasSasl, withFaults } = this.#options;
+    const { host, random, hostNames, hasSasl, isNamed, withFaults } = this.#options;
     const address = { host: hostNames[random.below(hostNames.length)] ?? "", port: KAFKA_PORT };
     const dialling = new AbortController();
     const timer = host.clock.after(this.#timeoutMs / 2, () =>
@@ -61,7 +63,7 @@ export class RetryingConnection {
       .dialFramed(address, { maxFrameBytes: 1 << 20, signal: dialling.signal })
       .finally(() => timer.cancel());
     const connection = (this.#connection = new TransactionsV1Connection(withFaults(dialled)));
-    await connection.nameSoftware();
+    if (isNamed) await connection.nameSoftware();
     if (hasSasl) await connection.authenticate(login);
     return connection;
   }

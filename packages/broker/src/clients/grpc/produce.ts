@@ -1,5 +1,6 @@
 import type { Frame } from "@ottla/host";
 import { assert, pb, type ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { isBroker } from "../../authentication/identity.ts";
 import type { RequestMetrics } from "../../metrics/requests.ts";
 import { type ProducedPartition, releaseWhenAppended } from "../../operations/records/produce.ts";
 import type { HandlerComponents } from "../client-protocol.ts";
@@ -28,7 +29,8 @@ export function produce({ operations, metrics }: HandlerComponents, frame: Uint8
     timeoutMs,
     bytes: request.bytes,
     partitions: batches,
-    producer: { transactionalId, addsPartitions: true },
+    // A broker has no transactions of its own. It forwards for a Kafka client, which must have added the partitions itself.
+    producer: { transactionalId, addsPartitions: !isBroker(request.context.principal) },
   });
   // The ids are copied: they are views of the whole request.
   const repeated = partitions.map(({ topicId, partition }) => ({ topicId: topicId.slice(), partition }));

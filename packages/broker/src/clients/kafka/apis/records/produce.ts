@@ -4,6 +4,7 @@ import type { RequestContext } from "../../../../operations/context.ts";
 import { type ProducedPartition, type ProduceRequest, releaseWhenAppended } from "../../../../operations/records/produce.ts";
 import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
+import { Forwarder } from "../../forwarder.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
 import { checkItemCount } from "../limits.ts";
@@ -14,6 +15,8 @@ const FIRST_WITH_BATCHES = 3;
 /** First version that may carry batches compressed with zstd (KIP-110). */
 const FIRST_WITH_ZSTD = 7;
 const ZSTD = 4;
+/** The newest version that kafkajs sends. */
+const LAST_OF_KAFKAJS = 7;
 /** First version that adds partitions to a transaction with their first batch (KIP-890). */
 const FIRST_THAT_ADDS_PARTITIONS = 12;
 /** First version that identifies topics by id, and not by name. */
@@ -81,7 +84,13 @@ function append({ operations, components }: KafkaComponents, { version, context,
     }
   }
   const producer = { transactionalId: body.transactionalId ?? "", addsPartitions: version >= FIRST_THAT_ADDS_PARTITIONS };
-  return operations.call("produce", context, { acks, timeoutMs, bytes: pending.bytes, partitions, producer });
+  const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer };
+  const { connection } = pending;
+  // Nothing in a request identifies kafkajs. But it never names its software (KIP-511), unlike the current versions of other clients.
+  const mayBeKafkajs = version <= LAST_OF_KAFKAJS && connection.softwareName === "";
+  if (!mayBeKafkajs || components.image.brokers.size < 2) return operations.call("produce", context, request);
+  connection.forwarder ??= new Forwarder(components);
+  return connection.forwarder.produce(context, request, (here) => operations.call("produce", context, here));
 }
 
 async function buildResponse(

@@ -1,0 +1,212 @@
+import { BoundedMap, delay, NetworkError } from "@ottla/host";
+import { BATCH_HEADER_BYTES, errorName, needsLevel16Forms, pb, ProtocolError, services, uuidToBytes } from "@ottla/protocol";
+import type { Components } from "../../operations/components.ts";
+import type { RequestContext } from "../../operations/context.ts";
+import { isNotLeaderError, knownLeader } from "../../operations/find-partition.ts";
+import type { ProducedPartition, ProduceRequest } from "../../operations/records/produce.ts";
+import { isTransactional } from "../../operations/transactions/transaction-starts.ts";
+
+/** kafkajs refreshes its metadata every five minutes. Other clients may do so only after an error, which they get after this time. */
+const FORWARDING_MS = 360_000;
+const PARTITIONS_MAX = 10_000;
+/** How long a batch waits for a leader that accepts it. */
+const LEADER_WAIT_MS = 10_000;
+/** The same while this broker stops: the others may be stopping too. */
+const STOPPING_LEADER_WAIT_MS = 1000;
+const RETRY_PAUSE_MS = 50;
+/** Lets the leader's response to a timeout still arrive. */
+const RESPONSE_SLACK_MS = 1000;
+/** Limit on the batches that are on their way to leaders at a time. A single larger batch is allowed. */
+const ROUND_BYTES_MAX = 4 << 20;
+
+type ForwarderComponents = Components<"askBroker" | "clock" | "image" | "nodeId" | "partitions">;
+type Batch = ProduceRequest["partitions"][number];
+type Results = ProducedPartition[] | Promise<ProducedPartition[]>;
+
+/** A batch that this broker could not commit as the leader. */
+interface Misdirected {
+  readonly context: RequestContext;
+  readonly request: ProduceRequest;
+  readonly batch: Batch;
+  /** When the request's timeout ends, on the monotonic clock. */
+  readonly deadlineMs: number;
+  readonly refusedMs: number;
+  /** What the client is told if no leader answers. */
+  readonly refusal: ProducedPartition;
+  readonly result: PromiseWithResolvers<ProducedPartition>;
+}
+
+/**
+ * Forwards the batches of one connection to their leaders, in order, where the client would get NOT_LEADER_OR_FOLLOWER. After that error
+ * kafkajs retries only with the brokers that have not answered yet, and silently drops the records that now belong to the others.
+ *
+ * The batches have passed this broker's ACLs and quotas, and travel as the broker's own gRPC requests, which no broker forwards again.
+ * The queue needs no limit, because each request counts against the broker's memory budget until it is answered.
+ */
+export class Forwarder {
+  readonly #components: ForwarderComponents;
+  /** By partition: when the first batch was misdirected in its current leader epoch. */
+  readonly #firstMisdirected = new BoundedMap<string, { readonly leaderEpoch: number; readonly atMs: number }>(PARTITIONS_MAX);
+  /** By partition: how many batches are being forwarded. */
+  readonly #underWay = new Map<string, number>();
+  /** Resolves when the misdirected batches of all requests so far are in the queue. */
+  #queued: Promise<unknown> = Promise.resolve();
+  readonly #queue = new Set<Misdirected>();
+  #isSending = false;
+
+  constructor(components: ForwarderComponents) {
+    this.#components = components;
+  }
+
+  /** Appends the batches here if possible, and otherwise at their leaders. They must stay in memory until the promise settles.
+   * @param appendHere the produce operation */
+  async produce(
+    context: RequestContext,
+    request: ProduceRequest,
+    appendHere: (request: ProduceRequest) => Results,
+  ): Promise<ProducedPartition[]> {
+    const { clock } = this.#components;
+    const deadlineMs = clock.monotonicMs() + request.timeoutMs;
+    // An append writes the offset, and perhaps the time, into the header. The next leader needs what the producer has sent.
+    const sent = request.partitions.map((batch) => ({ batch, header: Uint8Array.from(batch.records.subarray(0, BATCH_HEADER_BYTES)) }));
+    const appended = appendHere(this.#underWay.size === 0 ? request : this.#behindForwarded(request));
+    const outcomes = Promise.all(
+      sent.map(async ({ batch, header }, at): Promise<ProducedPartition | Misdirected> => {
+        const result = (await appended)[at] as ProducedPartition;
+        const error = "error" in result ? result.error : await result.acknowledged;
+        if (error === null || !this.#shouldForward(batch, error)) return result;
+        batch.records.set(header);
+        this.#count(batch, 1);
+        return { context, request, batch, deadlineMs, refusedMs: clock.monotonicMs(), refusal: result, result: Promise.withResolvers() };
+      }),
+    );
+    // A later batch is refused at once, while an earlier one may still wait for its commit here. The queue keeps the order of arrival.
+    const queued = Promise.all([outcomes, this.#queued]).then(([all]) =>
+      all.map((outcome) => ("refusal" in outcome ? this.#enqueue(outcome) : Promise.resolve(outcome))),
+    );
+    this.#queued = Promise.allSettled([this.#queued, queued]).then(() => {});
+    return Promise.all(await queued);
+  }
+
+  /** Keeps batches from overtaking those that are being forwarded, if this broker has become the leader meanwhile. */
+  #behindForwarded(request: ProduceRequest): ProduceRequest {
+    const refusal = new ProtocolError("NOT_LEADER_OR_FOLLOWER", "The leader of the partition has changed: refresh the metadata");
+    const partitions = request.partitions.map((batch) =>
+      batch.refusal === null && this.#underWay.has(keyOf(batch)) ? { ...batch, refusal } : batch,
+    );
+    return { ...request, partitions };
+  }
+
+  #shouldForward(batch: Batch, error: ProtocolError): boolean {
+    const { clock, image, nodeId } = this.#components;
+    const record = this.#recordOf(batch);
+    if (record === undefined) return false;
+    // A replica whose log has failed reports that, even after it has lost the leadership.
+    if (!isNotLeaderError(error) && !(error.error === "KAFKA_STORAGE_ERROR" && record.leader !== nodeId)) return false;
+    // A leader that runs the last release would let a late batch begin a transaction.
+    if (isTransactional(batch.records) && needsLevel16Forms(image.metadataVersion)) return false;
+    const nowMs = clock.monotonicMs();
+    const first = this.#firstMisdirected.get(keyOf(batch));
+    if (first?.leaderEpoch === record.leaderEpoch) return nowMs - first.atMs < FORWARDING_MS;
+    this.#firstMisdirected.set(keyOf(batch), { leaderEpoch: record.leaderEpoch, atMs: nowMs });
+    return true;
+  }
+
+  #enqueue(misdirected: Misdirected): Promise<ProducedPartition> {
+    this.#queue.add(misdirected);
+    if (!this.#isSending) void this.#sendAll();
+    return misdirected.result.promise;
+  }
+
+  /** Sends in rounds, with one request for each leader. A batch that must be sent again stays ahead of the later ones. */
+  async #sendAll(): Promise<void> {
+    this.#isSending = true;
+    // The other batches of the request join the first round.
+    await Promise.resolve();
+    while (this.#queue.size > 0) {
+      const round = this.#nextRound();
+      const byLeader = Map.groupBy(round, ({ batch }) => this.#recordOf(batch)?.leader ?? -1);
+      await Promise.all([...byLeader].map(([leader, batches]) => (leader < 0 ? Promise.resolve() : this.#send(leader, batches))));
+      if (round.some((each) => this.#queue.has(each))) await delay(this.#components.clock, RETRY_PAUSE_MS);
+    }
+    this.#isSending = false;
+  }
+
+  /** The first batches that can share a request. Gives up on those that have waited too long. */
+  #nextRound(): Misdirected[] {
+    for (const each of this.#queue) if (this.#isHopeless(each)) this.#finish(each, each.refusal);
+    const round: Misdirected[] = [];
+    let bytes = 0;
+    for (const each of this.#queue) {
+      const { acks, producer } = (round[0] ?? each).request;
+      bytes += each.batch.records.length;
+      if (acks !== each.request.acks || producer.transactionalId !== each.request.producer.transactionalId) break;
+      if (round.length > 0 && bytes > ROUND_BYTES_MAX) break;
+      round.push(each);
+    }
+    return round;
+  }
+
+  #isHopeless({ context, request, batch, deadlineMs, refusedMs }: Misdirected): boolean {
+    const record = this.#recordOf(batch);
+    // The topic is deleted, or this broker is cut off and does not know who has replaced it.
+    if (record === undefined || knownLeader(this.#components, batch.topicId, record) !== record.leader) return true;
+    const isStopping = context.draining.aborted;
+    // A client that has left without its response sends the batch elsewhere.
+    if (context.signal.aborted && request.acks !== 0 && !isStopping) return true;
+    return this.#components.clock.monotonicMs() > Math.min(deadlineMs, refusedMs + (isStopping ? STOPPING_LEADER_WAIT_MS : LEADER_WAIT_MS));
+  }
+
+  /** Leaves the batches in the queue if the broker cannot be reached or does not lead, for example because it does not know yet. */
+  async #send(leader: number, batches: readonly Misdirected[]): Promise<void> {
+    const { askBroker, clock } = this.#components;
+    const { request, deadlineMs } = batches[0] as Misdirected;
+    const timeoutMs = Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs()));
+    try {
+      const message = pb.ProduceRequest.encode({
+        correlationId: 1,
+        // Without a response this broker would not know whether to send the batch again.
+        acks: request.acks === 0 ? 1 : request.acks,
+        timeoutMs,
+        partitions: batches.map(({ batch: { topicId, partition, records } }) => ({ topicId: uuidToBytes(topicId), partition, records })),
+        transactionalId: request.producer.transactionalId,
+      });
+      const response = await askBroker(leader, services.produce, [message], undefined, timeoutMs + RESPONSE_SLACK_MS);
+      const answers = pb.ProduceResponse.decode(response).partitions;
+      for (const [at, each] of batches.entries()) {
+        const result = resultOf(answers[at] as pb.ProducedPartition);
+        if (result !== null) this.#finish(each, result);
+      }
+    } catch (error) {
+      if (error instanceof NetworkError || error instanceof ProtocolError) return;
+      for (const each of batches) this.#finish(each, Promise.reject(error));
+    }
+  }
+
+  #finish(misdirected: Misdirected, result: ProducedPartition | Promise<never>): void {
+    if (this.#queue.delete(misdirected)) this.#count(misdirected.batch, -1);
+    misdirected.result.resolve(result);
+  }
+
+  #count(batch: Batch, change: number): void {
+    const count = (this.#underWay.get(keyOf(batch)) ?? 0) + change;
+    if (count === 0) this.#underWay.delete(keyOf(batch));
+    else this.#underWay.set(keyOf(batch), count);
+  }
+
+  #recordOf({ topicId, partition }: Batch): pb.PartitionRecord | undefined {
+    return this.#components.image.topic(topicId)?.partitions[partition];
+  }
+}
+
+/** Null if the broker that has answered does not lead. */
+function resultOf(answer: pb.ProducedPartition): ProducedPartition | null {
+  const { errorCode, errorMessage, notAppended, baseOffset, logAppendTimeMs: appendTimeMs, logStartOffset } = answer;
+  if (errorCode === 0) return { baseOffset, appendTimeMs, logStartOffset, acknowledged: Promise.resolve(null) };
+  const error = new ProtocolError(errorName(errorCode), errorMessage, { notAppended });
+  return isNotLeaderError(error) ? null : { error, outcome: notAppended ? "not-appended" : "unknown", leader: undefined };
+}
+
+function keyOf({ topicId, partition }: Batch): string {
+  return `${topicId} ${partition}`;
+}
