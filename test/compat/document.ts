@@ -6,28 +6,10 @@ import { securedFeatureIds, securedFeatures } from "./secured/features.ts";
 import { securedClients } from "./secured/matrix.ts";
 import { toolRows } from "./tool-table.ts";
 
+const row = (fields: readonly string[]): string => `| ${fields.join(" | ")} |`;
+
 /** The text of docs/reference/compatibility.md. */
 export function document(): string {
-  const all = cells();
-  const cell = (client: string, feature: FeatureId): string => {
-    const missing = all.find((one) => one.client.name === client && one.featureId === feature)?.missing;
-    return missing === null ? "yes" : "–";
-  };
-  const names = clients.map(({ name }) => name);
-  const row = (fields: readonly string[]): string => `| ${fields.join(" | ")} |`;
-  const table = (columns: readonly string[], rows: readonly string[][]): string =>
-    [["Feature", ...columns], ["---", ...columns.map(() => ":-:")], ...rows].map(row).join("\n");
-  const featureTable = table(
-    names,
-    featureIds.map((id) => [features[id].title, ...names.map((name) => cell(name, id))]),
-  );
-  const securityTable = table(
-    securedClients.map(({ name }) => name),
-    securedFeatureIds.map((id) => [
-      securedFeatures[id].title,
-      ...securedClients.map(({ missing }) => (missing[id] === undefined ? "yes" : "–")),
-    ]),
-  );
   const toolTable = [["Tool", "Status", "Notes"], ["---", "---", "---"], ...toolRows()].map(row).join("\n");
   const exceptionRows = apiExceptions.map(({ apis, difference, reason }) => [apis.join(", "), difference, reason]);
   const exceptionTable = [["APIs", "In Ottla", "Reason"], ["---", "---", "---"], ...exceptionRows].map(row).join("\n");
@@ -57,19 +39,7 @@ A request with any other API or version closes the connection, as in Kafka. Some
 
 ## Features of each client
 
-${featureTable}
-
-A dash means that the client does not have the feature.
-
-Each test compares every record's key, value, headers, timestamp and offset with what another client wrote or read. Failover tests kill the leader of a three-node cluster with SIGKILL under load. The others use one node. The same tests pass on Apache Kafka 4.3. \`npm run suite compat\` runs them, and \`-- --against HOST:PORT\` does so on another cluster.
-
-## TLS, authentication and ACLs
-
-These tests use a TLS-only node, and a user with only the permissions that the test needs. \`@ottla/client\` and \`grpcurl\` use the gRPC listener. The [client configurations](../operations/secure-clients.md) in the manual are tested too.
-
-${securityTable}
-
-SCRAM is part of Kafka's protocol, so gRPC clients send their password as \`Basic\`; \`@ottla/client\` has SCRAM on a Kafka listener. kcat supports only unsigned tokens.
+kcat, librdkafka, kafkajs, @platformatic/kafka and Kafka's tools are tested with each feature that they have: producing, consuming, groups, transactions, administration, TLS, logins and ACLs. The internals list [each test by client](../internals/tested-features.md).
 
 ## Consumer groups
 
@@ -135,16 +105,10 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 
 To recognize duplicates, each replica keeps a state for each idempotent producer that has written to it. A producer that writes to 1,000 partitions has 1,000 states, so reuse producers instead of creating one for each send. Kafka keeps all states for \`producer.id.expiration.ms\`. An Ottla broker also limits their number to [\`producer.state.max.count\`](settings.md#producerstatemaxcount), which by default is about 28,000 with 256 MiB of memory and 160,000 with 1 GiB.
 
-| The broker holds | What happens |
-|---|---|
-| Up to half of the limit | Each replica keeps its 5,000 most recent producers. It drops the others once they have been idle for five minutes. |
-| More than half | Each replica keeps fewer than 5,000 idle producers, so that the broker returns to half of the limit. |
-| The limit | Partitions reject producers that are new to them with \`NOT_ENOUGH_REPLICAS\`, which clients retry, and the broker logs a warning. Known producers continue. Partitions with few producers may use a reserve of 10 %. |
-| 20 % more, from replication or from its logs at a start | Replicas drop their oldest states even if those are not idle, followers first. If such a replica leads within five minutes, it rejects the producers that it may have dropped. |
+Near that limit, replicas [drop the states of idle producers](../internals/mechanisms/kafka-protocol.md#producer-state). At the limit, partitions reject producers that are new to them, with an error that clients retry.
 
-A state with an open transaction is never dropped. After a jump of the broker's clock, no state counts as idle for five minutes. A producer whose idle state was dropped continues without an error. But a batch that is retried more than five minutes after it was stored may then be stored twice. Ottla's client and \`@ottla/kafkajs\` mark such a late retry, and a replica that has no state of the producer rejects it, so the send fails instead. In other clients, keep the delivery timeout or the sum of all retries at five minutes or less, as it is by default in Java's, librdkafka and kafkajs.
+A state with an open transaction is never dropped. A producer whose idle state was dropped continues without an error. But a batch that is retried more than five minutes after it was stored may then be stored twice. Ottla's client and \`@ottla/kafkajs\` mark such a late retry, and a replica that has no state of the producer rejects it, so the send fails instead. In other clients, keep the delivery timeout or the sum of all retries at five minutes or less, as it is by default in Java's, librdkafka and kafkajs.
 
-A replica that replays its log or catches up judges by the records' timestamps which producers are idle. If it drops any of them, it may reject records with timestamps older than five minutes from producers that it does not know, for up to five minutes.
 
 ### Tiered storage
 
@@ -175,13 +139,9 @@ A replica that replays its log or catches up judges by the records' timestamps w
 
 Java's client up to 3.9, librdkafka and kafkajs use transactions v1, in which a request does not say which transaction it belongs to. On Kafka, a request that is delayed until the client has stopped waiting for it acts on the next transaction (KAFKA-17754): committed records are lost, or aborted records and offsets are committed. Ottla rejects such an EndTxn, TxnOffsetCommit, AddPartitionsToTxn or AddOffsetsToTxn. Clients need no change; \`--exactly-once\` tests that through a proxy that delays requests.
 
-After a reconnect or a change of coordinator, a current request looks like a late one. The broker then [rejects it once](../internals/adr/0029-a-late-request-is-rejected-once.md), with \`CONCURRENT_TRANSACTIONS\` or \`COORDINATOR_LOAD_IN_PROGRESS\`, and the client retries by itself. kafkajs and @platformatic/kafka wait 500 ms instead, or get \`UNKNOWN_TOPIC_OR_PARTITION\` for their offsets, which kafkajs logs before it retries.
 
-A late request can still act on the next transaction in these cases. Transactions v2 (Java 4, franz-go) and \`@ottla/client\` have none of them.
+A late request can still act on the next transaction in the cases below, and in [three more](../internals/mechanisms/kafka-protocol.md#late-requests-with-transactions-v1). Transactions v2 (Java 4, franz-go) and \`@ottla/client\` have none of them.
 
-- A client that does not name its software in ApiVersions, such as kafkajs or @platformatic/kafka, has retried the request at another broker, and the old connection stays open for 500 ms after the request arrives. This cannot tear a transaction of kafkajs, which never retries EndTxn.
-- Two late requests of one producer arrive over the same connection, the second after the broker has responded to the first. The second counts as a retry. A client that closes its connection after a timeout, and sends one request at a time, cannot cause this.
-- The last two TxnOffsetCommit requests on a connection were rejected, the third is late, and the connection stays open for 500 ms.
 - The application commits a transaction although sending its offsets has failed. These offsets may then be committed with the next one.
 - A proxy sends the requests of several client connections over one connection to the broker.
 
@@ -218,5 +178,50 @@ Raise \`linger.ms\` so that each request carries more records, or run more produ
 ottla debug wire --to localhost:9092 --follow
 kcat -b localhost:19092 -L
 \`\`\`
+`;
+}
+
+/** The text of docs/internals/tested-features.md. */
+export function testedFeatures(): string {
+  const all = cells();
+  const cell = (client: string, feature: FeatureId): string => {
+    const missing = all.find((one) => one.client.name === client && one.featureId === feature)?.missing;
+    return missing === null ? "yes" : "–";
+  };
+  const names = clients.map(({ name }) => name);
+  const table = (columns: readonly string[], rows: readonly string[][]): string =>
+    [["Feature", ...columns], ["---", ...columns.map(() => ":-:")], ...rows].map(row).join("\n");
+  const featureTable = table(
+    names,
+    featureIds.map((id) => [features[id].title, ...names.map((name) => cell(name, id))]),
+  );
+  const securityTable = table(
+    securedClients.map(({ name }) => name),
+    securedFeatureIds.map((id) => [
+      securedFeatures[id].title,
+      ...securedClients.map(({ missing }) => (missing[id] === undefined ? "yes" : "–")),
+    ]),
+  );
+  return `# Tested features of Kafka's clients
+
+<!-- Generated from test/compat by npm run suite compat -- --document. Do not edit. -->
+
+These are the tests behind the [compatibility page](../reference/compatibility.md).
+
+## Features of each client
+
+${featureTable}
+
+A dash means that the client does not have the feature.
+
+Each test compares every record's key, value, headers, timestamp and offset with what another client wrote or read. Failover tests kill the leader of a three-node cluster with SIGKILL under load. The others use one node. The same tests pass on Apache Kafka 4.3. \`npm run suite compat\` runs them, and \`-- --against HOST:PORT\` does so on another cluster.
+
+## TLS, authentication and ACLs
+
+These tests use a TLS-only node, and a user with only the permissions that the test needs. \`@ottla/client\` and \`grpcurl\` use the gRPC listener. The [client configurations](../operations/secure-clients.md) in the manual are tested too.
+
+${securityTable}
+
+SCRAM is part of Kafka's protocol, so gRPC clients send their password as \`Basic\`; \`@ottla/client\` has SCRAM on a Kafka listener. kcat supports only unsigned tokens.
 `;
 }

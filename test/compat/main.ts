@@ -1,7 +1,7 @@
 // npm run suite compat -- [--kafka VERSION | --against HOST:PORT[,…] [--pids NODE=PID,…]] [--members | --exactly-once | --share-groups |
 // --schemas | --pipelines] [--only FILE,…] [-t NAME] | --document | --install [--by maven|pip|npm|go]
 // Every client of the matrix against Ottla, a release of Apache Kafka that it starts, or the cluster named;
-// one cell by its name in docs/reference/compatibility.md, which --document writes.
+// one cell by its name in docs/internals/tested-features.md, which --document writes.
 // --members: instead, groups of each client whose members and brokers are killed. --exactly-once: instead, programs that
 // read, compute and write: Kafka Streams, Connect and some on other clients. --share-groups: instead, share consumers and their tools.
 // --schemas: instead, the clients of schema registries against Ottla's. --pipelines: instead, Flink and Debezium.
@@ -31,8 +31,9 @@ const { values } = parseArgs({
 });
 if (values.document) {
   // It loads every client and feature, which the other options do not need.
-  const { document } = await import("./document.ts");
+  const { document, testedFeatures } = await import("./document.ts");
   writeFileSync(new URL("../../docs/reference/compatibility.md", import.meta.url), document());
+  writeFileSync(new URL("../../docs/internals/tested-features.md", import.meta.url), testedFeatures());
 } else process.exitCode = run();
 
 function run(): number {
