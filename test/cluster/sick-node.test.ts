@@ -127,6 +127,45 @@ test.each(cases)("$who, whose $what, delays nobody after ten seconds, and return
   expect(await nodes.demotions()).toEqual([expect.stringContaining(`Broker ${sick} is demoted: `)]);
 });
 
+const idleCases = [
+  { who: "leader", what: "whole disk hangs", replicas: [1, 2, 3], idleMs: 0 },
+  { who: "leader", what: "whole disk hangs", replicas: [1, 2, 3], idleMs: 60_000 },
+  { who: "follower", what: "whole disk hangs", replicas: [2, 1, 3], idleMs: 60_000 },
+  { who: "leader", what: "syncs hang", replicas: [1, 2, 3], idleMs: 60_000 },
+] as const;
+
+test.each(idleCases)("a partition's first record takes under ten seconds after $idleMs idle ms if its $who's $what", slow, async (each) => {
+  await using nodes = new Patients();
+  await nodes.start([1, 2, 3]);
+  await nodes.clock.run(nodes.ottla.admin().createTopic({ name: "empty", assignments: [[...each.replicas]] }));
+  await nodes.clock.advance(each.idleMs);
+  sicknesses[each.what](nodes.host(1));
+  const beganMs = nodes.clock.monotonicMs();
+  await nodes.clock.run(nodes.ottla.producer().send("empty", { value: "" }));
+  expect(nodes.clock.monotonicMs() - beganMs).toBeLessThan(10_000);
+  expect(await nodes.demotions()).toEqual([expect.stringMatching(/^Broker 1 is demoted: its disk hangs/)]);
+});
+
+test("a disk that hangs in an idle cluster is found before a record needs it", slow, async () => {
+  await using nodes = await Patients.of([1, 2, 3]);
+  await nodes.clock.advance(60_000);
+  sicknesses["whole disk hangs"](nodes.host(2));
+  // An idle broker uses its disk only every five seconds, to measure the free space.
+  await nodes.clock.advance(5000 + 7000);
+  expect(nodes.running.get(2)?.health.reasons).toEqual([expect.stringMatching(/^demoted: its disk hangs/)]);
+  expect(await nodes.sendEverywhere()).toBeLessThan(1000);
+});
+
+test("a broker that takes long to delete a topic's files, but syncs quickly meanwhile, is not demoted", slow, async () => {
+  await using nodes = await Patients.of([1, 2, 3]);
+  let removals = 0;
+  nodes.host(2).disk.latencyMs = (operation) => (operation === "removeDirectory" && ++removals ? 20_000 : 0);
+  await nodes.clock.run(nodes.ottla.admin().deleteTopics(["orders"]));
+  await nodes.clock.advance(90_000);
+  expect(removals).toBeGreaterThan(0);
+  expect(await nodes.demotions()).toEqual([]);
+});
+
 test.each(["syncs hang", "whole disk hangs", "node listener is blocked"] as const)(
   "running consumers and workers read on when a leader's %s",
   slow,
