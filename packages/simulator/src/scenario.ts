@@ -195,7 +195,8 @@ export function drawScenario({
   return {
     ...scenario,
     slowDisks,
-    sickNode: loss === null && only === undefined ? drawSickNode(seed, nodes) : null,
+    // Damage to all replicas comes before the idle phase, and can leave the sick node with the best copy.
+    sickNode: loss === null && only === undefined ? drawSickNode(seed, nodes, damage === null) : null,
     faults,
     journalBytes,
     maxOpenFiles,

@@ -6,7 +6,7 @@ import { hasSlowLinks, limitOnLinksMs } from "./cluster/link-scenario.ts";
 import { FaultSchedule } from "./faults/fault-schedule.ts";
 import { LateMarkers } from "./faults/late-markers.ts";
 import { Operator } from "./faults/operator.ts";
-import { checkSickNode } from "./faults/sick-node.ts";
+import { checkSickNode, type SickNode } from "./faults/sick-node.ts";
 import { Demotions } from "./invariants/demotions.ts";
 import { checkHiddenDamage } from "./faults/hidden-damage.ts";
 import { checkSlowDisks } from "./faults/slow-disks.ts";
@@ -323,9 +323,8 @@ class Simulation {
       await checkSlowDisks(slowDisks, { cluster: this.#cluster, clock, trace: this.#trace, health: this.#health });
       await this.#healing.heal();
     }
-    if (sickNode !== null) {
-      const context = { cluster: this.#cluster, clock, trace: this.#trace, health: this.#health, demotions: this.#demotions };
-      this.#healing.timings.push(await checkSickNode(sickNode, { ...context, metadata: this.#invariants.metadata }));
+    if (sickNode?.isIdle === false) {
+      await this.#checkSickNode(sickNode);
       await this.#healing.heal();
     }
     const remoteRecovery = this.#remote?.checkRecovery();
@@ -349,10 +348,20 @@ class Simulation {
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));
     if (this.#processors.length > 0) await this.#finishResults();
     await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);
+    if (sickNode?.isIdle === true) {
+      await this.#checkSickNode(sickNode);
+      await this.#health.until("L11", HEALED_WITHIN_MS, "the cure of the sick node", () => this.#health.recovered);
+    }
     if (damage === null) await checkHiddenDamage(this.#options.seed, { cluster: this.#cluster, trace: this.#trace, health: this.#health });
     if (this.#schemas !== null) await this.#schemas.finish();
     await this.#checkHistory();
     if (this.#remote !== null) await this.#remote.finish();
+  }
+
+  async #checkSickNode(sickNode: SickNode): Promise<void> {
+    const { clock } = this.#driver;
+    const context = { cluster: this.#cluster, clock, trace: this.#trace, health: this.#health, demotions: this.#demotions };
+    this.#healing.timings.push(await checkSickNode(sickNode, { ...context, metadata: this.#invariants.metadata }));
   }
 
   /** Restores the backup onto new machines. Not after a loss of records, whose offsets were used again. */

@@ -17,6 +17,8 @@ const SLOW_SYNC_MS = 500;
 const FAST_SEND_MS = 250;
 /** A new active controller, or a broker that has just started, needs this long until it has enough reports for a verdict. */
 const SETTLE_MS = 2000;
+/** Long enough for the writes and timers that the load has left behind. */
+const IDLE_MS = 60_000;
 
 /** Faults that leave a node's process and heartbeats running. Each function injects one, and returns a function that removes it. */
 export const sicknesses = {
@@ -39,15 +41,22 @@ export const sicknesses = {
 export interface SickNode {
   readonly kind: keyof typeof sicknesses;
   readonly node: number;
+  /** Whether the phase comes after the end of all load, with an empty partition. Under load some write always meets the sick disk. */
+  readonly isIdle: boolean;
   readonly seed: number;
 }
 
 /** For one seed in three. */
-export function drawSickNode(seed: number, nodes: number): SickNode | null {
+export function drawSickNode(seed: number, nodes: number, mayBeIdle: boolean): SickNode | null {
   const random = new SeededRandom(seed ^ 0x51c4).fork();
   if (nodes < 3 || random.below(3) > 0) return null;
   const kinds = Object.keys(sicknesses) as SickNode["kind"][];
-  return { kind: kinds[random.below(kinds.length)] ?? "slow disk", node: 1 + random.below(nodes), seed };
+  return {
+    kind: kinds[random.below(kinds.length)] ?? "slow disk",
+    node: 1 + random.below(nodes),
+    isIdle: random.below(2) === 1 && mayBeIdle,
+    seed,
+  };
 }
 
 interface Context {
@@ -61,7 +70,7 @@ interface Context {
 
 /** Makes a partition's leader sick until it leads nothing, is in no ISR, and sends are fast again.
  * @throws Violation L18 */
-export async function checkSickNode({ kind, node, seed }: SickNode, context: Context): Promise<RecoveryTime> {
+export async function checkSickNode({ kind, node, isIdle, seed }: SickNode, context: Context): Promise<RecoveryTime> {
   const { cluster, clock, trace, health, metadata, demotions } = context;
   await using ottla = connect(cluster, trace, NAME);
   const others = cluster.initialNodeIds.filter((each) => each !== node).slice(0, 2);
@@ -69,8 +78,9 @@ export async function checkSickNode({ kind, node, seed }: SickNode, context: Con
     .admin()
     .createTopic({ name: NAME, assignments: [[node, ...others]], configs: { "flush.policy": "commit" } }, { ifNotExists: true });
   await using producer = ottla.producer();
-  await producer.send(NAME, { value: "" });
-  await delay(clock, SETTLE_MS);
+  // A partition gets its files with its first record, and a disk that hangs then does so before any write or sync.
+  if (!isIdle) await producer.send(NAME, { value: "" });
+  await delay(clock, isIdle ? IDLE_MS : SETTLE_MS);
 
   trace.note(`node ${node} is sick: ${kind}`);
   const cure = sicknesses[kind](cluster.machine(node), new SeededRandom(seed));
@@ -94,5 +104,5 @@ export async function checkSickNode({ kind, node, seed }: SickNode, context: Con
   isOver = true;
   cure();
   await sending;
-  return { target: `L18 sends are fast again, ${kind}`, limitMs: RECOVERED_WITHIN_MS, ms };
+  return { target: `L18 sends are fast again, ${kind}${isIdle ? " in an idle cluster" : ""}`, limitMs: RECOVERED_WITHIN_MS, ms };
 }
