@@ -1,5 +1,5 @@
 import { type Consumer, type ConsumerOptions, type ConsumerRecord, Ottla, type ProducerOptions, type Transaction } from "@ottla/client";
-import { linkProfiles } from "@ottla/host";
+import { delay, linkProfiles } from "@ottla/host";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeBehindLink, recordsOf } from "./client-link.test.kit.ts";
 
@@ -199,5 +199,42 @@ describe("runExactlyOnce, whose output takes the edge link longer than a transac
       consumer.runExactlyOnce({ eachBatch: ({ records }, tx) => Promise.all(records.map(({ value }) => copy(tx, value))) }),
     );
     expect(count).toBe(4_000);
+  });
+});
+
+describe("runExactlyOnce, whose transactions take seconds however few records they have", { tags: ["slow"] }, () => {
+  async function consumerOfBacklog(): Promise<Consumer<ConsumerRecord>> {
+    await createTopic(1, 2e6);
+    await rig.run(rig.near.admin().createTopic({ name: "out", partitions: 1 }));
+    rig.setLink({ roundTripMs: 2_000, bytesPerSecond: 10e6 });
+    return rig.far.consumer({ group: "g", topics: ["t"], offsetReset: "earliest", until: "end" });
+  }
+
+  test("goes beyond the 100 records that a first transaction may have", async () => {
+    const consumer = await consumerOfBacklog();
+    const sizes = new Map<Transaction, number>();
+    const eachRecord = (_: ConsumerRecord, tx: Transaction): void => {
+      sizes.set(tx, (sizes.get(tx) ?? 0) + 1);
+      void tx.send("out", { value: "result" });
+    };
+    await rig.run(consumer.runExactlyOnce({ eachRecord }));
+    expect(Math.max(...sizes.values())).toBeGreaterThan(100);
+  });
+
+  test("returns to large transactions after one has timed out", async () => {
+    const consumer = await consumerOfBacklog();
+    const sizes: number[] = [];
+    await rig.run(
+      consumer.runExactlyOnce({
+        async eachBatch({ records }, tx) {
+          sizes.push(records.length);
+          await tx.send("out", { value: "result" });
+          if (sizes.length === 1) await delay(rig.clock, 40_000);
+        },
+      }),
+    );
+    const [timedOut = 0, next = 0, ...later] = sizes;
+    expect(next).toBeLessThan(timedOut / 10);
+    expect(Math.max(...later)).toBeGreaterThan(timedOut / 4);
   });
 });

@@ -1,8 +1,8 @@
 /** With `eachRecord` the program cannot tell how its records are grouped, so the first transaction is small enough for any link. */
 const FIRST_RECORDS = 100;
-const GROWTH = 4;
-/** The limit grows only after a transaction that took at most this share of its timeout, so that the next one takes at most half. */
-const QUICK_SHARE = 1 / (2 * GROWTH);
+const MAX_GROWTH = 4;
+/** The limit grows only so far that the next transaction takes this share of its timeout, if its time rises with its records. */
+const TARGET_SHARE = 1 / 2;
 /** A run ends after a few timeouts, so the limit must fall steeply. */
 const DIVISOR_AFTER_TIMEOUT = 16;
 
@@ -20,7 +20,10 @@ export class TransactionRecords {
   }
 
   onCommitted(records: number, elapsedMs: number): void {
-    if (elapsedMs <= QUICK_SHARE * this.#timeoutMs) this.limit = Math.max(this.limit, GROWTH * records);
+    // Round trips alone can make every transaction take seconds, so the limit must also grow after one that was not quick.
+    const growth = Math.min(MAX_GROWTH, (TARGET_SHARE * this.#timeoutMs) / elapsedMs);
+    // Rounding down would keep a limit of one record until a transaction takes a quarter of its timeout or less.
+    this.limit = Math.max(this.limit, Math.round(growth * records));
   }
 
   onTimedOut(records: number): void {
