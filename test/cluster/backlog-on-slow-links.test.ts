@@ -238,3 +238,24 @@ describe("runExactlyOnce, whose transactions take seconds however few records th
     expect(Math.max(...later)).toBeGreaterThan(timedOut / 4);
   });
 });
+
+// A member makes this lookup between two heartbeats after a connection has closed, so a long one costs it its session.
+test("looking up an offset that an open transaction holds takes few round trips", { tags: ["slow"] }, async () => {
+  const roundTripMs = 1_500;
+  await createTopic(1, 4_000);
+  const options = { group: "g", assign: ["t"], offsetReset: "earliest", autoCommit: false, until: "end" } as const;
+  const [near, far] = [rig.near.consumer(options), rig.far.consumer(options)];
+  await rig.run(near.run({ eachRecord: () => {} }));
+  const committed = [{ topic: "t", partition: 0, offset: 1 }];
+  await rig.run(near.commit(committed));
+  await rig.run(far.committed());
+  rig.setLink({ roundTripMs, bytesPerSecond: 10e6 });
+  await rig.run(
+    rig.near.producer({ transactionalId: "open" }).transaction(async (tx) => {
+      await tx.commitOffsets(near, [{ topic: "t", partition: 0, offset: 2 }]);
+      const startedMs = rig.clock.monotonicMs();
+      expect(await far.committed()).toEqual(committed);
+      expect((rig.clock.monotonicMs() - startedMs) / roundTripMs).toBeLessThan(4);
+    }),
+  );
+});

@@ -8,6 +8,7 @@ import { metadata } from "../metadata.ts";
 const VERSIONS = { minVersion: 7, maxVersion: 9 };
 /** Kafka confirms the commit of a transaction before its offsets take effect, which usually follows within these pauses. */
 const UNSTABLE_PAUSES_MS = [10, 40, 150];
+const UNSTABLE_MS = UNSTABLE_PAUSES_MS.reduce((sum, pauseMs) => sum + pauseMs);
 /** Kafka does not tell when an offset was committed. */
 const UNKNOWN_TIME = -1;
 
@@ -26,11 +27,15 @@ export async function fetchOffsets(attempt: KafkaAttempt, { group, partitions }:
   }));
   const fetch = (requireStable: boolean): Promise<NamedOffset[]> =>
     request(attempt, group, partitions.length === 0 ? null : wanted, requireStable);
+  const untilMs = host.clock.monotonicMs() + UNSTABLE_MS;
   let found = await fetch(true);
   for (const pauseMs of UNSTABLE_PAUSES_MS) {
     if (!found.some(({ pending }) => pending)) break;
     await delay(host.clock, pauseMs, attempt.limits.signal);
+    // On a slow link the requests themselves outlast the pauses. Further ones would only hold up a member's next heartbeat or its commit.
+    const isLast = host.clock.monotonicMs() >= untilMs;
     found = await fetch(true);
+    if (isLast) break;
   }
   if (found.some(({ pending }) => pending)) {
     const last = new Map((await fetch(false)).map((one) => [`${one.name}-${one.partition}`, one]));
