@@ -1,6 +1,6 @@
 // npm run suite any-kafka -- [--kafka VERSION | --kafka kfake] [--only FILE]… [--except FILE,…] [-t NAME] [--long] | --install
-// Runs the tests in this folder on three brokers that it starts. With ANY_KAFKA=HOST:PORT[,…] it uses that cluster instead, and kills no
-// broker. --long adds the tests that CI has no time for. --install only downloads the releases.
+// Runs the tests in this folder and in test/console/any-cluster on three brokers that it starts. With ANY_KAFKA=HOST:PORT[,…] it uses
+// that cluster instead, and kills no broker. --long adds the tests that CI has no time for. --install only downloads the releases.
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
@@ -32,14 +32,15 @@ else {
   process.exitCode = await runTests(server.environment);
 }
 
-/** Both options match parts of file names. */
+/** Both options match parts of paths. */
 function chosenFiles(): string[] {
   const { only, except } = values;
-  const files = readdirSync(import.meta.dirname)
+  const files = ["any-kafka", "console/any-cluster"]
+    .flatMap((folder) => readdirSync(new URL(`../${folder}`, import.meta.url)).map((file) => `test/${folder}/${file}`))
     .filter((file) => file.endsWith(".test.ts") && (only.length === 0 || only.some((part) => file.includes(part))))
     .filter((file) => except?.split(",").some((part) => file.includes(part)) !== true);
-  if (files.length === 0) throw new Error("No test file in test/any-kafka matches --only and --except");
-  return files.map((file) => `test/any-kafka/${file}`);
+  if (files.length === 0) throw new Error("No test file matches --only and --except");
+  return files;
 }
 
 async function runTests(environment: Readonly<Record<string, string>>): Promise<number> {

@@ -8,7 +8,7 @@ const faults = "test/any-kafka/**/*.faults.test.ts";
 export default defineConfig({
   test: {
     projects: [
-      project({ name: "steady", include: ["test/any-kafka/**/*.test.ts"], exclude: [faults], maxWorkers: 3 }),
+      project({ name: "steady", include: ["test/{any-kafka,console/any-cluster}/**/*.test.ts"], exclude: [faults], maxWorkers: 3 }),
       project({ name: "faults", include: [faults], maxWorkers: 1, sequence: { groupOrder: 1 } }),
     ],
     globalSetup: ["test/support/with-extras.ts"],

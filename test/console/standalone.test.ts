@@ -3,9 +3,9 @@ import { createServer, type IncomingMessage, type OutgoingHttpHeaders, request }
 import type { AddressInfo } from "node:net";
 import { Ottla } from "@ottla/client";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { run } from "../../packages/cli/src/program.ts";
 import { browserPath } from "./browser.ts";
 import { Browsing, ShownNode } from "./browsing.test.kit.ts";
+import { runConsole } from "./console-command.test.kit.ts";
 
 let shown: ShownNode;
 let ottla: Ottla;
@@ -32,27 +32,7 @@ afterAll(async () => {
   await shown[Symbol.asyncDispose]();
 });
 
-/** Runs `ottla console` until it has printed its URL. Disposing it is Ctrl-C. */
-async function startConsole(args: readonly string[], password = "pencil"): Promise<{ url: string } & AsyncDisposable> {
-  const interrupt = new AbortController();
-  let errors = "";
-  let onPrinted = (_: string): void => {};
-  const printed = new Promise<string>((resolve) => (onPrinted = resolve));
-  const terminal = {
-    interactive: false,
-    write: async (text: unknown) => onPrinted(String(text)),
-    error: (text: string) => void (errors += text),
-  };
-  const code = run(["console", ...args], { terminal, env: { OTTLA_PASSWORD: password }, signal: interrupt.signal });
-  const text = await Promise.race([printed, code.then((exit) => Promise.reject(new Error(`exit ${exit}: ${errors}`)))]);
-  return {
-    url: /http:\S+/.exec(text)?.[0] ?? "",
-    async [Symbol.asyncDispose]() {
-      interrupt.abort();
-      expect([await code, errors]).toEqual([0, ""]);
-    },
-  };
-}
+const startConsole = (args: readonly string[], password = "pencil") => runConsole(args, { OTTLA_PASSWORD: password });
 
 async function statusOf(url: string, headers: OutgoingHttpHeaders = {}): Promise<number | undefined> {
   const [response] = (await once(request(url, { headers }).end(), "response")) as [IncomingMessage];
