@@ -1,7 +1,8 @@
 // The components that the pages of the console share.
 import { type ComponentChildren, createContext, type JSX } from "preact";
-import { useContext, useEffect, useRef, useState } from "preact/hooks";
-import { messageOf } from "./api.ts";
+import { useContext, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { showLateOutcome } from "./late-outcome.tsx";
+import { failureText } from "./outcome.ts";
 import { DEFAULT_CONNECTION, withConnectionFlags } from "./snippets.ts";
 
 /** The address and login that are added to the `ottla` commands that the pages show. */
@@ -95,23 +96,38 @@ interface DialogProps {
   close(): void;
 }
 
-/** A modal form for an action, with the equivalent shell command. If the action fails, the dialog stays open and shows the error. */
+/**
+ * A modal form for an action, with the equivalent shell command. If the action fails, the dialog stays open and shows the error. If the
+ * dialog goes away while the action is under way, a notice takes over.
+ */
 export function Dialog({ title, action, command, confirm, isBlocked = false, children, run, close }: DialogProps): JSX.Element {
   const element = useRef<HTMLDialogElement>(null);
   const [typed, setTyped] = useState("");
   const [isBusy, setBusy] = useState(false);
   const [error, setError] = useState<string | null>(null);
   useEffect(() => element.current?.showModal(), []);
+  const underWay = useRef<{ title: string; action: Promise<void> } | null>(null);
+  // Cancel, Escape and the browser's Back button all end here.
+  useLayoutEffect(
+    () => () => {
+      if (underWay.current !== null) showLateOutcome(underWay.current.title, underWay.current.action);
+      underWay.current = null;
+    },
+    [],
+  );
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     setBusy(true);
-    try {
-      await run();
-      close();
-    } catch (cause) {
-      setError(messageOf(cause));
-      setBusy(false);
-    }
+    setError(null);
+    const started = { title, action: run() };
+    underWay.current = started;
+    const failure = await started.action.then(() => null, failureText);
+    // The dialog is gone, and `close` would close one that was opened since.
+    if (underWay.current !== started) return;
+    underWay.current = null;
+    if (failure === null) return close();
+    setError(failure);
+    setBusy(false);
   };
   return (
     <dialog ref={element} onClose={close} aria-label={title}>
