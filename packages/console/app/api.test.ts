@@ -1,7 +1,10 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { callAdmin } from "./api.ts";
+import { callAdmin, request, textOf } from "./api.ts";
 
-afterEach(() => vi.unstubAllGlobals());
+afterEach(() => {
+  vi.unstubAllGlobals();
+  vi.useRealTimers();
+});
 
 test.each([
   ["Chrome", "Failed to fetch"],
@@ -9,7 +12,10 @@ test.each([
   ["Safari", "Load failed"],
 ])("%s says that the node does not answer", async (_, message) => {
   vi.stubGlobal("fetch", () => Promise.reject(new TypeError(message)));
-  await expect(callAdmin("listTopics")).rejects.toThrow("This node does not answer. Is it running?");
+  await expect(callAdmin("listTopics")).rejects.toMatchObject({
+    kind: "unreachable",
+    message: "This node does not answer. Is it running?",
+  });
 });
 
 test.each([
@@ -18,5 +24,43 @@ test.each([
   ["without words", "", "The server answers with status 404"],
 ])("a refusal %s is shown", async (_, body, message) => {
   vi.stubGlobal("fetch", () => Promise.resolve(new Response(body, { status: 404 })));
-  await expect(callAdmin("listTopics")).rejects.toThrow(new Error(message));
+  await expect(callAdmin("listTopics")).rejects.toMatchObject({ kind: "refused", status: 404, message });
+});
+
+test("a refusal keeps Kafka's name for it", async () => {
+  vi.stubGlobal("fetch", () => Promise.resolve(Response.json({ error: "GROUP_AUTHORIZATION_FAILED", message: "No" }, { status: 403 })));
+  await expect(callAdmin("listGroups")).rejects.toMatchObject({ status: 403, error: "GROUP_AUTHORIZATION_FAILED" });
+});
+
+test("a request that gets no answer times out", async () => {
+  vi.useFakeTimers();
+  vi.stubGlobal(
+    "fetch",
+    (_: string, { signal }: RequestInit) =>
+      new Promise((_resolve, reject) => signal?.addEventListener("abort", () => reject(signal.reason))),
+  );
+  const failure = callAdmin("listTopics").catch((error: unknown) => error);
+  await vi.advanceTimersByTimeAsync(35_000);
+  expect(await failure).toMatchObject({ kind: "timeout", message: "This node has not answered within 35 s." });
+});
+
+test.each([
+  ["may take any time while it flows", 9000, "....."],
+  ["times out when it falls silent", 11_000, expect.objectContaining({ kind: "timeout" })],
+])("a response %s", async (_, pauseMs, outcome) => {
+  vi.useFakeTimers();
+  vi.stubGlobal("fetch", async (_path: string, { signal }: RequestInit) => {
+    const start = (stream: ReadableStreamDefaultController): void => {
+      const timers = [1, 2, 3, 4, 5].map((part) => setTimeout(() => stream.enqueue(Uint8Array.of(46)), part * pauseMs));
+      timers.push(setTimeout(() => stream.close(), 6 * pauseMs));
+      signal?.addEventListener("abort", () => {
+        timers.forEach(clearTimeout);
+        stream.error(signal.reason);
+      });
+    };
+    return new Response(new ReadableStream({ start }));
+  });
+  const text = textOf(await request("api/", { silenceMs: 10_000 })).catch((error: unknown) => error);
+  await vi.advanceTimersByTimeAsync(6 * pauseMs);
+  expect(await text).toEqual(outcome);
 });

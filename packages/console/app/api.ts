@@ -1,4 +1,6 @@
 import type { Admin } from "@ottla/client";
+import { durationText } from "./format.ts";
+import { fetchUnlessSilent } from "./silence.ts";
 
 /** The methods of `Admin` that the HTTP API offers: those that return a promise. */
 type AdminMethod = {
@@ -18,56 +20,92 @@ export function serverName(): string {
   return isServedByNode ? "This node" : "The ottla console command";
 }
 
-/** Calls a method of `Admin` through the HTTP API of the node that serves the console.
- * @throws Error with the message of the node */
-export async function callAdmin<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<AdminResult<M>> {
-  const response = await post(`api/admin/${method}`, JSON.stringify(args));
-  return ((await response.json()) as { result: AdminResult<M> }).result;
+/** The server gives up on a call of `Admin` after 30 s, and its error says more than the page's own would. */
+const SILENCE_MS = 35_000;
+
+/** Why a request has failed. After a timeout or a broken connection, the server may have carried it out all the same. */
+export class RequestError extends Error {
+  readonly kind: "refused" | "timeout" | "unreachable";
+  /** The HTTP status of a refusal. */
+  readonly status: number | null;
+  /** Kafka's name for a refusal, such as `UNKNOWN_TOPIC_OR_PARTITION`. */
+  readonly error: string | null;
+  /** The JSON of a refusal, which may tell more. */
+  readonly body: Readonly<Record<string, unknown>>;
+
+  constructor(kind: RequestError["kind"], message: string, status: number | null = null, body: RequestError["body"] = {}) {
+    super(message);
+    this.kind = kind;
+    this.status = status;
+    this.error = typeof body["error"] === "string" ? body["error"] : null;
+    this.body = body;
+  }
 }
 
-/** Like {@link callAdmin}, but gives up if the server has not answered after `timeoutMs`. */
-export function callAdminWithin<M extends AdminMethod>(
-  timeoutMs: number,
+export interface RequestOptions extends RequestInit {
+  /** How long the server may be silent: before it responds, and between two parts of a body in either direction. */
+  readonly silenceMs?: number;
+}
+
+/** Calls a method of `Admin` through the HTTP API of the node that serves the console.
+ * @throws RequestError */
+export function callAdmin<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<AdminResult<M>> {
+  return callAdminWithin(SILENCE_MS, method, ...args);
+}
+
+/** Like {@link callAdmin}, with a deadline of the caller's choice. */
+export async function callAdminWithin<M extends AdminMethod>(
+  silenceMs: number,
   method: M,
   ...args: Parameters<Admin[M]>
 ): Promise<AdminResult<M>> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`${serverName()} has not answered within ${timeoutMs / 1000} s`)), timeoutMs);
-    callAdmin(method, ...args)
-      .then(resolve, reject)
-      .finally(() => clearTimeout(timer));
-  });
+  const response = await post(`api/admin/${method}`, JSON.stringify(args), { silenceMs });
+  return (JSON.parse(await textOf(response)) as { result: AdminResult<M> }).result;
 }
 
-/** @throws Error with the message of the node */
-export async function post(path: string, body: string): Promise<Response> {
-  return request(path, { method: "POST", headers: { "content-type": "application/json" }, body });
+/** @throws RequestError */
+export function post(path: string, body: string, options: RequestOptions = {}): Promise<Response> {
+  return request(path, { method: "POST", headers: { "content-type": "application/json" }, body, ...options });
 }
 
 /** Sends an HTTP request to the node or to `ottla console`. Returns the response if its status is 2xx.
  * @param path relative, such as `api/admin/listTopics`, because the page may be served below any path
- * @throws Error with the message of the node */
-export async function request(path: string, options: RequestInit): Promise<Response> {
-  const response = await fetch(path, options).catch(throwUnreachable);
+ * @throws RequestError, as does the stream of the response's body; or the reason of `signal` */
+export async function request(path: string, { silenceMs = SILENCE_MS, ...options }: RequestOptions = {}): Promise<Response> {
+  const headers = new Headers(options.headers);
+  // With this header the node does not make the browser open its own dialog for the password.
+  headers.set("x-requested-with", "fetch");
+  const response = await fetchUnlessSilent(path, { ...options, headers }, silenceMs, {
+    silent: () => new RequestError("timeout", `${serverName()} has not answered within ${durationText(silenceMs)}.`),
+    broken: () => new RequestError("unreachable", `${serverName()} does not answer. Is it running?`),
+  });
   if (response.ok) return response;
-  throw new Error(await errorMessageOf(response));
+  throw await refusalOf(response);
+}
+
+/** Like `response.text()`, in which Chromium replaces the {@link RequestError} of a body that breaks off with "Failed to fetch". */
+export async function textOf({ body }: Response): Promise<string> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let text = "";
+  for (let part = await reader?.read(); part?.done === false; part = await reader?.read()) text += part.value;
+  return text;
+}
+
+async function refusalOf(response: Response): Promise<RequestError> {
+  const text = await textOf(response);
+  let body: RequestError["body"] = {};
+  try {
+    body = { ...(JSON.parse(text) as object) };
+  } catch {
+    // Some errors are plain text.
+  }
+  const message = (typeof body["message"] === "string" ? body["message"] : text).trim();
+  return new RequestError("refused", message || `The server answers with status ${response.status}`, response.status, body);
 }
 
 /** The message in a response with an error status. */
 export async function errorMessageOf(response: Response): Promise<string> {
-  const text = await response.text();
-  let message = text;
-  try {
-    message = (JSON.parse(text) as { message: string }).message;
-  } catch {
-    // Some errors are plain text.
-  }
-  return message.trim() || `The server answers with status ${response.status}`;
-}
-
-/** On a network error `fetch` rejects with a TypeError, which each browser words differently. This replaces it with one message. */
-function throwUnreachable(cause: unknown): never {
-  throw cause instanceof TypeError ? new Error(`${serverName()} does not answer. Is it running?`, { cause }) : cause;
+  return (await refusalOf(response)).message;
 }
 
 export function messageOf(error: unknown): string {
