@@ -13,7 +13,8 @@ test("times are those of the browser's zone, whatever zone the node runs in", ()
   vi.useFakeTimers({ now: Date.parse("2026-02-03T20:00:00Z") });
   const evening = Date.parse("2026-01-31T20:30:00Z");
   expect(timeText(evening)).toBe("2026-02-01 05:30:00 UTC+9");
-  for (const typed of ["2026-02-01 05:30", "2026-02-01T05:30:00"]) expect(toFromParameter(typed)).toBe(`@${evening}`);
+  for (const typed of ["2026-02-01 05:30", "2026-02-01T05:30:00", "2026-01-31T20:30:00Z", "2026-01-31T21:30+01:00"])
+    expect(toFromParameter(typed)).toBe(`@${evening}`);
   expect(toFromParameter("2026-02-01")).toBe(`@${Date.parse("2026-01-31T15:00:00Z")}`);
   expect(toFromParameter("04:30:10")).toBe(`@${Date.parse("2026-02-03T19:30:10Z")}`);
 });
@@ -32,7 +33,6 @@ test.each([
 
 test("a timestamp that is no date is shown as a number", () => expect(timeText(9e15)).toBe("9000000000000000"));
 
-test.each(["", "42", "-10m", "end", "@1000", "2026-01-31T12:00:00Z", "2026-01-31T12:00+01:00", "yesterday", "25:99"])(
-  "%j goes to the node as it is",
-  (typed) => expect(toFromParameter(typed)).toBe(typed),
+test.each(["", "42", "-10m", "end", "@1000", "1800000000", "yesterday", "25:99"])("%j goes to the node as it is", (typed) =>
+  expect(toFromParameter(typed)).toBe(typed),
 );

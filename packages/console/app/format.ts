@@ -1,4 +1,5 @@
 // Formats numbers, sizes and times for the pages of the console.
+import { parseTypedTime, zoneName } from "@ottla/protocol";
 import { timeZone } from "./time-zone.ts";
 
 export function count(value: number): string {
@@ -39,11 +40,9 @@ function offsetMinutes(ms: number): number {
   return timeZone() === "utc" ? 0 : -Math.round(new Date(ms).getTimezoneOffset());
 }
 
-/** The chosen zone at that time, such as "UTC" or "UTC+5:30". Abbreviations such as IST are ambiguous. */
+/** The chosen zone at that time, such as "UTC" or "UTC+5:30". */
 export function zoneText(ms = Date.now()): string {
-  const offset = offsetMinutes(ms);
-  const [hours, minutes] = [Math.floor(Math.abs(offset) / 60), Math.abs(offset) % 60];
-  return offset === 0 ? "UTC" : `UTC${offset < 0 ? "-" : "+"}${hours}${minutes === 0 ? "" : `:${String(minutes).padStart(2, "0")}`}`;
+  return zoneName(offsetMinutes(ms));
 }
 
 /** The date, and the time of day with milliseconds, in the chosen zone. Null beyond the range of dates, which a record's timestamp may be. */
@@ -62,15 +61,18 @@ export function timeText(ms: number, { exact = false } = {}): string {
   return `${isToday && !exact ? "" : `${day} `}${exact ? clock : clock.slice(0, 8)} ${zoneText(ms)}`;
 }
 
-const TYPED_TIME = /^(\d{4}-\d{2}-\d{2})(?:[T ](\d{2}:\d{2}(?::\d{2}(?:\.\d+)?)?))?(?: (UTC)(?:([+-])(\d{1,2})(?::(\d{2}))?)?)?$/;
+/** Reads a time that the user has typed. Without a date it is today, and without a zone in the chosen one.
+ * @returns the time, or else a sentence that says what is wrong */
+export function readTime(text: string): { ms: number; problem: null } | { ms: null; problem: string } {
+  const time = parseTypedTime(text, { offsetMinutesAt: offsetMinutes, nowMs: Date.now() });
+  // In ListOffsets, negative timestamps stand for "latest", "earliest" and the like.
+  if (time.kind === "time") return { ms: Math.max(0, time.ms), problem: null };
+  const reason = time.kind === "impossible" ? time.problem : "write it like 9:05, 2026-01-31 or 2026-01-31 9:05 UTC+1";
+  return { ms: null, problem: `Cannot use "${text.trim()}" as a time: ${reason}.` };
+}
 
-/** Parses a time as the page shows it or a `datetime-local` field has it. Without a date it is today, and without a zone in the chosen one. */
 export function parseTime(text: string): number | null {
-  const withDate = /^\d{2}:\d{2}/.test(text) ? `${dayAndClock(Date.now())?.[0]}T${text}` : text;
-  const [, day, clock = "00:00", utc, sign = "+", hours = "0", minutes = "00"] = TYPED_TIME.exec(withDate) ?? [];
-  const zone = utc === undefined && timeZone() === "local" ? "" : `${sign}${hours.padStart(2, "0")}:${minutes}`;
-  const ms = day === undefined ? Number.NaN : Date.parse(`${day}T${clock}${zone}`);
-  return Number.isNaN(ms) ? null : ms;
+  return readTime(text).ms;
 }
 
 /**
@@ -78,6 +80,6 @@ export function parseTime(text: string): number | null {
  * run in another zone. Anything else goes to the node unchanged.
  */
 export function toFromParameter(text: string): string {
-  const ms = parseTime(text);
-  return ms === null ? text : `@${ms}`;
+  const { ms } = readTime(text);
+  return ms === null || /^@?\d+$/.test(text) ? text : `@${ms}`;
 }

@@ -16,3 +16,6 @@ export {
 export { COPY_STAYS_NOTICE, ONLY_FOR } from "./batch/only-for.ts";
 export { defaultDeadLetterTopic } from "./dead-letter-topic.ts";
 export { withoutManyUnused } from "./unused-groups.ts";
+export { parseTypedTime, type TypedTime, zoneName } from "./typed-time.ts";
+export { beginsWithCondition, type Condition, type Expression, parseWhere, WhereSyntaxError } from "./where-syntax.ts";
+export { limits } from "./limits.ts";

@@ -121,3 +121,16 @@ export {
 export { shareProgressAtLevel16, shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";
 export { readsWholeTopics } from "./group-lag.ts";
 export { withoutManyUnused } from "./unused-groups.ts";
+export { parseTypedTime, type TypedTime, zoneName } from "./typed-time.ts";
+export {
+  beginsWithCondition,
+  type Comparison,
+  type Condition,
+  DECIMAL,
+  type Expression,
+  type Field,
+  JOINER,
+  parseWhere,
+  type Step,
+  WhereSyntaxError,
+} from "./where-syntax.ts";

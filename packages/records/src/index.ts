@@ -15,6 +15,7 @@ export { type Encoding, encodingOf, type EncodingOptions } from "./encoding.ts";
 export { findEndOffsets, EndOffsetTracker, type Isolation, offsetsAt, type ReadEnds } from "./end-offsets.ts";
 export { InputError, JsonSyntaxError, UsageError } from "./errors.ts";
 export { unescape } from "./escapes.ts";
+export { compileFilter, type Filter } from "./filter/filter.ts";
 export { findTopic } from "./find-topic.ts";
 export { GrowingBuffer } from "./growing-buffer.ts";
 export { importRecords } from "./import-records.ts";

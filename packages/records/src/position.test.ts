@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { parsePosition } from "./position.ts";
 
 test.each([
@@ -11,10 +11,16 @@ test.each([
   expect(parsePosition("--from", text)).toEqual(position);
 });
 
-test.each(["", "yesterday", "12x", "2001-13-01"])("%j is rejected, and the error lists the accepted forms", (text) => {
+test.each(["", "yesterday", "12x", "2001-13-01", "2027-02-31"])("%j is rejected, and the error lists the accepted forms", (text) => {
   expect(() => parsePosition("--from", text)).toThrow(`--from is "${text}"; expected beginning, end`);
 });
 
 test("a date before 1970 lies before all records", () => {
   expect(parsePosition("--from", "1969-12-31T23:59:59.999Z")).toEqual({ kind: "time", timestamp: 0 });
+});
+
+test("a time without a zone does not depend on the zone of the process", () => {
+  vi.stubEnv("TZ", "Asia/Tokyo");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(parsePosition("--from", "2027-01-06 3:05")).toEqual({ kind: "time", timestamp: Date.parse("2027-01-06T03:05Z") });
 });

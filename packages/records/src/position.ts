@@ -1,4 +1,5 @@
 import { parseDurationMs } from "@ottla/host";
+import { parseTypedTime } from "@ottla/protocol";
 import { UsageError } from "./errors.ts";
 
 /** A place in a partition where reading begins or stops. */
@@ -9,7 +10,7 @@ export type Position =
   | { readonly kind: "last"; readonly count: number }
   | { readonly kind: "time"; readonly timestamp: number };
 
-/** Parses the value of an option such as `--from`.
+/** Parses the value of an option such as `--from`. A time without a zone is UTC, wherever this process runs.
  * @param nowMs the current time, for relative times such as `-10m`
  * @throws UsageError naming the option, the value and the accepted forms */
 export function parsePosition(option: string, given: string, nowMs: number = Date.now()): Position {
@@ -18,13 +19,12 @@ export function parsePosition(option: string, given: string, nowMs: number = Dat
   if (/^-\d+$/.test(given)) return { kind: "last", count: -Number(given) };
   const agoMs = given.startsWith("-") ? parseDurationMs(given.slice(1)) : null;
   if (agoMs !== null) return { kind: "time", timestamp: Math.max(0, nowMs - agoMs) };
-  const millis = /^@(\d+)$/.exec(given)?.[1];
-  const timestamp = millis === undefined ? Date.parse(given) : Number(millis);
-  // A date must begin with its year, because `Date.parse` also accepts many other texts.
-  if (!/^(@|\d{4}-)/.test(given) || Number.isNaN(timestamp))
+  if (/^@\d+$/.test(given)) return { kind: "time", timestamp: Number(given.slice(1)) };
+  const time = parseTypedTime(given);
+  if (time.kind !== "time")
     throw new UsageError(
-      `${option} is "${given}"; expected beginning, end, an offset (42), the last records (-10), a time before now (-10m, -2h, -1d), a date (2001-03-01 or 2001-03-01T06:00:00Z) or @milliseconds`,
+      `${option} is "${given}"; expected beginning, end, an offset (42), the last records (-10), a time before now (-10m, -2h, -1d), a date (2001-03-01 or 2001-03-01T06:00:00Z) or @milliseconds${time.kind === "impossible" ? `, but ${time.problem}` : ""}`,
     );
   // In ListOffsets, negative timestamps stand for "latest", "earliest" and the like.
-  return { kind: "time", timestamp: Math.max(0, timestamp) };
+  return { kind: "time", timestamp: Math.max(0, time.ms) };
 }

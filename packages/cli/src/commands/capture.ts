@@ -1,8 +1,9 @@
 import { type FileHandle, open } from "node:fs/promises";
 import type { ConsumerRecord, Ottla, TopicPartition } from "@ottla/client";
-import { findEndOffsets, parsePosition, type Position, RecordDecoder, recordJson, seemsEncoded, findStartOffsets } from "@ottla/records";
+import { findEndOffsets, type Position, RecordDecoder, recordJson, seemsEncoded, findStartOffsets } from "@ottla/records";
 import { Command, Option } from "commander";
 import { Mask } from "../capture/mask.ts";
+import { readPosition } from "../groups/times.ts";
 import { SavedSchemas } from "../capture/saved-schemas.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { counted } from "../output/size.ts";
@@ -51,7 +52,11 @@ export function captureCommand(context: CommandContext): Command {
     .addOption(new Option("--kafka <list>", "short for --protocol kafka --bootstrap <list>").conflicts(["context", "protocol"]))
     .addHelpText("after", examples)
     .action(async (topics: string[], options: Options) => {
-      const range = { topics, from: parsePosition("--from", options.from), until: parsePosition("--until", options.until) };
+      const range = {
+        topics,
+        from: readPosition("--from", options.from, context.terminal),
+        until: readPosition("--until", options.until, context.terminal),
+      };
       const mask = new Mask(options.mask?.split(",") ?? [], options.maskKeys, options.schemas);
       const cluster = clusterOptions(
         { ...options, ...(options.kafka !== undefined && { bootstrap: options.kafka, protocol: "kafka" }) },

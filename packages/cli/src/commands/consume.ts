@@ -2,6 +2,7 @@ import type { Consumer, ConsumerRecord, Ottla, ReceivedRecord, SeekTarget, Topic
 import { binaryTypes } from "@ottla/protocol";
 import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
+import { readPosition } from "../groups/times.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { collectRepeated, parseWholeNumber } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
@@ -12,7 +13,6 @@ import {
   type EndOffsetTracker,
   findEndOffsets,
   type Isolation,
-  parsePosition,
   type Position,
   type ReadEnds,
   RecordDecoder,
@@ -127,8 +127,8 @@ export function consumeCommand(context: CommandContext): Command {
       const request: Request = {
         topics,
         partitions: options.partition.map((text) => parseWholeNumber("--partition", text, 0)),
-        from: options.from === undefined ? undefined : parsePosition("--from", options.from),
-        to: options.follow ? null : parsePosition("--to", options.to),
+        from: options.from === undefined ? undefined : readPosition("--from", options.from, context.terminal),
+        to: options.follow ? null : readPosition("--to", options.to, context.terminal),
         count: options.count === undefined ? undefined : parseWholeNumber("--count", options.count, 1),
         group: options.group,
         isolation: options.isolation === "read_uncommitted" ? "read_uncommitted" : "read_committed",

@@ -1,8 +1,8 @@
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
+import { readPosition } from "../groups/times.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { printItems } from "../output/show.ts";
-import { parsePosition } from "@ottla/records";
 
 export function offsetsCommand(context: CommandContext): Command {
   const command = new Command("offsets").description("the offsets of a topic's partitions");
@@ -17,7 +17,7 @@ function topicCommand(context: CommandContext): Command {
     .option("--at <time>", "a date or @milliseconds: the first record at or after it")
     .action(async (name: string, options: ClusterFlags & { at?: string }) => {
       const cluster = clusterOptions(options, context);
-      const at = options.at === undefined ? undefined : parsePosition("--at", options.at);
+      const at = options.at === undefined ? undefined : readPosition("--at", options.at, context.terminal);
       if (at && at.kind !== "time") throw new UsageError(`--at is "${options.at}"; it takes a date (2001-03-01) or @milliseconds`);
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseDuration, parseTime } from "./times.ts";
+import { parseDuration, parseTime, readPosition } from "./times.ts";
 
 const at = Date.UTC(2026, 2, 1, 2, 13);
 
@@ -42,4 +42,14 @@ test.each([
 
 test.each(["", "90", "P", "PT", "P1M", "1 fortnight", "-1h"])("the duration %j is refused", (text) => {
   expect(() => parseDuration("--by-duration", text)).toThrow(`--by-duration is "${text}"; expected a duration such as`);
+});
+
+test.each([
+  ["2026-03-01 02:13", ['--from "2026-03-01 02:13" is read as UTC; for another time zone add it, such as +01:00\n']],
+  ["2026-03-01 02:13Z", []],
+  ["-10m", []],
+])("the position %j is told to be UTC only if its zone was assumed", (text, notices) => {
+  const told: string[] = [];
+  readPosition("--from", text, { error: (notice) => told.push(notice) });
+  expect(told).toEqual(notices);
 });

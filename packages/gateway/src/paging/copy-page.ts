@@ -1,8 +1,7 @@
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
-import { type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla/records";
+import { compileFilter, type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla/records";
 import { CHARGE_EVERY_MS, nextPiece, type ResponseOutput } from "../reading/copy-records.ts";
-import { compileFilter } from "../filter/filter.ts";
 import { tombstoneCheck } from "../reading/needed-tombstones.ts";
 import { decodeBySchema, decodeInParts, ISOLATION, type Part, PREFETCH_BYTES, PROGRESS_EVERY_MS } from "../reading/reading.ts";
 import { withTopic, writeCursor } from "./cursor.ts";

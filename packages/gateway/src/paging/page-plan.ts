@@ -1,7 +1,15 @@
 import type { Ottla } from "@ottla/client";
 import { assert } from "@ottla/protocol";
-import { findEndOffsets, findStartOffsets, offsetsAt, parsePosition, type RecordPart, UsageError } from "@ottla/records";
-import { compileFilter, type Filter } from "../filter/filter.ts";
+import {
+  compileFilter,
+  type Filter,
+  findEndOffsets,
+  findStartOffsets,
+  offsetsAt,
+  parsePosition,
+  type RecordPart,
+  UsageError,
+} from "@ottla/records";
 import { findNeededTombstones, missedTombstonesError, missedTombstonesHint, type NeededTombstones } from "../reading/needed-tombstones.ts";
 import { ISOLATION, partitionsOf, type RecordSelection } from "../reading/reading.ts";
 import { checkTopic, neededTombstonesOf, parseCursor, withTopic, writeCursor } from "./cursor.ts";

@@ -2,8 +2,10 @@ import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Consumer, Ottla, TopicDescription, TopicPartition } from "@ottla/client";
 import { assert, type RecordView } from "@ottla/protocol";
 import {
+  compileFilter,
   type DecodedRecord,
   EndOffsetTracker,
+  type Filter,
   findEndOffsets,
   parsePosition,
   findStartOffsets,
@@ -13,7 +15,6 @@ import {
 } from "@ottla/records";
 import type { UnreadBatch } from "@ottla/client/internal";
 import { type ResumePosition, topicTagOf } from "./event-position.ts";
-import { type Filter, compileFilter } from "../filter/filter.ts";
 import { findNeededTombstones, missedTombstonesError, type NeededTombstones, tombstoneCheck } from "./needed-tombstones.ts";
 import { holdBatches } from "./read-budget.ts";
 

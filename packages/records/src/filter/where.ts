@@ -1,13 +1,23 @@
-import type { RecordView } from "@ottla/protocol";
+import {
+  type Comparison,
+  type Condition,
+  DECIMAL,
+  type Expression,
+  JOINER,
+  parseWhere,
+  type RecordView,
+  WhereSyntaxError,
+} from "@ottla/protocol";
 import { asBuffer } from "@ottla/host";
+import { UsageError } from "../errors.ts";
 import { escapeVariants } from "./text-forms.ts";
 import { fieldFinder, type FieldValue } from "./where-fields.ts";
-import { type Comparison, type Condition, DECIMAL, type Expression, JOINER, parseWhere } from "./where-syntax.ts";
 
 /** Whether a record is wanted. */
 export type RecordPredicate = (record: RecordView) => boolean;
 
 const INTEGER = /^-?\d+$/;
+const alternatives = { text: "; the parameter contains searches all of them", range: "; for dates use the parameters from and until" };
 const orderings = {
   "<": (order: number) => order < 0,
   "<=": (order: number) => order <= 0,
@@ -26,7 +36,14 @@ const orderings = {
  * @throws UsageError saying what is not understood
  */
 export function compileWhere(texts: readonly string[]): RecordPredicate {
-  return compile(parseWhere(texts));
+  try {
+    return compile(parseWhere(texts));
+  } catch (error) {
+    if (!(error instanceof WhereSyntaxError)) throw error;
+    throw new UsageError(
+      `where is ${error.quotedText}; ${error.message}${error.alternative === null ? "" : alternatives[error.alternative]}`,
+    );
+  }
 }
 
 function compile(expression: Expression): RecordPredicate {

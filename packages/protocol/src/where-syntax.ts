@@ -1,8 +1,7 @@
-// The syntax of `where`. No pattern here may begin with a repetition unless it is anchored: on a long run of spaces it would take quadratic
-// time.
+// The syntax of conditions on records, for the HTTP API's `where` and the console's search. No pattern here may begin with a repetition
+// unless it is anchored: on a long run of spaces it would take quadratic time.
 
-import { limits } from "@ottla/protocol";
-import { UsageError } from "@ottla/records";
+import { limits } from "./limits.ts";
 
 export type Field = "value" | "key" | "headers" | "timestamp" | "partition" | "offset";
 export type Operator = "=" | "!=" | "<" | "<=" | ">" | ">=" | "~";
@@ -23,6 +22,8 @@ export interface Comparison {
 }
 
 export interface Condition {
+  /** Where it begins in its text. */
+  readonly at: number;
   readonly field: Field;
   readonly path: readonly Step[];
   /** Null if the condition only asks that the field exists. */
@@ -30,6 +31,23 @@ export interface Condition {
 }
 
 export type Expression = Condition | { readonly all: readonly Expression[] } | { readonly any: readonly Expression[] };
+
+/** A condition cannot be understood. The message says why, in words that fit wherever it was typed. */
+export class WhereSyntaxError extends Error {
+  /** The text with the condition, shortened and in quotes. */
+  readonly quotedText: string;
+  /** What serves better than a condition: a search for a text, or a range of time. Each caller has its own names for them. */
+  readonly alternative: Alternative | null;
+
+  constructor(text: string, problem: string, alternative: Alternative | null = null) {
+    super(problem);
+    this.name = "WhereSyntaxError";
+    this.quotedText = shown(text);
+    this.alternative = alternative;
+  }
+}
+
+type Alternative = "text" | "range";
 
 export const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 export const JOINER = /\s(?:and|or)(?=[\s(])|&&|\|\|/i;
@@ -55,13 +73,19 @@ const BARE_NAME = /([a-z_][\w.-]{0,99})\s*(?:!=|[=<>~])/iy;
 
 const FORMS =
   "a condition is a field (value, key, headers, timestamp, partition or offset) or a member such as value.total or value.items[0].sku, then =, !=, <, >, <=, >= or ~ (contains) and a value; join conditions with and, or and parentheses";
+const NOT_A_TIMESTAMP = "timestamp is a number of milliseconds since 1970";
 const MAX_SHOWN_CHARACTERS = 200;
 
 /** Parses the `where` parameters of one request, all of which must hold.
- * @throws UsageError saying what is not understood */
+ * @throws WhereSyntaxError */
 export function parseWhere(texts: readonly string[]): Expression {
   const count = { conditions: 0 };
   return { all: texts.map((text) => new Parser(text, count).parse()) };
+}
+
+/** Whether a text is meant as a condition, even one with a mistake. `value.error` and `key=` are; `value` and `key ring` are words. */
+export function beginsWithCondition(text: string): boolean {
+  return new Parser(text, { conditions: 0 }).beginsCondition(0);
 }
 
 class Parser {
@@ -116,6 +140,7 @@ class Parser {
   #condition(): Condition {
     if (++this.#count.conditions > limits.whereConditions)
       throw this.#error(`a request may have at most ${limits.whereConditions} conditions; split it into several requests`);
+    const at = this.#at;
     const field = this.#take(FIELD)?.[0] as Field | undefined;
     if (field === undefined) {
       const name = this.#take(BARE_NAME)?.[1];
@@ -127,9 +152,10 @@ class Parser {
         'brackets hold a position from 0, as in value.items[0], or a name in quotes, as in value["unit price"]; to search all items, use value.items~text',
       );
     this.#take(SPACE);
-    const condition = { field, path, comparison: this.#comparison() };
+    const condition = { at, field, path, comparison: this.#comparison() };
+    if (field === "headers" && path.length === 0) throw this.#error("name a header, as in headers.source=web", "text");
     const problem = problemOf(condition);
-    if (problem !== null) throw this.#error(problem);
+    if (problem !== null) throw this.#error(problem, problem === NOT_A_TIMESTAMP ? "range" : null);
     return condition;
   }
 
@@ -182,7 +208,7 @@ class Parser {
     for (let end = matchAt(VALUE_END, this.#text, start); end !== null; end = matchAt(VALUE_END, this.#text, endOf(end))) {
       if (end[0] === "(") ownParentheses++;
       else if (end[0] !== ")") {
-        if (this.#beginsCondition(endOf(end))) return end.index;
+        if (this.beginsCondition(endOf(end))) return end.index;
       } else if (ownParentheses > 0) ownParentheses--;
       else if (this.#depth > 0) return end.index;
     }
@@ -190,7 +216,7 @@ class Parser {
   }
 
   /** Whether a field follows with an operator, or with a path and nothing else. A field alone may be an ordinary word. */
-  #beginsCondition(start: number): boolean {
+  beginsCondition(start: number): boolean {
     const text = this.#text;
     const fieldAt = skip(SPACE_AND_OPENINGS, text, start);
     const field = matchAt(FIELD, text, fieldAt);
@@ -213,13 +239,13 @@ class Parser {
     return match;
   }
 
-  #notUnderstood(): UsageError {
+  #notUnderstood(): WhereSyntaxError {
     const rest = this.#text.slice(this.#at);
     return this.#error(this.#at === 0 || rest === "" ? FORMS : `${shown(rest)} is not understood; ${FORMS}`);
   }
 
-  #error(problem: string): UsageError {
-    return new UsageError(`where is ${shown(this.#text)}; ${problem}`);
+  #error(problem: string, alternative: Alternative | null = null): WhereSyntaxError {
+    return new WhereSyntaxError(this.#text, problem, alternative);
   }
 }
 
@@ -227,8 +253,6 @@ class Parser {
 function problemOf({ field, path, comparison }: Condition): string | null {
   const isNumeric = field === "timestamp" || field === "partition" || field === "offset";
   if (isNumeric && path.length > 0) return `${field} is a number, and has no members`;
-  if (field === "headers" && path.length === 0)
-    return "name a header, as in headers.source=web; the parameter contains searches all of them";
   if (comparison === null) return null;
   const { operator, wanted, unquoted } = comparison;
   const isOrdering = operator !== "=" && operator !== "!=" && operator !== "~";
@@ -238,8 +262,7 @@ function problemOf({ field, path, comparison }: Condition): string | null {
     return `each condition needs its field, as in value.a=1 or value.b=2; if ${shown(wanted)} is one text, put it in quotes`;
   if (wanted === unquoted && UNJOINED.test(wanted))
     return `join conditions with "and" or "or", as in value.a=1 and value.b=2; if ${shown(wanted)} is one text, put it in quotes`;
-  if (isNumeric && operator !== "~" && !DECIMAL.test(wanted))
-    return `${field} is a number${field === "timestamp" ? " of milliseconds since 1970; for dates use the parameters from and until" : ""}`;
+  if (isNumeric && operator !== "~" && !DECIMAL.test(wanted)) return field === "timestamp" ? NOT_A_TIMESTAMP : `${field} is a number`;
   if (isOrdering && /^(?:|null|true|false|-?\d+(?:,\d+)+(?:\.\d+)?)$/.test(wanted))
     return `${operator} needs a number such as 1000.5, or a text to sort by; put a text in quotes if it looks like something else`;
   return null;

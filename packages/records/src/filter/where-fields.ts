@@ -1,7 +1,7 @@
-import type { Header, RecordView } from "@ottla/protocol";
-import { isJson, jsonMember, jsonParts, jsonString, type JsonType, jsonTypeOf } from "@ottla/records";
+import type { Field, Header, RecordView, Step } from "@ottla/protocol";
 import { asBuffer } from "@ottla/host";
-import type { Field, Step } from "./where-syntax.ts";
+import { jsonMember, jsonParts, jsonString, type JsonType, jsonTypeOf } from "../json-parts.ts";
+import { isJson } from "../json-syntax.ts";
 
 /** What a condition finds in a record. */
 export interface FieldValue {

@@ -1,6 +1,6 @@
 import type { ConsumerRecord } from "@ottla/client";
 import { limits } from "@ottla/protocol";
-import { UsageError } from "@ottla/records";
+import { UsageError } from "../errors.ts";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { compileFilter } from "./filter.ts";

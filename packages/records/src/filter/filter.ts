@@ -1,5 +1,5 @@
 import { limits } from "@ottla/protocol";
-import { UsageError } from "@ottla/records";
+import { UsageError } from "../errors.ts";
 import { asBuffer } from "@ottla/host";
 import { unescaped } from "./text-forms.ts";
 import { compileWhere, type RecordPredicate } from "./where.ts";
