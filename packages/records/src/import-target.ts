@@ -16,8 +16,8 @@ const KEEP_FOR_EVER = { "retention.ms": "-1" };
 export interface ImportTargetOptions {
   readonly admin: Admin;
   readonly topic: string;
-  /** Whether the target only checks, and creates nothing. */
-  readonly isDryRun: boolean;
+  /** False if the target only checks, and creates nothing. */
+  readonly mayCreateTopic: boolean;
   /** The flags with which a suggested command reaches this cluster. */
   readonly connectionFlags: readonly string[];
 }
@@ -74,12 +74,12 @@ export class ImportTarget {
   }
 
   async #open(inputs: readonly InputRecord[]): Promise<void> {
-    const { admin, topic, isDryRun } = this.#options;
+    const { admin, topic, mayCreateTopic } = this.#options;
     this.#state = "existing";
     this.#partitions = await this.#countPartitions();
     if (this.#partitions > 0) return;
     const mayCreate = await this.#mayCreate();
-    if (isDryRun || mayCreate !== true) {
+    if (!mayCreateTopic || mayCreate !== true) {
       this.#state = "missing";
       this.#partitions = Infinity;
       if (mayCreate !== "unknown") this.#keptAgeMs = Infinity;

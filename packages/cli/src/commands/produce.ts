@@ -144,7 +144,7 @@ export function produceCommand(context: CommandContext): Command {
         importRecords(options.file, format, {
           admin: ottla.admin(),
           topic,
-          isDryRun: options.dryRun,
+          mayCreateTopic: !options.dryRun,
           connectionFlags: repeatedFlags(options, cluster),
           clock: nodeClock,
           signal,

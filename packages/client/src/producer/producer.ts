@@ -206,6 +206,14 @@ export class Producer implements AsyncDisposable {
     return this.#transactions;
   }
 
+  /** Makes sends to the topic fail once it is deleted, instead of creating it or going to a new topic of that name. Call it before the
+   * first send.
+   * @param id as `Admin.describeTopics` gives it
+   * @internal */
+  pinTopic(topic: string, id: string): void {
+    this.#topicQueues.pinnedIds.set(topic, id);
+  }
+
   /** The leader's response to the last batch that the partition has stored.
    * @internal */
   lastAcknowledgement(topic: string, partition: number): pb.ProducedPartition | undefined {

@@ -1,3 +1,4 @@
+import { ProtocolError, uuidToText } from "@ottla/protocol";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
@@ -17,6 +18,8 @@ export class TopicQueues {
   readonly #settings: ProducerSettings;
   readonly #pipeline: Pipeline;
   readonly #topicQueues = new Map<string, TopicQueue>();
+  /** By name, the id of the only topic to which records may go. */
+  readonly pinnedIds: Map<string, string> = new Map();
   readonly #unsubscribers: (() => void)[] = [];
 
   constructor({ cluster, topicCodecs }: ClientContext, settings: ProducerSettings, pipeline: Pipeline) {
@@ -60,10 +63,11 @@ export class TopicQueues {
     this.#topicQueues.set(name, topicQueue);
     // A refresh may auto-create the topic if this producer has never had its metadata, or has records to send. An idle producer must not
     // re-create a deleted topic.
-    const shouldCreate = (): boolean => topicQueue.info === null || !topicQueue.idle;
+    const shouldCreate = (): boolean => !this.pinnedIds.has(name) && (topicQueue.info === null || !topicQueue.idle);
     this.#unsubscribers.push(metadata.watch(name, shouldCreate));
     const info = metadata.topic(name);
-    if (info !== undefined) topicQueue.update(info);
+    // Cached metadata may be older than the pinned id, so only a refresh can tell that the topic was replaced.
+    if (info !== undefined && this.#replacedError(name) === null) topicQueue.update(info);
     return topicQueue;
   }
 
@@ -95,10 +99,17 @@ export class TopicQueues {
     for (const unsubscribe of this.#unsubscribers) unsubscribe();
   }
 
+  #replacedError(name: string): ProtocolError | null {
+    const pinnedId = this.pinnedIds.get(name);
+    const info = this.#cluster.metadata.topic(name);
+    if (pinnedId === undefined || info === undefined || uuidToText(info.id) === pinnedId) return null;
+    return new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `topic "${name}" was deleted and created again`, { notAppended: true });
+  }
+
   #metadataChanged(): void {
     const { metadata } = this.#cluster;
     for (const topicQueue of this.#topicQueues.values()) {
-      const error = metadata.topicError(topicQueue.name);
+      const error = metadata.topicError(topicQueue.name) ?? this.#replacedError(topicQueue.name);
       const info = metadata.topic(topicQueue.name);
       if (error !== null) {
         // The first argument is a time: calls made until then are rejected, so Infinity rejects all.

@@ -23,6 +23,7 @@ const parameterNames = [
   "value-message",
   "ids-in-headers",
   "dry-run",
+  "topic-id",
 ];
 
 /** How to read the body of a request that writes records, and what to do with them.
@@ -31,7 +32,7 @@ const parameterNames = [
 export function writeOptionsOf(
   query: URLSearchParams,
   type: string,
-): { format: InputFormat; encoding: Encoding | null; isDryRun: boolean } {
+): { format: InputFormat; encoding: Encoding | null; isDryRun: boolean; topicId: string | undefined } {
   // These types say whether keys and values are base64, Avro or JSON. Ignoring that would store other bytes than the sender means.
   if (/^application\/vnd\.kafka\b/.test(type))
     throw new UsageError(
@@ -79,7 +80,7 @@ export function writeOptionsOf(
     }),
     partition: given.integer("partition", 0),
   };
-  return { format, encoding, isDryRun: given.flag("dry-run") === true };
+  return { format, encoding, isDryRun: given.flag("dry-run") === true, topicId: given.text("topic-id") };
 }
 
 function numbersOf(text: string | undefined): InputFormat["csv"]["numbers"] {

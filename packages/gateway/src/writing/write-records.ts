@@ -18,6 +18,7 @@ import type { ConnectedClient } from "../callers.ts";
 import type { ReadingThread } from "../thread/reading-thread.ts";
 import { type Failure, failureOf, urlWording } from "../http/reply.ts";
 import { ExpansionGuard } from "./expansion-guard.ts";
+import { producerForTopic } from "./same-topic.ts";
 import { writeOptionsOf } from "./write-format.ts";
 
 /** The largest CSV table that is buffered whole to detect its numeric columns. */
@@ -68,7 +69,7 @@ export async function writeRecords(
   query: URLSearchParams,
   signal: AbortSignal,
 ): Promise<WriteOutcome> {
-  const { producer, bodyMemory } = client;
+  const { bodyMemory } = client;
   try {
     client.requirePermission("write", topic);
   } catch (error) {
@@ -77,7 +78,9 @@ export async function writeRecords(
     return { written: { written: 0, offsets: [] }, failure };
   }
   const type = (request.headers["content-type"] ?? "").toLowerCase();
-  const { format: chosen, encoding, isDryRun } = writeOptionsOf(query, type);
+  const { format: chosen, encoding, isDryRun, topicId } = writeOptionsOf(query, type);
+  await using ownProducer = topicId === undefined ? null : await producerForTopic(client, topic, topicId, signal);
+  const producer = ownProducer ?? client.producer;
   using encoder = encoding && (await thread.encoder({ topic, encoding }, { ...client, signal }));
   const body = bodyOf(request, signal);
   const guard = new ExpansionGuard(request, client);
@@ -99,7 +102,7 @@ export async function writeRecords(
     const inputs = importRecords([source], format, {
       admin: client.ottla.admin(),
       topic,
-      isDryRun,
+      mayCreateTopic: !isDryRun && topicId === undefined,
       connectionFlags: [],
       clock,
       signal: AbortSignal.any([signal, failed.signal]),
