@@ -2,6 +2,8 @@
 
 export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./binary-types.ts";
 export { describeHold, holdNeedsAttention } from "./share-holds.ts";
+export { gatherGroupFacts, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
+export { judgeGroup } from "./group-verdict/judge-group.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 export {

@@ -78,6 +78,8 @@ export class SharePartition implements WaitingFetch {
   #fetchedMs: number;
   /** When {@link closeIfDeleted} last asked the controllers. */
   #askedMs = Number.NEGATIVE_INFINITY;
+  /** How many jobs were dead at the last {@link tick}, and when that number last rose. */
+  #dead = { count: 0, atMs: 0 };
   #closed: ProtocolError | null = null;
   /** The last check whether the group was reset or deleted; null if the next fetch has to check again. */
   #resetCheck: Promise<void> | null = Promise.resolve();
@@ -149,12 +151,14 @@ export class SharePartition implements WaitingFetch {
 
   /** The counts for metrics and descriptions of the group. The controllers do not store them. */
   get activity(): pb.ShareActivity {
-    const { locked, delayedCount } = this.jobs;
+    const { locked, delayedCount, failingCount } = this.jobs;
     const { redeliveryCount, givenUpCount } = this.deliveries;
     const blockedReason = this.#isSwitchingToKeyOrder
       ? `Share group "${this.group}" was switched to share.order=key. It gets no further records of partition ${this.partition.index} of topic "${this.partition.topicName}" until the ${locked.size} that are in progress have ended`
       : this.search.blockedReason;
-    return { taken: locked.size, waiting: delayedCount, repeated: redeliveryCount, givenUp: givenUpCount, blockedReason };
+    const sinceDeadMs = givenUpCount > this.#dead.count ? 0 : Math.round(this.#components.clock.monotonicMs() - this.#dead.atMs);
+    const counts = { taken: locked.size, waiting: delayedCount, failing: failingCount, repeated: redeliveryCount, givenUp: givenUpCount };
+    return { ...counts, sinceDeadMs: givenUpCount === 0 ? undefined : sinceDeadMs, blockedReason };
   }
 
   /** Whether a fetch could acquire records now. */
@@ -367,6 +371,7 @@ export class SharePartition implements WaitingFetch {
   /** Ends the locks and waits whose time has come, and notices removed records. Call this regularly while the partition is busy.
    * @returns whether to write to the controllers now */
   tick(nowMs: number, wallMs: number): boolean {
+    if (this.deliveries.givenUpCount > this.#dead.count) this.#dead = { count: this.deliveries.givenUpCount, atMs: nowMs };
     this.#endHandoverIfOver();
     if (this.#isSwitchingToKeyOrder) this.#reloadIfDrained();
     if (this.jobs.endDueWaits(wallMs, nowMs)) this.wakeNext();

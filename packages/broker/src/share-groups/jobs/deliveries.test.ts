@@ -58,6 +58,23 @@ test("a record that is always released is dropped at the delivery limit, and doe
   expect(group.givenUpCount).toBe(2);
 });
 
+test("a job counts as failing from its first failed attempt until it is done, unlike one that is delayed or given back untouched", () => {
+  const group = new Deliveries(0);
+  group.addScanned([record(0), record(1), record(2, null, 9000)], 3);
+  group.acquire("ann", 2, 10, limits);
+  expect(group.jobs.failingCount).toBe(0);
+  group.jobs.applyAt(0, 0, { kind: "released", pause: pause(100), rules: limits });
+  group.jobs.applyAt(1, 1, { kind: "released untouched", pause: null });
+  expect(group.jobs.failingCount).toBe(1);
+  const { end = 0, blocks = new Map() } = group.takeChanges() ?? {};
+  expect(restored(end, blocks).jobs.failingCount).toBe(1);
+  group.jobs.endDueWaits(100, 100);
+  expect(offsets(group.acquire("ann", 2, 200, limits))).toContain(0);
+  expect(group.jobs.failingCount).toBe(1);
+  group.jobs.applyAt(0, 0, { kind: "accepted" });
+  expect(group.jobs.failingCount).toBe(0);
+});
+
 test("with key order, a record waits until the earlier records of its key are finished, including their retries", () => {
   const group = new Deliveries(0);
   group.addScanned([record(0, 7), record(1, 8), record(2, 7), record(3)], 4);

@@ -16,6 +16,7 @@ export class Jobs {
   readonly #paused = new Schedule<Job>();
   readonly #order = new KeyOrder<Job>();
   readonly #onChanged: (job: Job, before: JobState) => void;
+  #failingCount = 0;
 
   readonly byOffset: ReadonlyMap<number, Job> = this.#byOffset;
   /** In the order in which they became available. */
@@ -47,6 +48,11 @@ export class Jobs {
     return this.#paused.size;
   }
 
+  /** How many jobs have had a failed attempt, and are neither done nor dead. */
+  get failingCount(): number {
+    return this.#failingCount;
+  }
+
   add(job: Job): void {
     this.#byOffset.set(job.offset, job);
     this.#enter(job, job.state);
@@ -59,6 +65,7 @@ export class Jobs {
     if (after === null || (event.kind === "reclaimed" && !this.#takeTurnOfKey(job))) return false;
     // A schedule has already removed the jobs that it reports as due.
     if (event.kind !== "due") this.#indexOf(before)?.delete(job);
+    if (isFailing(before)) this.#failingCount--;
     this.#enter(job, after);
     this.#onChanged(job, before);
     return true;
@@ -119,6 +126,7 @@ export class Jobs {
       !(entered.kind === "waiting" && entered.for === "delivery time");
     const isBlocked = isQueued && !this.#order.add(job.key, job);
     const state = (job.state = (isBlocked ? transition(entered, { kind: "key blocked" }) : null) ?? entered);
+    if (isFailing(state)) this.#failingCount++;
     if (state.kind === "done") this.#byOffset.delete(job.offset);
     else this.#indexOf(state)?.add(job, dueMs(state));
   }
@@ -156,6 +164,12 @@ export class Jobs {
     if (first !== null) this.apply(first, { kind: "key blocked" });
     return true;
   }
+}
+
+function isFailing(state: JobState): boolean {
+  if (state.kind === "done" || state.kind === "awaiting dead letter") return false;
+  // The count of a locked job includes the delivery that is running.
+  return state.deliveries > (state.kind === "locked" ? 1 : 0);
 }
 
 /** The time under which a schedule lists a job; 0 in the states that have no schedule. */

@@ -213,7 +213,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   ShareOffset: { topicId: "bytes", partition: "uint32", startOffset: "sint64", endOffset: "sint64", unfinished: "uint64", activity: "ShareActivity?", stored: "StoredShareProgress?", drained: "bool" },
   StoredShareProgress: { reset: "uint32", own: "bool", leaderEpoch: "sint32", blocks: "ShareBlock[]" },
   ShareBlock: { block: "uint64", starts: "uint32[]", lengths: "uint32[]", deliveries: "uint32[]", notBeforeMs: "uint64[]", pausedUntilMs: "uint64[]", pauseMs: "uint32[]" },
-  ShareActivity: { taken: "uint64", waiting: "uint64", repeated: "uint64", givenUp: "uint64", blockedReason: "string?" },
+  ShareActivity: { taken: "uint64", waiting: "uint64", repeated: "uint64", givenUp: "uint64", blockedReason: "string?", failing: "uint64?", sinceDeadMs: "uint64?" },
   AlterShareOffsetsCall: { group: "string", partitions: "NewShareOffset[]", copies: "ShareProgressCopy[]" },
   ShareProgressCopy: { topicId: "bytes", partition: "uint32", endOffset: "uint64", blocks: "ShareBlock[]", seenReset: "uint32" },
   NewShareOffset: { topicId: "bytes", partition: "uint32", startOffset: "sint64" },

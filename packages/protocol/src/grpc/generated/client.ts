@@ -8520,9 +8520,13 @@ export interface ShareActivity {
   givenUp: number;
   /** Why the group gets no later records from the partition, and the fix. Missing if it does. */
   blockedReason: string | undefined;
+  /** Unfinished records of which an attempt has failed. Missing from a broker that does not count them. */
+  failing: number | undefined;
+  /** How long ago a record last became dead. Missing if `given_up` is 0, and from a broker that does not know. */
+  sinceDeadMs: number | undefined;
 }
 export const ShareActivity: MessageType<ShareActivity> = messageType<ShareActivity>({
-  empty: () => ({ taken: 0, waiting: 0, repeated: 0, givenUp: 0, blockedReason: undefined }),
+  empty: () => ({ taken: 0, waiting: 0, repeated: 0, givenUp: 0, blockedReason: undefined, failing: undefined, sinceDeadMs: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareActivity");
@@ -8542,12 +8546,20 @@ export const ShareActivity: MessageType<ShareActivity> = messageType<ShareActivi
         case 42:
           m.blockedReason = r.string("ShareActivity.blockedReason");
           break;
+        case 48:
+          m.failing = r.uint64("ShareActivity.failing");
+          break;
+        case 56:
+          m.sinceDeadMs = r.uint64("ShareActivity.sinceDeadMs");
+          break;
         default:
           r.skip(tag, "ShareActivity");
       }
     }
   },
   write: (w, m) => {
+    if (m.sinceDeadMs !== undefined) w.uint64(m.sinceDeadMs, "ShareActivity.sinceDeadMs").tag(56);
+    if (m.failing !== undefined) w.uint64(m.failing, "ShareActivity.failing").tag(48);
     if (m.blockedReason !== undefined) w.string(m.blockedReason).tag(42);
     if (m.givenUp !== 0) w.uint64(m.givenUp, "ShareActivity.givenUp").tag(32);
     if (m.repeated !== 0) w.uint64(m.repeated, "ShareActivity.repeated").tag(24);
