@@ -137,3 +137,4 @@ export {
   type Step,
   WhereSyntaxError,
 } from "./where-syntax.ts";
+export { requireSameTransaction, transactionEndedError } from "./same-transaction.ts";

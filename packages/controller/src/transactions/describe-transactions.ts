@@ -23,7 +23,6 @@ export function describeTransactions({ entry }: Context, call: pb.DescribeTransa
 }
 
 function describe(record: pb.TransactionRecord): pb.TransactionDescription {
-  const { transactionalId, state, producerId, producerEpoch, timeoutMs, startedMs, changedMs, partitions, groups, clientId, clientHost } =
-    record;
-  return { transactionalId, state, producerId, producerEpoch, timeoutMs, startedMs, changedMs, partitions, groups, clientId, clientHost };
+  const { formerProducerId: _, formerProducerEpoch: __, formerState: ___, ...described } = record;
+  return described;
 }

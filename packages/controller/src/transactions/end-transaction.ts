@@ -1,4 +1,4 @@
-import { assert, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
+import { assert, pb, ProtocolError, requireSameTransaction, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { isLatestCommitted } from "../state/transactions.ts";
@@ -78,10 +78,11 @@ function replyFor(record: pb.TransactionRecord): pb.EndTransactionReply {
 
 /** Aborts an open transaction at an operator's request, and fences its producer.
  * @throws ProtocolError TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE */
-export function abortTransaction({ entry }: Context, { transactionalId }: pb.AbortTransactionCall): pb.AbortTransactionAnswer {
+export function abortTransaction({ entry }: Context, { transactionalId, only }: pb.AbortTransactionCall): pb.AbortTransactionAnswer {
   checkTransactionalId(transactionalId);
   const record = entry.state.transactions.get(transactionalId);
   if (!record) throw new ProtocolError("TRANSACTIONAL_ID_NOT_FOUND", `There is no transactional id "${transactionalId}"`);
+  if (only) requireSameTransaction(transactionalId, only, record.state === ONGOING ? record : null);
   if (record.state !== ONGOING)
     throw new ProtocolError("INVALID_TXN_STATE", `"${transactionalId}" has no open transaction: ${whyNotOpen(record)}`);
   endTransactionOf(entry, record, { commit: false, raiseEpoch: true });

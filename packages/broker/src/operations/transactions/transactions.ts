@@ -141,7 +141,7 @@ export async function abortTransactionOf(
   const open = transactions.find(
     (each) => each.producerId === producerId && each.producerEpoch === producerEpoch && each.state === pb.TransactionState.ONGOING,
   );
-  if (open) await abortTransaction(components, context, { transactionalId: open.transactionalId });
+  if (open) await abortTransaction(components, context, { transactionalId: open.transactionalId, only: open });
   return open !== undefined;
 }
 

@@ -12,6 +12,8 @@ export interface TransactionListing {
   readonly state: TransactionState;
   readonly producerId: number;
   readonly producerEpoch: number;
+  /** Counts the producer's transactions within its epoch. Kafka does not tell it. */
+  readonly number?: number;
   /** The cluster aborts a transaction that is open for longer than this. */
   readonly timeoutMs: number;
   /** When the open transaction began, in milliseconds since the Unix epoch; null without one. */
@@ -22,6 +24,9 @@ export interface TransactionListing {
   readonly clientId: string;
   readonly clientHost: string;
 }
+
+/** What tells a transaction from the others of its transactional id. */
+export type TransactionIdentity = Pick<TransactionListing, "producerId" | "producerEpoch" | "number" | "startedMs">;
 
 export interface TransactionDescription extends TransactionListing {
   /** The partitions to which the transaction has written; once it is decided, those that have no marker yet. */

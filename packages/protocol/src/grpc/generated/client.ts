@@ -3231,9 +3231,11 @@ export interface TransactionDescription {
   /** The client that began it. */
   clientId: string;
   clientHost: string;
+  /** Counts the producer's transactions within its epoch. Absent from Kafka and from earlier releases. */
+  number: number | undefined;
 }
 export const TransactionDescription: MessageType<TransactionDescription> = messageType<TransactionDescription>({
-  empty: () => ({ transactionalId: "", state: 0, producerId: 0, producerEpoch: 0, timeoutMs: 0, startedMs: 0, changedMs: 0, partitions: [], groups: [], clientId: "", clientHost: "" }),
+  empty: () => ({ transactionalId: "", state: 0, producerId: 0, producerEpoch: 0, timeoutMs: 0, startedMs: 0, changedMs: 0, partitions: [], groups: [], clientId: "", clientHost: "", number: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("TransactionDescription");
@@ -3271,12 +3273,16 @@ export const TransactionDescription: MessageType<TransactionDescription> = messa
         case 90:
           m.clientHost = r.string("TransactionDescription.clientHost");
           break;
+        case 96:
+          m.number = r.uint32("TransactionDescription.number");
+          break;
         default:
           r.skip(tag, "TransactionDescription");
       }
     }
   },
   write: (w, m) => {
+    if (m.number !== undefined) w.uint32(m.number, "TransactionDescription.number").tag(96);
     if (m.clientHost !== "") w.string(m.clientHost).tag(90);
     if (m.clientId !== "") w.string(m.clientId).tag(82);
     w.strings(m.groups, 74);
@@ -3306,9 +3312,11 @@ export const TransactionState = {
 /** Aborts an open transaction, and fences its producer. */
 export interface AbortTransactionCall {
   transactionalId: string;
+  /** Refuses with INVALID_TXN_STATE unless this is the open transaction. */
+  only?: TransactionIdentity | undefined;
 }
 export const AbortTransactionCall: MessageType<AbortTransactionCall> = messageType<AbortTransactionCall>({
-  empty: () => ({ transactionalId: "" }),
+  empty: () => ({ transactionalId: "", only: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AbortTransactionCall");
@@ -3316,13 +3324,55 @@ export const AbortTransactionCall: MessageType<AbortTransactionCall> = messageTy
         case 10:
           m.transactionalId = r.string("AbortTransactionCall.transactionalId");
           break;
+        case 18:
+          m.only = r.message(TransactionIdentity, "AbortTransactionCall.only");
+          break;
         default:
           r.skip(tag, "AbortTransactionCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.only !== undefined) w.message(m.only, TransactionIdentity, "AbortTransactionCall.only").tag(18);
     if (m.transactionalId !== "") w.string(m.transactionalId).tag(10);
+  },
+});
+
+/** Tells a transaction from the others of its transactional id. The values are those of its TransactionDescription. */
+export interface TransactionIdentity {
+  producerId: number;
+  producerEpoch: number;
+  startedMs: number;
+  number: number | undefined;
+}
+export const TransactionIdentity: MessageType<TransactionIdentity> = messageType<TransactionIdentity>({
+  empty: () => ({ producerId: 0, producerEpoch: 0, startedMs: 0, number: undefined }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("TransactionIdentity");
+      switch (tag) {
+        case 8:
+          m.producerId = r.uint64("TransactionIdentity.producerId");
+          break;
+        case 16:
+          m.producerEpoch = r.uint32("TransactionIdentity.producerEpoch");
+          break;
+        case 24:
+          m.startedMs = r.uint64("TransactionIdentity.startedMs");
+          break;
+        case 32:
+          m.number = r.uint32("TransactionIdentity.number");
+          break;
+        default:
+          r.skip(tag, "TransactionIdentity");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.number !== undefined) w.uint32(m.number, "TransactionIdentity.number").tag(32);
+    if (m.startedMs !== 0) w.uint64(m.startedMs, "TransactionIdentity.startedMs").tag(24);
+    if (m.producerEpoch !== 0) w.uint32(m.producerEpoch, "TransactionIdentity.producerEpoch").tag(16);
+    if (m.producerId !== 0) w.uint64(m.producerId, "TransactionIdentity.producerId").tag(8);
   },
 });
 

@@ -1,4 +1,4 @@
-import { errorName, kafka, pb, ProtocolError } from "@ottla/protocol";
+import { errorName, kafka, pb, ProtocolError, requireSameTransaction, transactionEndedError } from "@ottla/protocol";
 import type { KafkaAttempt } from "../../attempt.ts";
 import { fromCoordinators, fromEachBroker, idsOf, type NamedPartitions, withIds } from "./lookups.ts";
 
@@ -17,6 +17,10 @@ const states = new Map<string, pb.TransactionState>([
 const UNFINISHED = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 /** Kafka counts the offsets of groups as partitions of this topic, and does not tell the groups. */
 const OFFSETS_TOPIC = "__consumer_offsets";
+/** The version of EndTxn from which it raises the epoch. */
+const END_TXN_V2 = 5;
+/** The errors of EndTxn for a transaction that has ended in the meantime. */
+const ENDED = ["PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH", "INVALID_PRODUCER_ID_MAPPING", "INVALID_TXN_STATE"];
 
 interface Transaction extends Omit<pb.TransactionDescription, "partitions"> {
   readonly partitions: readonly NamedPartitions[];
@@ -38,10 +42,12 @@ export async function describeTransactions(
 
 /** Kafka has no request to abort another's transaction. Beginning a new epoch of its transactional id does that. */
 export async function abortTransaction(attempt: KafkaAttempt, call: pb.AbortTransactionCall): Promise<pb.AbortTransactionAnswer> {
-  const { transactionalId } = call;
+  const { transactionalId, only } = call;
   const what = `Cannot abort the transaction of "${transactionalId}"`;
   const [open] = await describe(attempt, [transactionalId]);
   if (open === undefined) throw new ProtocolError("TRANSACTIONAL_ID_NOT_FOUND", `${what}: there is no such transactional id`);
+  if (only) requireSameTransaction(transactionalId, only, open.state === ONGOING ? open : null);
+  if (only && canAbortInEpoch(attempt)) return await abortInEpoch(attempt, open, what);
   if (open.state !== ONGOING) throw new ProtocolError("INVALID_TXN_STATE", `${what}: it has no open transaction`);
   const request = { transactionalId, transactionTimeoutMs: open.timeoutMs };
   const { errorCode } = await attempt.request(kafka.apis.initProducerId, request, { to: call, maxVersion: 5 });
@@ -54,6 +60,24 @@ export async function abortTransaction(attempt: KafkaAttempt, call: pb.AbortTran
   if (after?.state === COMMITTING || after?.state === COMMITTED)
     throw new ProtocolError("INVALID_TXN_STATE", `${what}: its producer has committed it`);
   if (after?.state === ONGOING && after.producerEpoch === open.producerEpoch) attempt.check(errorCode, what);
+  return {};
+}
+
+function canAbortInEpoch({ cluster }: KafkaAttempt): boolean {
+  return cluster.featureLevel("transaction.version") >= 2 && cluster.supports(kafka.apis.endTxn, END_TXN_V2);
+}
+
+/**
+ * Aborts in the producer's name, which also fences its epoch. Unlike InitProducerId, the coordinator refuses this if the epoch has changed,
+ * as it does with each transaction of a producer that uses transactions v2.
+ */
+async function abortInEpoch(attempt: KafkaAttempt, open: Transaction, what: string): Promise<pb.AbortTransactionAnswer> {
+  const { transactionalId, producerId, producerEpoch } = open;
+  const to = { transactionalId };
+  const request = { transactionalId, producerId, producerEpoch, committed: false };
+  const { errorCode } = await attempt.request(kafka.apis.endTxn, request, { to, minVersion: END_TXN_V2 });
+  if (ENDED.includes(errorName(errorCode))) throw transactionEndedError(transactionalId);
+  attempt.check(errorCode, what, { from: to });
   return {};
 }
 
@@ -93,6 +117,7 @@ async function describeAt(attempt: KafkaAttempt, node: number, transactionalIds:
       producerEpoch,
       timeoutMs: one.transactionTimeoutMs,
       startedMs: UNFINISHED.includes(transactionState) ? Math.max(0, one.transactionStartTimeMs) : 0,
+      number: undefined,
       changedMs: -1,
       partitions: one.topics.filter(({ topic }) => topic !== OFFSETS_TOPIC).map(({ topic, partitions }) => ({ name: topic, partitions })),
       groups: [],
