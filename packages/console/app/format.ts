@@ -74,12 +74,3 @@ export function readTime(text: string): { ms: number; problem: null } | { ms: nu
 export function parseTime(text: string): number | null {
   return readTime(text).ms;
 }
-
-/**
- * Converts an offset or time that the user entered to the `from` parameter of the HTTP API. A time is converted here, because the node may
- * run in another zone. Anything else goes to the node unchanged.
- */
-export function toFromParameter(text: string): string {
-  const { ms } = readTime(text);
-  return ms === null || /^@?\d+$/.test(text) ? text : `@${ms}`;
-}

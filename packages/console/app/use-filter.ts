@@ -12,3 +12,8 @@ export function useFilter(): [text: string, change: (text: string) => void] {
   };
   return [text, change];
 }
+
+/** Whether a name passes a list's filter. Case does not count, nor do the spaces that are often pasted with a name. */
+export function passesFilter(name: string, filter: string): boolean {
+  return name.toLowerCase().includes(filter.trim().toLowerCase());
+}

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { count } from "../format.ts";
+import { passesFilter } from "../use-filter.ts";
 import { JsonLine } from "./json-line.tsx";
 import { titleOf } from "./record-fields.ts";
 import { type Columns, MAX_COLUMNS } from "./use-columns.ts";
@@ -14,7 +15,8 @@ export function ColumnPicker({ columns: { shown, isAutomatic, sample, choose }, 
   const [filter, setFilter] = useState("");
   // The list does not move while boxes are checked or records arrive.
   const [fields] = useState(() => [...new Set([...shown, "key", "value", ...sample.keys()])]);
-  const found = fields.filter((field) => titleOf(field).toLowerCase().includes(filter.toLowerCase()));
+  // A field is also found by the name that it has in a condition, such as value.total.
+  const found = fields.filter((field) => (filter.includes(".") && passesFilter(field, filter)) || passesFilter(titleOf(field), filter));
   return (
     <dialog ref={element} onClose={close} class="column-picker" aria-label="Columns">
       <h2>Columns</h2>

@@ -9,6 +9,8 @@ const TEMPORARY_STATUSES: readonly number[] = [502, 503, 504];
 
 /** The callbacks of a live view of a topic. */
 interface LiveView {
+  /** Called once, with the offset in each partition at which the records begin. */
+  began(starts: ReadonlyMap<number, number>): void;
   receive(record: DisplayRecord): void;
   /** Called instead of `receive` while records arrive too fast and the topic is only sampled. */
   sampled(sample: Sample): void;
@@ -42,6 +44,7 @@ export function followTopic(path: string, from: string, selection: URLSearchPara
     });
     // Every stream begins with this event. `open` says less: a node that is starting responds with an empty stream.
     opened.addEventListener("position", ({ lastEventId }: MessageEvent<string>) => {
+      if (lastId === "") view.began(parseEventId(lastEventId));
       lastId = lastEventId;
       view.disconnected(false);
     });

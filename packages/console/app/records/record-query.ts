@@ -22,6 +22,14 @@ export interface RecordQuery extends Search {
   readonly cursor: string | null;
 }
 
+/** Without a search or a start, the live view begins with the last 50 records of each partition. */
+export const LIVE_FROM = "-50";
+
+/** Whether new matches are awaited while old ones are searched for, from the newest backwards. */
+export function isLiveSearch({ isLive, find, from }: Search): boolean {
+  return isLive && find !== "" && from === "";
+}
+
 export function parseQuery(parameters: URLSearchParams): RecordQuery {
   const text = (name: string): string => parameters.get(name) ?? "";
   const search = { from: text("from"), find: text("find"), partition: text("partition"), isLive: parameters.has("live") };

@@ -2,9 +2,9 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "../api.ts";
 import { useTarget } from "../target.ts";
 import { followTopic } from "./record-follow.ts";
-import type { Direction, RecordQuery } from "./record-query.ts";
+import { type Direction, isLiveSearch, LIVE_FROM, type RecordQuery } from "./record-query.ts";
 import { type DisplayRecord, keepNewest, readRecords, type Report, type SearchProgress, SHOWN_MAX } from "./record-store.ts";
-import { searchParameters } from "./search-terms.ts";
+import { requestOf, type SearchRequest } from "./search-request.ts";
 
 export interface SearchResult {
   /** In the order in which they are shown: the newest first, unless the user has chosen where to begin. */
@@ -16,6 +16,8 @@ export interface SearchResult {
   /** Null until the node has reported its progress. */
   readonly progress: SearchProgress | null;
   readonly isRunning: boolean;
+  /** Whether a live search is still looking for old matches. */
+  readonly isSearchingOlder: boolean;
   /** Whether the user stopped the search before it was complete. */
   readonly isStopped: boolean;
   /** Whether records come faster than the page can show them, so that it shows a sample. */
@@ -37,6 +39,7 @@ const initialResult: SearchResult = {
   cursors: { older: null, newer: null },
   progress: null,
   isRunning: true,
+  isSearchingOlder: false,
   isStopped: false,
   isSampling: false,
   isDisconnected: false,
@@ -48,14 +51,9 @@ const initialResult: SearchResult = {
 
 /** How often the page shows what has arrived. */
 const SHOW_EVERY_MS = 250;
-/** The live view begins with the last 50 records of each partition. */
-const LIVE_FROM = "-50";
 
 /** One run of a search, which collects its result in `result`. */
-interface Run {
-  readonly path: string;
-  /** The parameters of the HTTP API that select and decode records, wherever reading begins. */
-  readonly selection: URLSearchParams;
+interface Run extends SearchRequest {
   readonly query: RecordQuery;
   readonly signal: AbortSignal;
   readonly result: SearchResult;
@@ -73,11 +71,8 @@ export function useSearch(topic: string, query: RecordQuery, round: number): [Se
   const stop = useRef(() => {});
   useEffect(() => {
     const ended = new AbortController();
-    const selection = searchParameters(query.find);
-    if (query.partition !== "") selection.set("partition", query.partition);
-    if (hasRegistry) selection.set("decode", "try");
-    selection.set("sent-back", "true");
-    selection.set("only-looks", "true");
+    const request = requestOf(topic, query);
+    if (hasRegistry) request.selection.set("decode", "try");
     let result = initialResult;
     let collect = (): void => {};
     const show = (): void => {
@@ -90,8 +85,7 @@ export function useSearch(topic: string, query: RecordQuery, round: number): [Se
       window.clearInterval(timer);
     };
     const run: Run = {
-      path: `api/topics/${encodeURIComponent(topic)}/records`,
-      selection,
+      ...request,
       query,
       signal: ended.signal,
       get result() {
@@ -106,7 +100,8 @@ export function useSearch(topic: string, query: RecordQuery, round: number): [Se
       },
     };
     stop.current = () => run.finish({ isStopped: true });
-    if (query.isLive) collect = follow(run);
+    if (request.problem !== null) run.finish({ error: request.problem });
+    else if (query.isLive) collect = follow(run);
     else void readPage(run).catch((error: unknown) => run.finish({ error: messageOf(error) }));
     return end;
   }, [key]);
@@ -118,28 +113,40 @@ export function useSearch(topic: string, query: RecordQuery, round: number): [Se
 const MAX_CURSOR_LENGTH_IN_URL = 1000;
 
 async function readPage(run: Run): Promise<void> {
-  const { from, direction, cursor } = run.query;
+  const { from } = run;
+  const { direction, cursor } = run.query;
   const posted = cursor !== null && cursor.length > MAX_CURSOR_LENGTH_IN_URL ? { cursor } : undefined;
   const path = posted ? run.path.replace(/records$/, "page") : run.path;
   const place = cursor === null ? { from: from === "" ? "end" : from } : posted ? {} : { cursor };
   const parameters = new URLSearchParams([...Object.entries({ page: direction, ...place, progress: "true" }), ...run.selection]);
   const isReversed = (direction === "older") !== (from === "");
-  const onReport = ({ progress, page }: Report): void => {
-    if (progress !== undefined) run.change({ progress });
-    if (page === undefined) return;
-    const cursors = direction === "older" ? { older: page.next, newer: page.previous } : { older: page.previous, newer: page.next };
-    run.change({
-      cursors,
-      warning: page.warning ?? null,
-      openTransaction: page.openTransaction ?? null,
-      missedTombstones: page.missedTombstones ?? null,
-    });
-  };
+  const onReport = (report: Report): void => applyReport(run, direction, report);
   for await (const more of readRecords(`${path}?${parameters.toString()}`, run.signal, onReport, posted)) {
     const records = isReversed ? [...more.toReversed(), ...run.result.records] : [...run.result.records, ...more];
     run.change({ records, matchCount: records.length });
   }
   run.finish();
+}
+
+function applyReport(run: Run, direction: Direction, { progress, page }: Report): void {
+  if (progress !== undefined) run.change({ progress });
+  if (page === undefined) return;
+  run.change({
+    cursors: direction === "older" ? { older: page.next, newer: page.previous } : { older: page.previous, newer: page.next },
+    warning: page.warning ?? null,
+    openTransaction: page.openTransaction ?? null,
+    missedTombstones: page.missedTombstones ?? null,
+  });
+}
+
+/** Finds as many matches from before a live search as the view has room for.
+ * @param starts the offset in each partition from which the live stream delivers the matches */
+async function searchOlder(run: Run, starts: ReadonlyMap<number, number>, receive: (records: DisplayRecord[]) => void): Promise<void> {
+  const address = `${run.path}?page=older&limit=${SHOWN_MAX}&progress&${run.selection.toString()}`;
+  for await (const records of readRecords(address, run.signal, (report) => applyReport(run, "older", report)))
+    receive(records.filter(({ partition, offset }) => offset < (starts.get(partition) ?? 0)));
+  // The stream delivers what an open transaction has hidden from the page, once it commits.
+  run.change({ isSearchingOlder: false, openTransaction: null });
 }
 
 /** @returns a function that moves the records that have arrived into the result */
@@ -155,11 +162,20 @@ function follow(run: Run): () => void {
     // Trimming needs a sort, so it waits until several megabytes have collected.
     if (untrimmedLength > 4e6) [arrived, untrimmedLength] = [keepNewest(arrived), 0];
   };
+  const searchesOlder = isLiveSearch(run.query);
+  run.change({ isSearchingOlder: searchesOlder });
   const startSampling = followTopic(
     run.path,
-    run.query.from || LIVE_FROM,
+    searchesOlder ? "end" : run.from || LIVE_FROM,
     run.selection,
     {
+      // The page is requested only now, so that no record falls between its end and the start of the stream.
+      began: (starts) => {
+        if (!searchesOlder) return;
+        searchOlder(run, starts, (records) => receive(records, records.length)).catch((error: unknown) =>
+          run.finish({ error: messageOf(error) }),
+        );
+      },
       receive: (record) => receive([record], 1),
       sampled: ({ records, writtenCount, isComplete }) => {
         run.change({ isSampling: !isComplete });

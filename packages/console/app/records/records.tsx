@@ -13,7 +13,8 @@ import { looksEncoded } from "./record-store.ts";
 import { useRoute } from "../route.ts";
 import { SaveRecords } from "./save-records.tsx";
 import { SearchForm } from "./search-form.tsx";
-import { looksLikeCondition, searchParameters } from "./search-terms.ts";
+import { SearchSummary } from "./search-summary.tsx";
+import { termsOf } from "./search-terms.ts";
 import { useTarget } from "../target.ts";
 import { SendBackDialog, SentBackContext, useSentBack } from "./send-back.tsx";
 import { WriteRecordDialog } from "./write-record.tsx";
@@ -60,7 +61,6 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
     location.hash = pageLink(topic, direction, cursor);
     window.scrollTo(0, 0);
   };
-  const isOnlyNewest = query.from === "" && cursors.older !== null && cursors.newer === null;
   const hasOtherPages = cursors.older !== null || cursors.newer !== null;
   // The CSS class `changes` marks buttons that change data. They are hidden when the console is read-only.
   return (
@@ -93,13 +93,13 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
         </p>
       )}
       <div class="toolbar record-actions">
-        <Progress result={result} isLive={isLive} isOnlyNewest={isOnlyNewest} stop={stop} />
+        <Progress result={result} search={query} stop={stop} />
         {deadLetters.length === 0 ? null : (
           <button type="button" class="changes" onClick={() => setDialog("sendBack")}>
             Send {plural(deadLetters.length, "dead letter")} back…
           </button>
         )}
-        <SaveRecords topic={topic} records={oldestFirst} />
+        <SaveRecords key={JSON.stringify([query.from, query.find, query.partition])} topic={topic} search={query} records={records} />
         <button type="button" class="changes" onClick={() => setDialog("load")}>
           Load a file…
         </button>
@@ -107,6 +107,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
           Write a record
         </button>
       </div>
+      <SearchSummary topic={topic} query={query} result={result} />
       {matchCount === 0 && !isRunning && !isStopped && error === null && openTransaction === null ? (
         <NothingFound topic={topic} search={query} hasOtherPages={hasOtherPages} />
       ) : null}
@@ -154,28 +155,17 @@ function Pager({ cursors, isNewestFirst, turn }: PagerProps): JSX.Element {
 }
 
 /** How many records were found, and what the search is doing. */
-function Progress({
-  result,
-  isLive,
-  isOnlyNewest,
-  stop,
-}: {
-  result: SearchResult;
-  isLive: boolean;
-  /** Whether these are only the newest records, and the topic has more. */
-  isOnlyNewest: boolean;
-  stop(): void;
-}): JSX.Element {
-  const { records, matchCount, progress, isRunning, isStopped } = result;
-  const foundText = `${isOnlyNewest ? "the newest " : ""}${plural(matchCount, "record")}`;
-  const summary = matchCount > records.length ? `${count(matchCount)} records, the newest ${count(records.length)} are shown` : foundText;
+function Progress({ result, search, stop }: { result: SearchResult; search: Search; stop(): void }): JSX.Element {
+  const { progress, isRunning, isStopped } = result;
+  const { isLive } = search;
+  const summary = countText(result, search);
   const searched = progress === null ? "" : ` ${count(progress.searched)} of ${count(progress.of)} offsets`;
   // A finished search and the live view get only a line of text. A running search also gets a progress bar and a Stop button.
   if (!isRunning || isLive)
     return (
       // With `aria-busy`, screen readers wait for the final count instead of reading out each update.
       <p class="quiet" role="status" aria-busy={isRunning}>
-        {isRunning ? liveStatusText(result, summary) : isStopped ? `${summary}, stopped after searching${searched}` : summary}
+        {isRunning ? liveStatusText(result, summary, searched) : isStopped ? `${summary}, stopped after searching${searched}` : summary}
       </p>
     );
   if (progress === null)
@@ -194,26 +184,34 @@ function Progress({
   );
 }
 
+/** A bare number stands only for all that there is. */
+function countText({ records, matchCount, cursors }: SearchResult, { from }: Search): string {
+  const found = plural(matchCount, "record");
+  if (matchCount > records.length)
+    return `${cursors.older === null ? "" : "at least "}${found}, the newest ${count(records.length)} are shown`;
+  if (cursors.older === null && cursors.newer === null) return found;
+  return from === "" && cursors.newer === null ? `the newest ${found}` : `${found} on this page`;
+}
+
 /** The status line of the live view. */
-function liveStatusText({ matchCount, isDisconnected, isSampling }: SearchResult, summary: string): string {
+function liveStatusText(
+  { matchCount, isDisconnected, isSampling, isSearchingOlder }: SearchResult,
+  summary: string,
+  searched: string,
+): string {
   if (isDisconnected) return `${summary}. ${serverName()} does not answer; trying again`;
+  if (isSearchingOlder) return `${summary}, searching${searched}…`;
   return isSampling ? `${count(matchCount)} records, too many to show: this is a sample` : `${summary}, waiting for more`;
 }
 
 function NothingFound({ topic, search, hasOtherPages }: { topic: string; search: Search; hasOtherPages: boolean }): JSX.Element {
   const { find: text, partition } = search;
-  const scopeText = hasOtherPages ? "from here on" : partition === "" ? "in the whole topic" : `in partition ${partition}`;
+  const scopeText = hasOtherPages ? "in this range" : partition === "" ? "in the whole topic" : `in partition ${partition}`;
   return (
     <div class="empty">
       {text !== "" ? (
         <p>
-          {looksLikeCondition(text) ? (
-            <>
-              No record has this text. A condition begins with value, key or headers: <code>value.{text}</code>
-            </>
-          ) : (
-            `No record matches ${scopeText}.${searchParameters(text).has("where") ? " Conditions are case-sensitive." : ""}`
-          )}
+          No record matches {scopeText}.{termsOf(text).condition === "" ? "" : " Conditions are case-sensitive."}
         </p>
       ) : hasOtherPages || partition !== "" ? (
         <p>

@@ -1,8 +1,9 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { timeText, toFromParameter, zoneText } from "../format.ts";
+import { timeText, zoneText } from "../format.ts";
 import { useTimeZone } from "../time-zone.ts";
 import type { Search } from "./record-query.ts";
+import { startOf } from "./search-request.ts";
 
 const starts = new Map([
   ["", "the newest"],
@@ -31,7 +32,7 @@ export function SearchForm({ search, submit }: { search: Search; submit(search: 
   const [isRangeOpen, setRangeOpen] = useState(hasRange);
   useLayoutEffect(() => setRangeOpen((isOpen) => isOpen || hasRange), [search.from, search.partition]);
   const send = ({ start, at, find, partition }: typeof fields, isLive = search.isLive): void =>
-    submit({ from: toFromParameter(at.trim()) || start, find: find.trim(), partition: partition.trim(), isLive });
+    submit({ from: startOf(at.trim()).from || start, find: find.trim(), partition: partition.trim(), isLive });
   const bind = (name: keyof typeof fields): { value: string; onInput(event: { currentTarget: HTMLInputElement }): void } => ({
     value: fields[name],
     onInput: ({ currentTarget: { value } }) => setFields((before) => ({ ...before, [name]: value })),

@@ -1,21 +1,52 @@
 import { expect, test } from "vitest";
-import { looksLikeCondition, searchParameters } from "./search-terms.ts";
+import { asCondition, asText, termsOf, withColumns } from "./search-terms.ts";
 
 test.each([
-  ["tea", { contains: "tea" }],
-  ["value.total>100", { where: "value.total>100" }],
-  ["value.total>100 and value.city=Köln", { where: "value.total>100 and value.city=Köln" }],
-  ["tea and headers.source=web", { contains: "tea", where: "headers.source=web" }],
-  ["green tea && headers.source=web and key=7", { contains: "green tea", where: "headers.source=web and key=7" }],
-  ['value.items[0]["unit price"]>2', { where: 'value.items[0]["unit price"]>2' }],
-  ["tea and (key=1 or key=2)", { contains: "tea", where: "(key=1 or key=2)" }],
-  ["value.error or value.total>100", { where: "value.error or value.total>100" }],
-  ["salt and pepper", { contains: "salt and pepper" }],
-  ["", {}],
-])("%j searches for %j", (text, terms) => {
-  expect(Object.fromEntries(searchParameters(text))).toEqual(terms);
+  ["tea", "tea", ""],
+  ["value.total>100", "", "value.total>100"],
+  ["value.total>100 and value.city=Köln", "", "value.total>100 and value.city=Köln"],
+  ["tea and headers.source=web", "tea", "headers.source=web"],
+  ["green tea && headers.source=web and key=7", "green tea", "headers.source=web and key=7"],
+  ['value.items[0]["unit price"]>2', "", 'value.items[0]["unit price"]>2'],
+  ["tea and (key=1 or key=2)", "tea", "(key=1 or key=2)"],
+  ["value.error or value.total>100", "", "value.error or value.total>100"],
+  ["value.error", "", "value.error"],
+  ["salt and pepper and headers.trace", "salt and pepper", "headers.trace"],
+  ["salt and pepper", "salt and pepper", ""],
+  ["key", "key", ""],
+  ["offset out of range", "offset out of range", ""],
+  ['"disk full"', "disk full", ""],
+  ['"a and key=1" and key=2', "a and key=1", "key=2"],
+  ['"state":"failed"', '"state":"failed"', ""],
+  ["", "", ""],
+])("%j searches for the text %j and the condition %j", (input, text, condition) => {
+  expect(termsOf(input)).toEqual({ text, condition, problem: null });
 });
 
-test("a condition without its field is recognized, to say what is missing", () => {
-  expect(["total>100", "item = tea", "tea", "value.total>100", "a=b c"].map(looksLikeCondition)).toEqual([true, true, false, false, true]);
+test.each([
+  ["value.a===1", "there is no operator ==="],
+  ["tea and headers=web", "a text without a condition is searched for in all headers"],
+  ["x".repeat(100_000), "Search for a part of this text"],
+])("a search that cannot work says why (%#)", (input, problem) => expect(termsOf(input).problem).toContain(problem));
+
+test.each(["value.error", 'value.a="b"', `value.a="it's"`])("%j can be searched for as a text", (text) => {
+  expect(termsOf(asText(text) ?? "")).toEqual({ text, condition: "", problem: null });
+});
+
+test.each([
+  ["total>100", "value.total>100"],
+  ["item = tea", "value.item = tea"],
+  ["Value.total>100", "value.total>100"],
+  ["tea", null],
+  ['"total>100"', null],
+  ["value.total>100", null],
+])("%j was probably meant as the condition %j", (input, condition) => expect(asCondition(input)).toBe(condition));
+
+test.each([
+  ["value=7", "value.value=7"],
+  ["tea and (key=a or value>7) and offset>1", "tea and (value.key=a or value.value>7) and offset>1"],
+  ["value.value=7", null],
+  ["value", null],
+])("with columns named key and value, %j may mean %j", (input, meant) => {
+  expect(withColumns(input, (name) => name === "key" || name === "value")).toBe(meant);
 });

@@ -1,23 +1,78 @@
-const FIELD = "(?:value|key|headers|timestamp|partition|offset)";
-const PATH = String.raw`(?:\.[^\s=!<>~.[]+|\[[^\]]*\])*`;
-/** A condition such as `value.total>100`, which may follow a text: `tea and headers.source=web`. */
-const CONDITION = new RegExp(
-  String.raw`^(?:(.*?)\s*(?:\band\b|&&)\s*)??([(\s]*(?:${FIELD}${PATH}\s*(?:\bor\b|\|\|)[(\s]*)*${FIELD}${PATH}\s*(?:!=|[=<>~]).*)$`,
-  "is",
-);
+// Divides what is typed into the search box into a text and a condition. The condition is parsed by the node's own parser.
+import { beginsWithCondition, type Condition, type Expression, limits, parseWhere, WhereSyntaxError } from "@ottla/protocol";
 
-/** Converts the text of the search box to the parameters `contains` and `where` of the HTTP API. */
-export function searchParameters(text: string): URLSearchParams {
-  // `before` is the text in front of "and" or "&&", and is undefined if the input begins with the condition.
-  const [, before, condition] = CONDITION.exec(text.trim()) ?? [];
-  const contained = condition === undefined ? text.trim() : (before ?? "");
-  const terms = new URLSearchParams();
-  if (contained !== "") terms.set("contains", contained);
-  if (condition !== undefined) terms.set("where", condition);
-  return terms;
+/** How the input of the search box is understood. A record must match both parts. */
+export interface Terms {
+  /** What the key, the value or a header contains; empty for none. */
+  readonly text: string;
+  /** Such as `value.total>100`; empty for none. */
+  readonly condition: string;
+  /** Why there can be no search, as a sentence; otherwise null. */
+  readonly problem: string | null;
 }
 
-/** Whether a text that is searched for literally was probably meant as a condition, such as `total>100` without `value.`. */
-export function looksLikeCondition(text: string): boolean {
-  return !searchParameters(text).has("where") && /^[\w.[\]]+\s*(?:==?|!=|[<>]=?|~)\s*\S/.test(text);
+const QUOTED = /^(?:"[^"]+"|'[^']+'|“[^”]+”)/;
+const AND = /\sand(?=[\s(])|&&/gi;
+const alternatives = {
+  text: "; a text without a condition is searched for in all headers",
+  range: "; to begin at a date, type it into the field for an offset or time",
+};
+
+export function termsOf(typed: string): Terms {
+  const input = typed.trim();
+  if (input.length > limits.filterLength)
+    return { text: "", condition: "", problem: `A search has at most ${limits.filterLength} characters. Search for a part of this text.` };
+  const [text, condition] = divide(input);
+  return { text: QUOTED.exec(text)?.[0] === text ? text.slice(1, -1) : text, condition, problem: problemOf(condition) };
+}
+
+/** A condition stands alone, or follows a text and the word "and". */
+function divide(input: string): [text: string, condition: string] {
+  if (beginsWithCondition(input)) return ["", input];
+  const quotedLength = QUOTED.exec(input)?.[0].length ?? 0;
+  for (const { index, 0: joiner } of input.matchAll(AND)) {
+    const rest = input.slice(index + joiner.length).trim();
+    if (index >= quotedLength && beginsWithCondition(rest)) return [input.slice(0, index).trim(), rest];
+  }
+  return [input, ""];
+}
+
+function problemOf(condition: string): string | null {
+  try {
+    conditionsOf(condition);
+    return null;
+  } catch (error) {
+    if (!(error instanceof WhereSyntaxError)) throw error;
+    return `Cannot understand the condition ${error.quotedText}: ${error.message}${error.alternative === null ? "" : alternatives[error.alternative]}.`;
+  }
+}
+
+function conditionsOf(condition: string): Condition[] {
+  const leavesOf = (part: Expression): Condition[] => ("field" in part ? [part] : ("all" in part ? part.all : part.any).flatMap(leavesOf));
+  return condition === "" ? [] : leavesOf(parseWhere([condition]));
+}
+
+/** The input that searches for all of `input` as a text; null if it has every kind of quotes. */
+export function asText(input: string): string | null {
+  return [`"${input}"`, `'${input}'`, `“${input}”`].find((quoted) => QUOTED.exec(quoted)?.[0] === quoted) ?? null;
+}
+
+/** For a text that was probably meant as a condition, such as `total>100`, that condition; otherwise null. */
+export function asCondition(input: string): string | null {
+  if (termsOf(input).condition !== "" || !/^[\p{L}\d_.[\]-]+\s*(?:!=|[=<>~])\s*\S/u.test(input)) return null;
+  const corrected = /^(?:value|key|headers)[.[]/i.test(input) ? input.replace(/^\w+/, (field) => field.toLowerCase()) : `value.${input}`;
+  return termsOf(corrected).problem === null ? corrected : null;
+}
+
+/**
+ * `value=7` compares the whole value, also in a table that has a column named value. This returns the input that compares such columns
+ * instead, `value.value=7`; null if there is none.
+ */
+export function withColumns(input: string, isColumn: (name: string) => boolean): string | null {
+  const { condition, problem } = termsOf(input);
+  if (problem !== null) return null;
+  const places = conditionsOf(condition)
+    .filter(({ field, path }) => path.length === 0 && isColumn(field))
+    .map(({ at }) => input.trimEnd().length - condition.length + at);
+  return places.length === 0 ? null : places.reduceRight((text, at) => `${text.slice(0, at)}value.${text.slice(at)}`, input);
 }

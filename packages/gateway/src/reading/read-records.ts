@@ -27,6 +27,7 @@ const parameterNames = [
   "after",
   "progress",
   "decode",
+  "as-stored",
   "sent-back",
   "only-looks",
   "page",
@@ -65,6 +66,8 @@ export async function readRecords(
   if (direction === undefined && cursor !== undefined) throw new UsageError("cursor needs a direction; add page=newer or page=older");
   if (direction !== undefined && (isEvents || until !== undefined || given.flag("follow") === true || given.text("after") !== undefined))
     throw new UsageError("page cannot be combined with until, follow, after or server-sent events; leave one of them out");
+  if (direction !== undefined && given.flag("as-stored") === true)
+    throw new UsageError("page cannot be combined with as-stored; leave one of them out");
   const wanted = {
     owner: client.owner,
     topic,
@@ -74,6 +77,7 @@ export async function readRecords(
     partition: given.integer("partition", 0),
     filter: { key: given.text("key"), contains: given.text("contains"), where: given.texts("where") },
     decode: partsToDecode(given.text("decode")),
+    returnsStored: given.flag("as-stored"),
     limit: resumed.left ?? given.integer("limit", 1) ?? Infinity,
     progress: given.flag("progress"),
     includesSentBack: given.flag("sent-back"),

@@ -43,6 +43,8 @@ export interface RecordSelection {
   readonly filter: Filter;
   /** What is decoded by schema before the filter sees it; nothing by default. */
   readonly decode?: readonly RecordPart[];
+  /** Whether only the filter sees what is decoded, and records are returned as they are stored. */
+  readonly returnsStored?: boolean | undefined;
   /** The most matching records to return. */
   readonly limit: number;
   /** Whether to report progress. */
@@ -71,6 +73,7 @@ export interface ReadPlan {
   readonly openTransaction: string | null;
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
+  readonly returnsStored: boolean;
   readonly includesSentBack: boolean;
   /** Null for a reader that only looks. */
   readonly neededTombstones: NeededTombstones | null;
@@ -136,6 +139,7 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
     openTransaction: follow ? null : (found?.openTransaction ?? null),
     filter,
     decode,
+    returnsStored: wanted.returnsStored === true,
     includesSentBack,
     neededTombstones: tombstones?.needed ?? null,
     limit,
@@ -155,11 +159,12 @@ export function partitionsOf({ partitions }: TopicDescription, { topic, partitio
  * @param onProgress called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
-  { owner, followedTopic, starts, ends: endOffsets, filter, limit, progressRanges, includesSentBack, neededTombstones }: ReadPlan,
+  plan: ReadPlan,
   signal: AbortSignal,
   onProgress: (progress: ReadProgress) => void = () => {},
   decoder: RecordDecoder | null = null,
 ): AsyncGenerator<ReadBatch> {
+  const { owner, followedTopic, starts, ends: endOffsets, filter, limit, progressRanges, includesSentBack, neededTombstones } = plan;
   const ends = endOffsets === null ? null : new EndOffsetTracker(endOffsets);
   // A partition that starts at or beyond its end is finished before anything is read.
   for (const start of starts) ends?.finishIfReached(start, start.offset);
@@ -182,9 +187,12 @@ export async function* readBatches(
   using _ = progressRanges === null ? null : watchProgress(consumer, starts, progressRanges, onProgress);
   let remaining = limit;
   const parts = decodeInParts(consumer.unread(), owner);
-  for await (const { topic, partition, records: all, beganMs } of decoder === null ? parts : decodeBySchema(parts, decoder, signal)) {
+  for await (const { topic, partition, records: all, stored, beganMs } of decoder === null
+    ? parts
+    : decodeBySchema(parts, decoder, signal)) {
     const end = ends?.endOffsetOf({ topic, partition }) ?? Infinity;
-    const records = all.filter((record) => record.offset < end && isWanted(record)).slice(0, remaining);
+    const returned = (plan.returnsStored ? stored : undefined) ?? all;
+    const records = returned.filter((record, at) => record.offset < end && isWanted(all[at] ?? record)).slice(0, remaining);
     const next = (all.at(-1)?.offset ?? -1) + 1;
     yield { partition, records, count: all.length, nextOffset: next, workMs: performance.now() - beganMs };
     remaining -= records.length;
@@ -200,6 +208,8 @@ export async function* readBatches(
 /** Records of one partition, and when their decoding began. */
 export interface Part extends TopicPartition {
   readonly records: readonly DecodedRecord[];
+  /** The same records before they were decoded by schema; missing if they were not. */
+  readonly stored?: readonly RecordView[];
   readonly beganMs: number;
 }
 
@@ -230,12 +240,12 @@ export async function* decodeInParts(consumer: Consumer<UnreadBatch>, owner: str
 export async function* decodeBySchema(parts: AsyncIterable<Part>, decoder: RecordDecoder, signal: AbortSignal): AsyncGenerator<Part> {
   for await (const { topic, partition, records: stored, beganMs: firstBeganMs } of parts) {
     const records: DecodedRecord[] = [];
-    let [bytes, beganMs] = [0, firstBeganMs];
-    for (const each of stored) {
+    let [first, bytes, beganMs] = [0, 0, firstBeganMs];
+    for (const [at, each] of stored.entries()) {
       const isFull = bytes >= DECODED_BYTES_PER_PART || performance.now() - beganMs >= DECODING_MS_PER_PART;
       if (isFull && records.length > 0) {
-        yield { topic, partition, records: records.splice(0), beganMs };
-        [bytes, beganMs] = [0, performance.now()];
+        yield { topic, partition, records: records.splice(0), stored: stored.slice(first, at), beganMs };
+        [first, bytes, beganMs] = [at, 0, performance.now()];
       }
       const fetched = decoder.prepare(each, signal);
       if (fetched !== null) await fetched;
@@ -243,7 +253,7 @@ export async function* decodeBySchema(parts: AsyncIterable<Part>, decoder: Recor
       records.push(record);
       bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0);
     }
-    yield { topic, partition, records, beganMs };
+    yield { topic, partition, records, stored: stored.slice(first), beganMs };
   }
 }
 

@@ -1,13 +1,13 @@
 import type { IncomingMessage } from "node:http";
 import { OptionError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
+import { parseTypedTime } from "@ottla/protocol";
 import { textOrBase64 } from "../program/codecs.ts";
 import { ElsewhereError } from "../errors.ts";
 import { timeOf, type When } from "./store-view.ts";
 import { ANY_TIME, type Entry, type TableQuery } from "./entries.ts";
 import { type QueryResponse, HttpError } from "./listener.ts";
 import type { AnyTable, NamedTable } from "./tables.ts";
-import { readDate } from "../program/dates.ts";
 
 const DEFAULT_LIMIT = 1_000;
 const MAX_LIMIT = 10_000;
@@ -105,14 +105,15 @@ function keyOf({ keys, topicKeys = keys, groupKeys }: AnyTable["internals"], par
   }
 }
 
-/** Parses a time parameter: a span such as `-10m`, milliseconds since the Unix epoch, or a date in ISO 8601. */
+/** Parses a time parameter: a span such as `-10m`, milliseconds since the Unix epoch, or a date, which is UTC unless it names a zone. */
 function parseTime(name: string, text: string | null): When | null {
   if (text === null || text.startsWith("-")) return text as When | null;
-  const ms = /^\d+$/.test(text) ? Number(text) : readDate(text);
-  if (!Number.isNaN(ms)) return ms;
+  if (/^\d+$/.test(text)) return Number(text);
+  const time = parseTypedTime(text);
+  if (time.kind === "time") return time.ms;
   throw new OptionError(
     name,
-    `Cannot use ${name}: ${JSON.stringify(text)}: it must be a time such as -10m, 2026-12-20T10:00:00Z or 1798192800000`,
+    `Cannot use ${name}: ${JSON.stringify(text)}: it must be a time such as -10m, 2026-12-20T10:00:00Z or 1798192800000${time.kind === "impossible" ? `, but ${time.problem}` : ""}`,
   );
 }
 

@@ -75,6 +75,7 @@ test.each([
   ["from=-1m&to=-5m", 400, /"-1m": from is after to, which is "-5m"/],
   ["to=-2h", 400, /"-1h": from is after to/],
   ["from=-10x", 400, /"-10x": it must be a time span before now, such as "-10m"/],
+  ["from=2027-02-31", 400, /there is no day 2027-02-31/],
   ["from=-5m&to=-1m", 200, undefined],
   ["from=3600001", 200, undefined],
 ])("times of windows are checked: %s", async (parameters, status, error) => {

@@ -1,0 +1,37 @@
+import { readTime } from "../format.ts";
+import type { Search } from "./record-query.ts";
+import { termsOf } from "./search-terms.ts";
+
+/** A search in the terms of the HTTP API. The list and the saved file both use it, so they select the same records. */
+export interface SearchRequest {
+  readonly path: string;
+  /** Empty for the newest records. */
+  readonly from: string;
+  /** The parameters that select records, wherever reading begins. */
+  readonly selection: URLSearchParams;
+  /** Why there can be no search, as a sentence; otherwise null. */
+  readonly problem: string | null;
+}
+
+export function requestOf(topic: string, search: Search): SearchRequest {
+  const { text, condition, problem } = termsOf(search.find);
+  const start = startOf(search.from);
+  const parameters = { contains: text, where: condition, partition: search.partition, "sent-back": "true", "only-looks": "true" };
+  const partitionProblem = /^\d*$/.test(search.partition) ? null : "Type the number of one partition, or nothing for all of them.";
+  return {
+    path: `api/topics/${encodeURIComponent(topic)}/records`,
+    from: start.from,
+    selection: new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== "")),
+    problem: start.problem ?? partitionProblem ?? problem,
+  };
+}
+
+/** Starts that mean the same in every time zone, such as 42, -10m and @1000. */
+const WITHOUT_ZONE = /^(?:|beginning|end|@?\d+|-\d.*)$/;
+
+/** Converts a typed offset or time to the parameter `from`. A time becomes milliseconds here, because only the page knows its zone. */
+export function startOf(typed: string): Pick<SearchRequest, "from" | "problem"> {
+  if (WITHOUT_ZONE.test(typed)) return { from: typed, problem: null };
+  const { ms, problem } = readTime(typed);
+  return { from: ms === null ? typed : `@${ms}`, problem };
+}
