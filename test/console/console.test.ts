@@ -103,9 +103,9 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     await visit("#/topics/refused");
     await page.getByLabel("Live").check();
     await page.getByText("waiting for more").waitFor();
-    await page.getByLabel("or an offset or time").fill("yesterday");
+    await page.getByLabel("Partition", { exact: true }).fill("99");
     await page.getByRole("button", { name: "Search" }).click();
-    await page.getByRole("alert").getByText('from is "yesterday"').waitFor();
+    await page.getByRole("alert").getByText("has no partition 99").waitFor();
   });
 
   test("a cluster is not called healthy while its node does not answer", async () => {

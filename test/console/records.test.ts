@@ -158,14 +158,14 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await search("value.id > 150 && headers.source=web");
     await page.getByText("No record matches in the whole topic").waitFor();
     await search("id>150");
-    await page.getByText("value.id>150").waitFor();
+    await page.getByRole("link", { name: "value.id>150" }).waitFor();
   });
 
   test("what is shown is saved as a file, which another topic takes as it is", async () => {
     const values = ['{"id":9007199254740993}', "plain text"];
     await open("saved", values);
     await page.getByText("2 records").waitFor();
-    const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save these" }).click()]);
+    const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save all" }).click()]);
     expect(download.suggestedFilename()).toBe("saved.jsonl");
     const buffer = await readFile(await download.path());
     await page.close();

@@ -179,7 +179,7 @@ describe.skipIf(browserPath === null)("how records look (skipped without Chromiu
     expect(await link.getAttribute("href")).toBe("#/schemas/payments-value?version=1");
     await button("Hex");
     await page.getByText("08 07 10 01").waitFor();
-    const [download] = await Promise.all([page.waitForEvent("download"), button("Save these")]);
+    const [download] = await Promise.all([page.waitForEvent("download"), button("Save all")]);
     const buffer = await readFile(await download.path());
 
     const dialog = page.getByRole("dialog");
