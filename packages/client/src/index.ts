@@ -70,7 +70,13 @@ export type {
   PartitionDescription,
   TopicDescription,
 } from "./admin/topics/api.ts";
-export type { TransactionDescription, TransactionListing, TransactionResolution, TransactionState } from "./admin/transactions/api.ts";
+export type {
+  TransactionDescription,
+  TransactionIdentity,
+  TransactionListing,
+  TransactionResolution,
+  TransactionState,
+} from "./admin/transactions/api.ts";
 export type {
   Assignable,
   Attempt,

@@ -68,7 +68,7 @@ test("OffsetFetch for all topics returns only the topics that the client may des
 test("transactions are listed to those who may describe them, with the topics that they may describe", async () => {
   const rig = await guarded();
   const partitions = [...rig.broker.inspect().image.topics()].map(({ idBytes: topicId }) => ({ topicId, partitions: [0] }));
-  const times = { timeoutMs: 1000, startedMs: 1, changedMs: 1 };
+  const times = { timeoutMs: 1000, startedMs: 1, changedMs: 1, number: 1 };
   const known = { state: 1, producerId: 7, producerEpoch: 0, ...times, partitions, groups: [], clientId: "", clientHost: "" };
   rig.controller.transactions.push({ ...known, transactionalId: "mine" }, { ...known, transactionalId: "theirs" });
   const ids = async (): Promise<string[]> => {

@@ -68,7 +68,8 @@ import { computeGroupLag } from "./groups/group-lag.ts";
 import { commitGroupOffsets, deleteGroupOffsets, fetchGroupOffsets } from "./groups/group-offsets.ts";
 import { deleteGroups, describeGroups, groupHistory, listGroups } from "./groups/groups.ts";
 import { fetchLagHistory } from "./groups/lag-history.ts";
-import { planGroupReset } from "./groups/reset-group.ts";
+import { isShareGroup, planGroupReset } from "./groups/reset-group.ts";
+import { requireSamePlan } from "./groups/same-plan.ts";
 import type {
   CreatedTopic,
   CreateOptions,
@@ -83,7 +84,7 @@ import { hasHistory, type PartitionHistory } from "./topics/history.ts";
 import { deleteRecords, listPartitionOffsets } from "./topics/offsets.ts";
 import { resolvedTopic, withTopics } from "./topics/resolve.ts";
 import { createPartitions, createTopics, deleteTopics, describeTopics } from "./topics/topics.ts";
-import type { TransactionDescription, TransactionListing, TransactionResolution } from "./transactions/api.ts";
+import type { TransactionDescription, TransactionIdentity, TransactionListing, TransactionResolution } from "./transactions/api.ts";
 import { resolveTransaction } from "./transactions/resolve-transaction.ts";
 import { abortTransaction, describeTransactions, listTransactions } from "./transactions/transactions.ts";
 
@@ -153,9 +154,10 @@ export class Admin {
     return await createTopics(this.#cluster, topics, options, callLimits(options));
   }
 
-  /** @throws AdminError UNKNOWN_TOPIC_OR_PARTITION */
-  async deleteTopics(names: readonly string[], options: CallOptions = {}): Promise<void> {
-    await deleteTopics(this.#cluster, names, callLimits(options));
+  /** @param topics names, or topics that were described; one that has been created again since then is not deleted
+   * @throws AdminError UNKNOWN_TOPIC_OR_PARTITION */
+  async deleteTopics(topics: readonly (string | Pick<TopicDescription, "name" | "id">)[], options: CallOptions = {}): Promise<void> {
+    await deleteTopics(this.#cluster, topics, callLimits(options));
   }
 
   async listTopics(options: CallOptions = {}): Promise<string[]> {
@@ -170,13 +172,19 @@ export class Admin {
 
   /**
    * Raises the number of partitions to `total`. Afterwards keys go to other partitions than before.
+   * @param options `ifTopicId` as in {@link DeleteRecordsBefore.ifTopicId}
    * @throws AdminError POLICY_VIOLATION while a share group with `share.order=key` has unfinished jobs in the topic, or the topic is
    *   compacted and has records, unless `force` is set. Kafka's protocol cannot carry `force`.
    */
   async createPartitions(
     topic: string,
     total: number,
-    options: CallOptions & { assignments?: readonly (readonly number[])[]; validateOnly?: boolean; force?: boolean } = {},
+    options: CallOptions & {
+      assignments?: readonly (readonly number[])[];
+      validateOnly?: boolean;
+      force?: boolean;
+      ifTopicId?: string;
+    } = {},
   ): Promise<void> {
     wholeNumberOption("total", total, total, { min: 1, max: 1_000_000 });
     await createPartitions(this.#cluster, topic, total, { ...options, force: options.force === true }, callLimits(options));
@@ -276,7 +284,7 @@ export class Admin {
     await commitGroupOffsets(this.#cluster, group, offsets, { force: options.force === true }, callLimits(options));
   }
 
-  /** Finds where the group would resume after a reset, and changes nothing. Pass the result to {@link commitGroupOffsets}. */
+  /** Finds where the group would resume after a reset, and changes nothing. Pass the result to {@link applyGroupReset}. */
   async planGroupReset(
     group: string,
     partitions: readonly PartitionToReset[],
@@ -286,6 +294,19 @@ export class Admin {
     const planned = await planGroupReset(this.#cluster, group, partitions, to, { force: options.force === true }, callLimits(options));
     if (options.force !== true) await this.#checkReplay?.(group, planned, options);
     return planned;
+  }
+
+  /**
+   * Resets a consumer group or share group without members to exactly the offsets of a plan from {@link planGroupReset}.
+   * @throws ProtocolError POLICY_VIOLATION if, since the plan was made, the group's offsets have changed, a topic was created again, or
+   *   the record at a planned offset was deleted; and the errors of {@link commitGroupOffsets} and {@link resetShareGroup}
+   */
+  async applyGroupReset(group: string, plan: readonly PlannedOffset[], options: ResetOptions = {}): Promise<void> {
+    requireSamePlan(group, plan, await this.planGroupReset(group, plan, "given", options));
+    const limits = callLimits(options);
+    const offsets = plan.map(({ topic, partition, offset, topicId }) => ({ topic, partition, offset, ifTopicId: topicId }));
+    if (await isShareGroup(this.#cluster, group, limits)) await resetShareGroup(this.#cluster, group, offsets, limits);
+    else await commitGroupOffsets(this.#cluster, group, offsets, { force: options.force === true }, limits);
   }
 
   /** Returns the progress of share groups in each partition.
@@ -355,9 +376,10 @@ export class Admin {
   }
 
   /** Aborts an open transaction, as the cluster itself does once it is open for too long. Its producer gets an error with its next request.
-   * @throws ProtocolError TRANSACTIONAL_ID_NOT_FOUND; INVALID_TXN_STATE: it has no open transaction */
-  async abortTransaction(transactionalId: string, options: CallOptions = {}): Promise<void> {
-    await abortTransaction(this.#cluster, transactionalId, callLimits(options));
+   * @param options `only` takes a transaction that was listed or described, so that a later one of the same producer is not aborted
+   * @throws ProtocolError TRANSACTIONAL_ID_NOT_FOUND; INVALID_TXN_STATE: it has no open transaction, or another one than `only` */
+  async abortTransaction(transactionalId: string, options: CallOptions & { only?: TransactionIdentity } = {}): Promise<void> {
+    await abortTransaction(this.#cluster, transactionalId, options.only, callLimits(options));
   }
 
   /** Commits or aborts a transaction in doubt in one partition. {@link describeLogDirs} lists them. This cannot be undone.

@@ -109,6 +109,27 @@ test("after an operator's abort, a producer's own abort is fenced with transacti
   expect(rig.end(producer, false, true)).toEqual({ ...producer, producerEpoch: 1 });
 });
 
+test.each([
+  ["v1", false],
+  ["v2", true],
+])("with transactions %s, an operator's abort of one transaction does not end the next, begun in the same millisecond", (_, raiseEpoch) => {
+  const rig = new Rig();
+  const describe = (): pb.TransactionDescription | undefined => {
+    const answer = rig.ask("describeTransactions", { transactionalIds: ["tx"], onlyUnfinished: false });
+    return typeof answer === "string" ? undefined : answer.transactions[0];
+  };
+  const abort = (only: pb.TransactionDescription | undefined): unknown => rig.ask("abortTransaction", { transactionalId: "tx", only });
+  const producer = rig.begin();
+  rig.commitOffset(1, producer);
+  const first = describe();
+  const next = rig.end(producer, true, raiseEpoch) as pb.TransactionalProducer;
+  expect(abort(first)).toBe("INVALID_TXN_STATE");
+  rig.commitOffset(2, next);
+  expect(describe()?.startedMs).toBe(first?.startedMs);
+  expect([abort(first), rig.stateOf("tx")]).toEqual(["INVALID_TXN_STATE", ONGOING]);
+  expect([abort(describe()), rig.stateOf("tx")]).toEqual([{}, ABORTED]);
+});
+
 test("a late request to end a transaction does not end the next one", () => {
   const rig = new Rig();
   const producer = rig.begin();

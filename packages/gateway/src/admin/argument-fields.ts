@@ -26,19 +26,20 @@ const aclFilter = { ...acl, concerning: true } as const;
 
 /** The compiler asks for each method, argument and field that `Admin` gains. */
 const argumentFields: { readonly [Method in PublicMethod]: FieldsOfEach<Required<Parameters<Admin[Method]>>> } = {
-  abortTransaction: [unchecked, call],
+  abortTransaction: [unchecked, { ...call, only: true }],
   acceptBackupLoss: [{ topic: true, partition: true }, call],
   addVoter: [unchecked, call],
   alterConfigs: [{ resource: true, set: true, append: true, subtract: true }, validated],
   alterGroupConfigs: [unchecked, unchecked, validated],
   alterQuotas: [{ user: true, clientId: true, ip: true, limits: true }, validated],
   alterReplicationFactor: [unchecked, unchecked, { ...throttled, ...validated }],
+  applyGroupReset: [unchecked, unchecked, forced],
   cancelBalance: [call],
   cancelDrain: [unchecked, call],
   cancelReassignments: [unchecked, call],
   commitGroupOffsets: [unchecked, unchecked, forced],
   createAcls: [acl, forced],
-  createPartitions: [unchecked, unchecked, { ...validated, ...forced, assignments: true }],
+  createPartitions: [unchecked, unchecked, { ...validated, ...forced, assignments: true, ifTopicId: true }],
   createTopic: [newTopic, { ...validated, ifNotExists: true }],
   createTopics: [newTopic, { ...validated, ifNotExists: true }],
   deleteAcls: [aclFilter, { ...validated, ...forced }],

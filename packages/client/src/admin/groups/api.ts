@@ -164,6 +164,7 @@ export interface ResetOptions extends CallOptions {
 }
 
 export interface PlannedOffset extends TopicPartitionOffset {
+  readonly topicId: string;
   /** The offset that is committed now; null if there is none. */
   readonly committed: number | null;
   /** The requested offset if it is outside the log; `offset` is then clamped to the log's start or end. Otherwise null. */

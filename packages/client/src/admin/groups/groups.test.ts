@@ -119,8 +119,9 @@ test("planning an offset reset commits nothing; a shift starts at the committed 
   const first = { topic: "t", partition: 0 };
   await cluster.run(admin.commitGroupOffsets("g", [{ ...first, offset: 2 }]));
   const plan = (...wanted: Parameters<Admin["planGroupReset"]>): Promise<unknown> => cluster.run(admin.planGroupReset(...wanted));
-  expect(await plan("g", [first], { shift: -1 })).toEqual([{ ...first, offset: 1, committed: 2, outside: null }]);
-  expect(await plan("g", [first], { shift: 5 })).toEqual([{ ...first, offset: 3, committed: 2, outside: 7 }]);
+  const topicId = (await cluster.run(admin.describeTopics(["t"])))[0]?.id;
+  expect(await plan("g", [first], { shift: -1 })).toEqual([{ ...first, topicId, offset: 1, committed: 2, outside: null }]);
+  expect(await plan("g", [first], { shift: 5 })).toEqual([{ ...first, topicId, offset: 3, committed: 2, outside: 7 }]);
   expect(await plan("g", [{ ...first, offset: 1 }], "given")).toMatchObject([{ offset: 1, committed: 2 }]);
   expect(await plan("g", [{ ...first, offset: 1 }], "beginning")).toMatchObject([{ offset: 0 }]);
   expect(await plan("g", ["t"], "committed")).toMatchObject([{ offset: 2 }, { offset: 0, committed: null }, { partition: 2 }]);

@@ -1,3 +1,4 @@
+import { uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
@@ -65,7 +66,13 @@ export function planGroupReset(
       }
       const clamped = Math.min(Math.max(offset, start), end);
       const topicPartition = { topic: one.topic.name, partition: one.partition };
-      return { ...topicPartition, offset: clamped, committed, outside: clamped === offset ? null : offset };
+      return {
+        ...topicPartition,
+        topicId: uuidToText(one.topic.id),
+        offset: clamped,
+        committed,
+        outside: clamped === offset ? null : offset,
+      };
     });
     throwFailures(action, failures);
     new Reset(group, current, wanted, options).check(planned);
@@ -122,12 +129,12 @@ async function orShareOffsets(
   committed: TopicPartitionOffset[],
   limits: CallLimits,
 ): Promise<TopicPartitionOffset[]> {
-  const isShareGroup =
-    committed.length === 0 &&
-    cluster.traits.hasExtensions &&
-    (await listGroups(cluster, limits)).some((one) => one.group === group && one.type === "share");
-  if (!isShareGroup) return committed;
+  if (committed.length > 0 || !(await isShareGroup(cluster, group, limits))) return committed;
   return (await fetchShareProgress(cluster, [group], limits)).map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
+}
+
+export async function isShareGroup(cluster: Cluster, group: string, limits: CallLimits): Promise<boolean> {
+  return cluster.traits.hasExtensions && (await listGroups(cluster, limits)).some((one) => one.group === group && one.type === "share");
 }
 
 /** @returns null if the target shifts the committed offset and there is none */

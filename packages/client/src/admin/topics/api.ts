@@ -77,6 +77,8 @@ export interface ListedOffset extends TopicPartition {
 export interface DeleteRecordsBefore extends TopicPartition {
   /** The first offset to keep; `end` deletes all records. */
   readonly before: number | "end";
+  /** The `id` that the topic had when it was described. The call is refused if the topic has been created again since then. */
+  readonly ifTopicId?: string;
 }
 
 export interface DeletedRecords extends TopicPartition {

@@ -1,4 +1,4 @@
-import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes } from "@ottla/protocol";
+import { ProtocolError, type Uuid, uuidFromBytes, uuidToBytes, uuidToText } from "@ottla/protocol";
 import { createChildSignal, patienceLeftMs, withLastError } from "@ottla/runtime";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
@@ -12,12 +12,12 @@ const TOPICS_PER_ROUND = 10_000;
 
 /** Resolves the names of topics, and keeps their metadata up to date while `use` runs.
  * @param action the verb for error messages, such as "delete records of"
- * @param wanted the partitions that must exist; with `partition: null` only the topic must
+ * @param wanted the partitions that must exist; with `partition: null` only the topic must. With `ifTopicId` it must have that id.
  * @throws AdminError naming each topic or partition that does not exist */
 export async function withTopics<T>(
   cluster: Cluster,
   action: string,
-  wanted: readonly { topic: string; partition: number | null }[],
+  wanted: readonly { topic: string; partition: number | null; ifTopicId?: string }[],
   limits: CallLimits,
   use: (topics: ReadonlyMap<string, TopicInfo>) => Promise<T>,
 ): Promise<T> {
@@ -44,6 +44,7 @@ export async function withTopics<T>(
       for (const name of round) unwatchers.push(cluster.metadata.watch(name));
       for (const [name, topic] of await resolveAll(cluster, action, round, timeoutOrAbort)) topics.set(name, topic);
     }
+    throwFailures(action, replacedTopics(wanted, topics));
     const missing = wanted.flatMap(({ topic, partition }) => {
       const count = topics.get(topic)?.partitions.length ?? 0;
       return partition === null || (Number.isInteger(partition) && partition >= 0 && partition < count)
@@ -62,6 +63,17 @@ export async function withTopics<T>(
     timer.cancel();
     for (const unwatch of unwatchers) unwatch();
   }
+}
+
+function replacedTopics(wanted: readonly { topic: string; ifTopicId?: string }[], topics: ReadonlyMap<string, TopicInfo>): Failure[] {
+  const replaced = wanted.filter(
+    ({ topic, ifTopicId }) => ifTopicId !== undefined && ifTopicId !== uuidToText(resolvedTopic(topics, topic).id),
+  );
+  return Array.from(new Set(replaced.map(({ topic }) => topic)), (topic) => ({
+    item: `topic "${topic}"`,
+    error: "UNKNOWN_TOPIC_OR_PARTITION",
+    message: "it was deleted, and another topic with its name was created",
+  }));
 }
 
 /** Waits once for all topics, because a wait for each takes kilobytes. */

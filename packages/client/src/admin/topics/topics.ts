@@ -95,17 +95,28 @@ async function existingTopics(cluster: Cluster, names: readonly string[], limits
   );
 }
 
-export async function deleteTopics(cluster: Cluster, names: readonly string[], limits: CallLimits): Promise<void> {
-  requireList(names, "delete", 'deleteTopics(["orders"])');
+export async function deleteTopics(
+  cluster: Cluster,
+  topics: readonly (string | Pick<TopicDescription, "name" | "id">)[],
+  limits: CallLimits,
+): Promise<void> {
+  requireList(topics, "delete", 'deleteTopics(["orders"])');
   const remaining = countdown(cluster, limits);
-  const answer = await cluster.call(
-    "deleteTopics",
-    { case: "deleteTopics", value: { names: names.map(checkedName), topicIds: [] } },
-    limits,
-  );
+  const names = topics.flatMap((topic) => (hasId(topic) ? [] : checkedName(topic)));
+  const described = topics.filter(hasId).map(({ name, id }) => ({ topic: name, partition: null, ifTopicId: id }));
+  // The controllers get the ids, so that they cannot delete a topic that is created again after this check.
+  const found = await withTopics(cluster, "delete", described, limits, (resolved) => Promise.resolve([...resolved.values()]));
+  const value = { names, topicIds: found.map(({ idBytes }) => idBytes) };
+  const answer = await cluster.call("deleteTopics", { case: "deleteTopics", value }, limits);
   const deleted = answer.topics.filter(({ errorCode }) => errorCode === 0);
   await waitForTopics(cluster, deleted, remaining(), (topic, { topicId }) => topic.errorCode !== 0 || isAnother(topic, topicId));
-  requireSuccess("delete", answer.topics, ({ name }) => `topic "${name}"`);
+  const nameOf = ({ name, topicId }: pb.TopicOutcome): string =>
+    name || (found.find(({ idBytes }) => Buffer.compare(idBytes, topicId) === 0)?.name ?? "");
+  requireSuccess("delete", answer.topics, (outcome) => `topic "${nameOf(outcome)}"`);
+}
+
+function hasId(topic: unknown): topic is Pick<TopicDescription, "name" | "id"> {
+  return typeof topic === "object" && topic !== null && "id" in topic && typeof topic.id === "string";
 }
 
 export async function createPartitions(
@@ -116,10 +127,13 @@ export async function createPartitions(
     assignments = [],
     validateOnly = false,
     force = false,
-  }: { assignments?: readonly (readonly number[])[]; validateOnly?: boolean; force?: boolean },
+    ifTopicId,
+  }: { assignments?: readonly (readonly number[])[]; validateOnly?: boolean; force?: boolean; ifTopicId?: string },
   limits: CallLimits,
 ): Promise<void> {
   const remaining = countdown(cluster, limits);
+  if (ifTopicId !== undefined)
+    await withTopics(cluster, "add partitions to", [{ topic: name, partition: null, ifTopicId }], limits, () => Promise.resolve());
   const value = {
     topics: [{ name: checkedName(name), total, force, assignments: assignments.map((nodes) => ({ nodes: [...nodes] })) }],
     validateOnly,

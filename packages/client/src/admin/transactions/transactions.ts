@@ -2,7 +2,7 @@ import { type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { throwFailures } from "../results.ts";
 import { topicNames } from "../topics/resolve.ts";
-import type { TransactionDescription, TransactionListing, TransactionState } from "./api.ts";
+import type { TransactionDescription, TransactionIdentity, TransactionListing, TransactionState } from "./api.ts";
 
 /** Indexed by the numbers of `pb.TransactionState`. */
 const states: readonly TransactionState[] = ["none", "ongoing", "committing", "aborting", "committed", "aborted"];
@@ -38,8 +38,14 @@ export async function describeTransactions(
   }));
 }
 
-export async function abortTransaction(cluster: Cluster, transactionalId: string, limits: CallLimits): Promise<void> {
-  await cluster.call("abortTransaction", { case: "abortTransaction", value: { transactionalId } }, limits);
+export async function abortTransaction(
+  cluster: Cluster,
+  transactionalId: string,
+  meant: TransactionIdentity | undefined,
+  limits: CallLimits,
+): Promise<void> {
+  const only = meant && { ...meant, number: meant.number, startedMs: meant.startedMs ?? 0 };
+  await cluster.call("abortTransaction", { case: "abortTransaction", value: { transactionalId, only } }, limits);
 }
 
 async function describe(cluster: Cluster, value: pb.DescribeTransactionsCall, limits: CallLimits): Promise<pb.TransactionDescription[]> {
@@ -47,6 +53,11 @@ async function describe(cluster: Cluster, value: pb.DescribeTransactionsCall, li
   return answer.transactions;
 }
 
-function toListing({ partitions: _, groups: __, state, startedMs, ...rest }: pb.TransactionDescription): TransactionListing {
-  return { ...rest, state: states[state] ?? "none", startedMs: startedMs === 0 ? null : startedMs };
+function toListing({ partitions: _, groups: __, state, startedMs, number, ...rest }: pb.TransactionDescription): TransactionListing {
+  return {
+    ...rest,
+    ...(number !== undefined && { number }),
+    state: states[state] ?? "none",
+    startedMs: startedMs === 0 ? null : startedMs,
+  };
 }

@@ -45,14 +45,25 @@ function toCreatable({ name, partitions, replicationFactor, assignments, configs
   };
 }
 
-export async function deleteTopics(attempt: KafkaAttempt, { names }: pb.DeleteTopicsCall): Promise<pb.DeleteTopicsAnswer> {
-  const deleted = await changeEach(attempt, names, async (left) => {
+/** The version of DeleteTopics from which it takes topic ids. */
+const DELETE_BY_ID_VERSION = 6;
+
+export async function deleteTopics(attempt: KafkaAttempt, { names, topicIds }: pb.DeleteTopicsCall): Promise<pb.DeleteTopicsAnswer> {
+  const { cluster } = attempt;
+  const known = topicIds.flatMap((id) => cluster.topicIds.byId(id) ?? []);
+  const replaced = topicIds.filter((id) => cluster.topicIds.byId(id) === undefined);
+  const takesIds = known.length > 0 && cluster.supports(kafka.apis.deleteTopics, DELETE_BY_ID_VERSION);
+  const ids = new Map(known.filter(({ isMadeUp }) => takesIds && !isMadeUp).map(({ name, id }) => [name, id]));
+  const namesById = new Map(Array.from(ids, ([name, id]) => [id, name]));
+  const deleted = await changeEach(attempt, [...names, ...known.map(({ name }) => name)], async (left) => {
     const route = await toController(attempt);
     const topicNames = [...left];
-    const request = { topicNames, topics: topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID })), timeoutMs: attempt.brokerTimeoutMs };
-    return (await attempt.request(kafka.apis.deleteTopics, request, route)).responses.map((topic) => [topic.name ?? "", topic] as const);
+    const topics = topicNames.map((name) => ({ name: ids.has(name) ? null : name, topicId: ids.get(name) ?? NO_TOPIC_ID }));
+    const { responses } = await attempt.request(kafka.apis.deleteTopics, { topicNames, topics, timeoutMs: attempt.brokerTimeoutMs }, route);
+    return responses.map((topic) => [namesById.get(topic.topicId) ?? topic.name ?? "", topic] as const);
   });
-  return { topics: deleted.map((topic) => ({ name: topic.name ?? "", topicId: idBytes(topic.topicId), ...outcomeOf(topic) })) };
+  const outcomes = deleted.map((topic) => ({ name: topic.name ?? "", topicId: idBytes(topic.topicId), ...outcomeOf(topic) }));
+  return { topics: [...outcomes, ...replaced.map((topicId) => ({ name: "", topicId, ...UNKNOWN_TOPIC }))] };
 }
 
 export async function createPartitions(attempt: KafkaAttempt, call: pb.CreatePartitionsCall): Promise<pb.CreatePartitionsAnswer> {
