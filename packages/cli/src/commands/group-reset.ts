@@ -88,8 +88,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         if (options.export) await context.terminal.write(offsetsCsv(plan));
         else if (!cluster.json) await showTable(plan, context);
         const executed = options.execute || (shouldPrompt(options) && (await isConfirmed(group, obstacle, context)));
-        if (executed && isShareGroup) await admin.resetShareGroup(group, plan, reset);
-        else if (executed) await admin.commitGroupOffsets(group, plan, reset);
+        if (executed) await admin.applyGroupReset(group, plan, reset);
         // The JSON says whether the offsets were set, so unlike the table it comes last.
         if (cluster.json && !options.export)
           await showJson(
@@ -167,14 +166,14 @@ async function save(path: string, plan: readonly PlannedOffset[], { terminal }: 
   terminal.error(`Wrote ${plan.length} offsets to ${path}\n`);
 }
 
-interface Row extends Omit<PlannedOffset, "offset" | "committed"> {
+interface Row extends Omit<PlannedOffset, "offset" | "committed" | "topicId"> {
   /** The committed offset. */
   readonly now: number | null;
   readonly new: number;
   readonly difference: number | null;
 }
 
-function rowOf({ offset, committed: now, ...rest }: PlannedOffset): Row {
+function rowOf({ offset, committed: now, topicId: _, ...rest }: PlannedOffset): Row {
   return { ...rest, now, new: offset, difference: now === null ? null : offset - now };
 }
 

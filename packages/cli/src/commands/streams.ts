@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
-import type { Admin } from "@ottla/client";
+import { isDeepStrictEqual } from "node:util";
+import type { Admin, Ottla } from "@ottla/client";
 import { checkReplay } from "@ottla/client/internal";
 import { ProtocolError, streamTopic } from "@ottla/protocol";
 import { Command } from "commander";
@@ -77,7 +78,7 @@ function deletingCommand(action: keyof typeof actions, context: CommandContext):
         terminal.error(
           `The list of its topics, ${streamTopic(id, "program")}, is lost. If some of them remain, start the application once: it lists them again, and stops with an error\n`,
         );
-      const deleted = options.execute || (!options.dryRun && !cluster.json && (await isConfirmed(id, context)));
+      const deleted = options.execute || (!options.dryRun && !cluster.json && (await isConfirmed(ottla, id, application, context)));
       if (deleted) await deleteApplication(admin, id, application, settings, signal);
       if (cluster.json)
         await showJson(
@@ -89,9 +90,19 @@ function deletingCommand(action: keyof typeof actions, context: CommandContext):
   });
 }
 
-async function isConfirmed(id: string, { terminal, signal }: CommandContext): Promise<boolean> {
-  const answer = await terminal.ask?.(`Delete these, with all state of the application ${id}? [y/N] `, signal);
-  return isYes(answer ?? "");
+/** @throws Error if the application has changed while the question was open */
+async function isConfirmed(ottla: Ottla, id: string, shown: StreamApplication, { terminal, signal }: CommandContext): Promise<boolean> {
+  if (terminal.ask === undefined) return false;
+  const admin = ottla.admin();
+  const stateOf = async ({ topics, programTopic }: StreamApplication): Promise<unknown> => ({
+    topicIds: new Set((await admin.describeTopics([...topics, programTopic ?? []].flat(), { signal })).map((topic) => topic.id)),
+    offsets: new Set((await admin.fetchGroupOffsets(id, [], { signal })).map((one) => `${one.topic}-${one.partition} ${one.offset}`)),
+  });
+  const before = await stateOf(shown);
+  if (!isYes(await terminal.ask(`Delete these, with all state of the application ${id}? [y/N] `, signal))) return false;
+  const current = await findStreamApplication(ottla, id, signal);
+  if (current !== null && isDeepStrictEqual(await stateOf(current), before)) return true;
+  throw new Error(`Nothing was deleted, because the application ${id} has run or changed since the list was shown. Run the command again`);
 }
 
 /** The names of the settings that are set for a group. */

@@ -99,6 +99,7 @@ async function trim(
   // before the prompt, so after a "yes" we replace "end" with the end offset from that time.
   const requests = deletion.storage.partitions.map(({ partition, offsets }) => ({
     topic: topic.name,
+    ifTopicId: topic.id,
     partition,
     before: before === "end" && answer === "yes" ? (offsets?.end ?? before) : before,
   }));

@@ -9,6 +9,7 @@ import { printItems } from "../output/show.ts";
 import { formatBytes } from "../output/size.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { alterCommand } from "./topic-alter.ts";
+import { deleteCommand } from "./topic-delete.ts";
 import { describeColumns, describeTopics } from "./topic-describe.ts";
 import { sendBackCommand } from "./topic-send-back.ts";
 import { trimCommand } from "./topic-trim.ts";
@@ -141,27 +142,6 @@ function describeCommand(context: CommandContext): Command {
     .action(async (names: string[], options: ClusterFlags) => {
       const cluster = clusterOptions(options, context);
       await withClient(cluster, (ottla, isOutdated) => describeTopics(ottla, names, cluster.json, context, isOutdated));
-    });
-}
-
-function deleteCommand(context: CommandContext): Command {
-  return new Command("delete")
-    .description("delete topics with their records and committed offsets")
-    .argument("<names...>")
-    .action(async (names: string[], options: ClusterFlags) => {
-      const cluster = clusterOptions(options, context);
-      await withClient(cluster, async (ottla) => {
-        await ottla.admin().deleteTopics(names, { signal: context.signal });
-        await printItems(
-          context.terminal,
-          cluster.json,
-          names.map((name) => ({ name, deleted: true })),
-          {
-            columns: [{ title: "TOPIC" }, { title: "" }],
-            row: (topic) => [topic.name, "deleted"],
-          },
-        );
-      });
     });
 }
 

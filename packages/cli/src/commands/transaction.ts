@@ -1,12 +1,13 @@
 import type { TransactionDescription, TransactionListing } from "@ottla/client";
-import { escapeControlCharacters } from "@ottla/protocol";
 import { Command, Option } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { printItems, showJson } from "../output/show.ts";
 import { formatAge } from "../output/size.ts";
 import { partitionList } from "./group-describe.ts";
+import { abortCommand } from "./transaction-abort.ts";
 import { listInDoubt, resolveCommand } from "./transaction-in-doubt.ts";
+import { describeTransaction, openFor } from "./transaction-text.ts";
 
 const listColumns = `Columns:
   STATE     none: no transaction yet; ongoing: open; committing, aborting: decided, some partitions have no marker yet;
@@ -25,7 +26,7 @@ export function transactionCommand(context: CommandContext): Command {
 function listCommand(context: CommandContext): Command {
   return new Command("list")
     .description("the transactional ids of the cluster, and the state of the last transaction of each")
-    .option("--open", "only those with an open transaction, the oldest first", false)
+    .option("--open", "only those with an open transaction, with its partitions, the oldest first", false)
     .addOption(
       new Option("--in-doubt", "instead, the transactions that wait for ottla transaction resolve").default(false).conflicts("open"),
     )
@@ -39,10 +40,13 @@ function listCommand(context: CommandContext): Command {
         // Throws an error that names the missing right, if the list is empty because this user may not see any transactional id.
         if (all.length === 0) await throwIfListIsHidden(admin, "transactionalId", context.signal);
         // `unfinished` also lists decided transactions whose markers are still being written. Only open ones have a `startedMs`.
-        const open = all
+        const ids = options.open ? all.map(({ transactionalId }) => transactionalId) : [];
+        const open = (await admin.describeTransactions(ids, { signal: context.signal }))
           .filter(({ startedMs }) => startedMs !== null)
           .toSorted((one, other) => (one.startedMs ?? 0) - (other.startedMs ?? 0));
-        const rows = options.open ? open : all.toSorted((one, other) => (one.transactionalId < other.transactionalId ? -1 : 1));
+        const rows: (TransactionListing & Partial<TransactionDescription>)[] = options.open
+          ? open
+          : all.toSorted((one, other) => (one.transactionalId < other.transactionalId ? -1 : 1));
         await printItems(context.terminal, cluster.json, rows, {
           emptyMessage: options.open ? "No transaction is open" : "There are no transactional ids",
           columns: [
@@ -54,6 +58,7 @@ function listCommand(context: CommandContext): Command {
             { title: "EPOCH", align: "right" },
             { title: "CLIENT" },
             { title: "HOST" },
+            ...(options.open ? [{ title: "PARTITIONS" }] : []),
           ],
           row: (one) => [
             one.transactionalId,
@@ -64,6 +69,7 @@ function listCommand(context: CommandContext): Command {
             one.producerEpoch,
             one.clientId || null,
             one.clientHost || null,
+            ...(one.partitions === undefined ? [] : [partitionList(one.partitions) || null]),
           ],
         });
       });
@@ -87,46 +93,7 @@ function describeCommand(context: CommandContext): Command {
         if (described.length === 0) await throwIfListIsHidden(admin, "transactionalId", signal);
         if (cluster.json) return showJson(context.terminal, described);
         if (described.length === 0) context.terminal.error("No transaction is open\n");
-        for (const one of described) await context.terminal.write(describe(one));
+        for (const one of described) await context.terminal.write(describeTransaction(one));
       });
     });
-}
-
-function abortCommand(context: CommandContext): Command {
-  return new Command("abort")
-    .description("abort an open transaction, so that read_committed consumers can continue; its producer gets an error")
-    .argument("<id>")
-    .action(async (transactionalId: string, options: ClusterFlags) => {
-      const cluster = clusterOptions(options, context);
-      await withClient(cluster, async (ottla) => {
-        await ottla.admin().abortTransaction(transactionalId, { signal: context.signal });
-        await printItems(context.terminal, cluster.json, [{ transactionalId, aborted: true }], {
-          columns: [{ title: "TRANSACTIONAL ID" }, { title: "" }],
-          row: (one) => [one.transactionalId, "aborted"],
-        });
-      });
-    });
-}
-
-function describe(one: TransactionDescription): string {
-  const since = openFor(one);
-  const facts = [
-    since === null ? one.state : `${one.state} for ${since}`,
-    `timeout ${formatAge(one.timeoutMs)}`,
-    `producer ${one.producerId} in epoch ${one.producerEpoch}`,
-    ...(one.clientId === "" ? [] : [`client ${one.clientId} (${one.clientHost})`]),
-  ];
-  // For an open transaction, `partitions` are those it has written to. For a decided one, they are those that have no marker yet.
-  const partitionsLabel = one.startedMs === null ? "Marker still missing in" : "Has written to";
-  return [
-    `${one.transactionalId}  ${facts.join(", ")}`,
-    ...(one.partitions.length === 0 ? [] : [`  ${partitionsLabel} ${partitionList(one.partitions)}`]),
-    ...(one.groups.length === 0 ? [] : [`  Commits offsets of ${one.groups.join(", ")}`]),
-  ]
-    .map((line) => `${escapeControlCharacters(line)}\n`)
-    .join("");
-}
-
-function openFor({ startedMs }: TransactionListing): string | null {
-  return startedMs === null ? null : formatAge(Math.max(0, Date.now() - startedMs));
 }
