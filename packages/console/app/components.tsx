@@ -3,6 +3,7 @@ import { type ComponentChildren, createContext, type JSX } from "preact";
 import { useContext, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { showLateOutcome } from "./late-outcome.tsx";
 import { failureText } from "./outcome.ts";
+import { inPlainWords } from "./plain-words.ts";
 import { DEFAULT_CONNECTION, withConnectionFlags } from "./snippets.ts";
 
 /** The address and login that are added to the `ottla` commands that the pages show. */
@@ -12,7 +13,7 @@ export const ConnectionContext = createContext(DEFAULT_CONNECTION);
 export function ErrorMessage({ text }: { text: string | null }): JSX.Element | null {
   return text === null ? null : (
     <p class="problem" role="alert">
-      {text}
+      {inPlainWords(text)}
     </p>
   );
 }

@@ -1,13 +1,16 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type AdminResult, callAdmin, messageOf } from "../api.ts";
-import { count, parseTime, plural, zoneText } from "../format.ts";
-import { Dropdown, Dialog, ErrorMessage } from "../components.tsx";
+import { type AdminResult, callAdmin } from "../api.ts";
+import { count, plural, readTime, timeText, zoneText } from "../format.ts";
+import { Dropdown, Dialog, ErrorMessage, Loading } from "../components.tsx";
+import { isPending, useLoaded } from "../records/use-loaded.ts";
 import { npxCommand } from "../shell.ts";
 import { partitionName } from "./group-words.ts";
 
 /** The maximum number of partitions in the preview, and to choose from. */
 const SHOWN_MAX = 100;
+/** A preview asks every leader, so it waits until the user has stopped typing. */
+const TYPING_PAUSE_MS = 200;
 
 const targets = [
   ["beginning", "the beginning"],
@@ -19,20 +22,15 @@ const targets = [
 type Target = (typeof targets)[number][0];
 type ResetPosition = Parameters<typeof callAdmin<"planGroupReset">>[3];
 
-/** The dialog that resets the offsets of a group, with a preview of the changes. */
+/** The dialog that resets the offsets of a group, to exactly those of its preview. */
 export function ResetOffsetsDialog({
   group,
-  isShared,
   members,
   partitions,
   close,
   done,
 }: {
   group: string;
-  /**
-   * Whether the group is a share group. After a reset its members get all records from the new offset again, including acknowledged ones.
-   */
-  isShared: boolean;
   members: number;
   /** The partitions that the group reads. */
   partitions: readonly { readonly topic: string; readonly partition: number }[];
@@ -46,12 +44,11 @@ export function ResetOffsetsDialog({
   const [offset, setOffset] = useState("");
   // "" for all topics, a topic name, or "topic/partition".
   const [selection, setSelection] = useState("");
-  const [plan, setPlan] = useState<AdminResult<"planGroupReset"> | null>(null);
-  const [error, setError] = useState<string | null>(null);
+  const [refreshes, setRefreshes] = useState(0);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
   const [topic = "", partition] = selection.split("/");
   const chosen = selection === "" ? topics : partition === undefined ? [topic] : [{ topic, partition: Number(partition) }];
-  const timestamp = parseTime(dateTime);
+  const { ms: timestamp, problem } = readTime(dateTime);
   const { to, flag } = {
     beginning: { to: "beginning" as const, flag: ["--to-earliest"] },
     end: { to: "end" as const, flag: ["--to-latest"] },
@@ -62,21 +59,21 @@ export function ResetOffsetsDialog({
     offset: { to: /^\d+$/.test(offset) ? Number(offset) : null, flag: ["--to-offset", offset || "OFFSET"] },
     shift: { to: /^-?\d+$/.test(shift) ? { shift: Number(shift) } : null, flag: ["--shift-by", shift || "COUNT"] },
   }[target] satisfies { to: ResetPosition | null; flag: string[] };
-  /** Applies a change to the form, and clears the preview, which is then outdated. */
-  const changeForm = (change: () => void): void => {
-    change();
-    setPlan(null);
-    setError(null);
-  };
+  const preview = useLoaded(
+    async (signal) => {
+      await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+      return to === null || signal.aborted ? null : await callAdmin("planGroupReset", group, chosen, to);
+    },
+    JSON.stringify([chosen, to, refreshes]),
+  );
+  const plan = preview.value ?? null;
+  const refresh = (): void => setRefreshes((before) => before + 1);
   const run = async (): Promise<void> => {
-    if (to === null) throw new Error("Choose the position to reset to");
-    // The reset of a share group takes only explicit offsets, so they are computed first.
-    if (isShared) await callAdmin("resetShareGroup", group, await callAdmin("planGroupReset", group, chosen, to));
-    else await callAdmin("resetGroupOffsets", group, chosen, to);
+    await callAdmin("applyGroupReset", group, plan ?? []).catch((error: unknown) => {
+      refresh();
+      throw error;
+    });
     done();
-  };
-  const preview = async (): Promise<void> => {
-    if (to !== null) setPlan(await callAdmin("planGroupReset", group, chosen, to));
   };
   const scope = selection === "" ? ["--all-topics"] : ["--topic", selection.replace("/", ":")];
   const options = [
@@ -92,6 +89,7 @@ export function ResetOffsetsDialog({
       title={`Reset the offsets of ${group}`}
       action="Reset offsets"
       command={npxCommand("group reset-offsets", [group], [...scope, ...flag, "--execute"])}
+      isBlocked={plan === null}
       run={run}
       close={close}
     >
@@ -101,42 +99,40 @@ export function ResetOffsetsDialog({
         title="Topics and partitions"
         of={options.map(([value = "", title = ""]) => [value, title] as const)}
         value={selection}
-        choose={(value) => changeForm(() => setSelection(value))}
+        choose={setSelection}
       />
-      <Dropdown title="Reset to" of={targets} value={target} choose={(value) => changeForm(() => setTarget(value as Target))} />
+      <Dropdown title="Reset to" of={targets} value={target} choose={(value) => setTarget(value as Target)} />
       {target === "time" ? (
         <label>
           Time ({zoneText()})
           <input
-            type="datetime-local"
+            placeholder="9:05, or 2026-03-01 9:05"
             required
             value={dateTime}
-            onInput={(event) => changeForm(() => setDateTime(event.currentTarget.value))}
+            onInput={(event) => setDateTime(event.currentTarget.value)}
           />
         </label>
+      ) : null}
+      {target === "time" && dateTime !== "" ? (
+        <p class="quiet">{timestamp === null ? problem : timeText(timestamp, { exact: true })}</p>
       ) : null}
       {target === "offset" ? (
         <label>
           Offset
-          <input
-            type="number"
-            min={0}
-            required
-            value={offset}
-            onInput={(event) => changeForm(() => setOffset(event.currentTarget.value))}
-          />
+          <input type="number" min={0} required value={offset} onInput={(event) => setOffset(event.currentTarget.value)} />
         </label>
       ) : null}
       {target === "shift" ? (
         <label>
           Shift by offsets; 1 skips the next one, -100 goes back by a hundred
-          <input type="number" required value={shift} onInput={(event) => changeForm(() => setShift(event.currentTarget.value))} />
+          <input type="number" required value={shift} onInput={(event) => setShift(event.currentTarget.value)} />
         </label>
       ) : null}
-      <button type="button" disabled={to === null} onClick={() => void preview().catch((cause: unknown) => setError(messageOf(cause)))}>
-        Show what would change
+      <button type="button" disabled={to === null} onClick={refresh}>
+        Show what would change now
       </button>
-      <ErrorMessage text={error} />
+      <ErrorMessage text={preview.error} />
+      <Loading when={isPending(preview)} />
       <div class="reset-preview" role="status">
         {plan === null ? null : <Preview plan={plan} />}
       </div>

@@ -7,6 +7,7 @@ import { linkTo } from "../route.ts";
 import { npxCommand } from "../shell.ts";
 import { type Column, numberColumn, SortedTable } from "../sorted-table.tsx";
 import { usePolled } from "../use-polled.ts";
+import { Dated } from "../verdict.tsx";
 import { loadLocalStarts, loadOffsets, partitionCount, pauseMsFor, type Topic, useReplicaSizes } from "./partition-facts.ts";
 
 type Partition = Topic["partitions"][number];
@@ -30,7 +31,8 @@ export function Partitions({ topic, isTiered, changed }: { topic: string; isTier
     `${topic}/${partitions?.length}/${isTiered}`,
   ).value;
   const replicas = useReplicaSizes()?.get(topic) ?? [];
-  const [isAdding, setAdding] = useState(false);
+  // The id of the topic when the dialog was opened.
+  const [addingTo, setAddingTo] = useState<string | null>(null);
   if (partitions === undefined) return described.error === null ? <Loading when /> : <ErrorMessage text={described.error} />;
 
   const ranges = offsets.value?.get(topic);
@@ -74,29 +76,45 @@ export function Partitions({ topic, isTiered, changed }: { topic: string; isTier
   return (
     <>
       <div class="buttons topic-actions changes">
-        <button type="button" onClick={() => setAdding(true)}>
+        <button type="button" onClick={() => setAddingTo(described.value?.[0]?.id ?? null)}>
           Add partitions…
         </button>
       </div>
       <ErrorMessage text={described.error ?? offsets.error} />
-      <SortedTable
-        label="Partitions"
-        columns={columns}
-        rows={partitions}
-        keyOf={({ partition }) => partition}
-        order={{ by: "Partition" }}
-      />
+      <Dated freshness={described.freshness}>
+        <SortedTable
+          label="Partitions"
+          columns={columns}
+          rows={partitions}
+          keyOf={({ partition }) => partition}
+          order={{ by: "Partition" }}
+        />
+      </Dated>
       <CommandLine text={npxCommand("topic describe", [topic])} />
-      {isAdding ? <AddPartitions topic={topic} current={partitions.length} added={added} close={() => setAdding(false)} /> : null}
+      {addingTo === null ? null : (
+        <AddPartitions topic={topic} id={addingTo} current={partitions.length} added={added} close={() => setAddingTo(null)} />
+      )}
     </>
   );
 }
 
-function AddPartitions({ topic, current, added, close }: { topic: string; current: number; added(): void; close(): void }): JSX.Element {
+function AddPartitions({
+  topic,
+  id,
+  current,
+  added,
+  close,
+}: {
+  topic: string;
+  id: string;
+  current: number;
+  added(): void;
+  close(): void;
+}): JSX.Element {
   const [total, setTotal] = useState(String(current + 1));
   const [force, setForce] = useState(false);
   const run = async (): Promise<void> => {
-    await callAdmin("createPartitions", topic, Number(total), { force });
+    await callAdmin("createPartitions", topic, Number(total), { force, ifTopicId: id });
     added();
   };
   return (
