@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
-import { CommandLine, Dialog, ErrorMessage, Loading } from "../components.tsx";
+import { CommandLine, ErrorMessage, Loading } from "../components.tsx";
 import { count, timeText } from "../format.ts";
 import { linkTo } from "../route.ts";
 import { npxCommand } from "../shell.ts";
@@ -9,6 +9,7 @@ import { type Column, SortedTable } from "../sorted-table.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
 import { findDeadLetterTopics } from "./dead-letter-topics.ts";
+import { DeleteGroupDialog } from "./delete-group.tsx";
 import { describeGroupEvent } from "./group-history.ts";
 import { ResetOffsetsDialog } from "./group-reset.tsx";
 import { memberName, partitionName, stateText } from "./group-words.ts";
@@ -31,10 +32,6 @@ export function GroupView({ group }: { group: string }): JSX.Element {
   const { value, error, reload } = usePolled(() => loadGroup(group, kind, latest.current), everyMs, `group ${group}`);
   latest.current = value;
   const [dialog, setDialog] = useState<"reset" | "delete" | null>(null);
-  const remove = async (): Promise<void> => {
-    await callAdmin("deleteGroups", [group]);
-    location.hash = "#/groups";
-  };
   const isShare = value?.described.type === "share";
   const partitions = (isShare ? value.jobs : value?.lags) ?? [];
   return (
@@ -83,25 +80,10 @@ export function GroupView({ group }: { group: string }): JSX.Element {
           <CommandLine text={npxCommand("group describe", [group])} />
         </>
       )}
-      {dialog === "delete" ? (
-        <Dialog
-          title={`Delete ${group} with its offsets`}
-          action="Delete group"
-          confirm={group}
-          command={npxCommand("group delete", [group])}
-          run={remove}
-          close={() => setDialog(null)}
-        >
-          <p>
-            The members have to be stopped first.
-            {isShare ? "" : " Offsets that they keep in a database stay there, so those records are not read again."}
-          </p>
-        </Dialog>
-      ) : null}
+      {dialog === "delete" ? <DeleteGroupDialog group={group} close={() => setDialog(null)} /> : null}
       {dialog === "reset" && value !== undefined ? (
         <ResetOffsetsDialog
           group={group}
-          isShared={isShare}
           members={value.described.members.length}
           partitions={partitions}
           close={() => setDialog(null)}
