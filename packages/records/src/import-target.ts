@@ -155,7 +155,7 @@ export class ImportTarget {
   }
 }
 
-function nullIfDenied(error: unknown): null {
+export function nullIfDenied(error: unknown): null {
   if (error instanceof ProtocolError && error.error.endsWith("_AUTHORIZATION_FAILED")) return null;
   throw error;
 }
