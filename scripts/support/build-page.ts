@@ -19,8 +19,11 @@ export async function buildPage(): Promise<void> {
     target,
     jsx: "automatic",
     jsxImportSource: "preact",
-    // The rest of that package needs Node.
-    alias: { "@ottla/protocol": join(directory, "../protocol/src/browser.ts") },
+    // The rest of these packages needs Node.
+    alias: {
+      "@ottla/protocol": join(directory, "../protocol/src/browser.ts"),
+      "@ottla/runtime": join(directory, "../runtime/src/browser.ts"),
+    },
     legalComments: "inline",
     metafile: true,
     write: false,
