@@ -39,6 +39,7 @@ export type {
   Reassignment,
 } from "./admin/cluster/api.ts";
 export type { BalanceMove, BalanceProgress } from "./admin/cluster/balance.ts";
+export type { DeletionEstimate } from "@ottla/protocol";
 export type { ConfigChanges, ConfigEntry, ConfigResource, DescribedConfigs } from "./admin/configs/api.ts";
 export type {
   GroupConfigEntry,

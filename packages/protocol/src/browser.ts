@@ -1,6 +1,8 @@
 // The part of this package that needs nothing of Node.js. The console's page is bundled with it in place of the index.
 
 export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./binary-types.ts";
+export { deletesMore, type DeletionEstimate, describeDeletion } from "./deletion-estimate.ts";
+export { acceptedForms, inUnit, plainSettingValue, type Unit, unitOfSetting } from "./units.ts";
 export { describeHold, holdNeedsAttention } from "./share-holds.ts";
 export { gatherGroupFacts, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
 export { judgeGroup } from "./group-verdict/judge-group.ts";

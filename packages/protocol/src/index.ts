@@ -1,5 +1,7 @@
 // What brokers, controllers and clients share: record batches, the Kafka and gRPC protocols, error codes and the names of access control.
 
+export { deletesMore, type DeletionEstimate, describeDeletion } from "./deletion-estimate.ts";
+export { acceptedForms, inUnit, plainSettingValue, type Unit, unitOfSetting } from "./units.ts";
 export { type BatchOptions, BatchWriter, type WriterMemory } from "./batch/batch-writer.ts";
 export { batchCrcMatches } from "./batch/checksum.ts";
 export { compactedBatch, emptyBatch, isFoundBy, type SurvivingRecords, type TimeLookup } from "./batch/compacted.ts";

@@ -12,7 +12,7 @@ import {
   withClientUnchecked,
   withClusterOptions,
 } from "../invocation.ts";
-import { parseKeyValues, collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { parseKeyValues, collectRepeated, parseAmount, parseWholeNumber } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
 import { describeUnresponsiveBrokers, StallNotice } from "../output/stall-notice.ts";
@@ -137,7 +137,7 @@ export function produceCommand(context: CommandContext): Command {
         options.rate === undefined ? undefined : parseWholeNumber("--rate", options.rate, 1),
         RATE_CATCH_UP_MS,
       );
-      const lingerMs = parseWholeNumber("--linger", options.linger, 0, 60_000);
+      const lingerMs = parseAmount("--linger", options.linger, "milliseconds", 0, 60_000);
       if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) throwIfStdinIsDirectory();
       const encoder = encoding && (await RecordEncoder.open(await openRegistry(options, cluster), topic, encoding, context.signal));
       const read = (ottla: Ottla, signal: AbortSignal): AsyncIterable<InputRecord> =>

@@ -4,7 +4,7 @@ import { throwIfListIsHidden } from "../acls/missing-right.ts";
 import { describedTopics } from "../described-topics.ts";
 import { type TopicSize, withSizes } from "../disk-space/topic-sizes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { parseKeyValues, collectRepeated, parseWholeNumber } from "../option-values.ts";
+import { parseSettings, collectRepeated, parseWholeNumber } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
 import { formatBytes } from "../output/size.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
@@ -30,7 +30,7 @@ function createCommand(context: CommandContext): Command {
     .argument("<names...>")
     .option("-p, --partitions <count>", "default: num.partitions of the cluster")
     .option("-r, --replication-factor <count>", "default: that of the cluster; on Ottla as many as there are brokers, at most three")
-    .option("-c, --config <name=value>", "a topic setting, may be repeated", collectRepeated, [])
+    .option("-c, --config <name=value>", "a topic setting, such as retention.ms=7d; may be repeated", collectRepeated, [])
     .option("--if-not-exists", "accept topics that exist already", false)
     .option("--validate-only", "check, create nothing", false)
     .action(
@@ -45,7 +45,7 @@ function createCommand(context: CommandContext): Command {
         },
       ) => {
         const cluster = clusterOptions(options, context);
-        const configs = Object.fromEntries(parseKeyValues("--config", options.config));
+        const configs = parseSettings("--config", options.config);
         const shape = {
           configs,
           ...(options.partitions === undefined ? {} : { partitions: parseWholeNumber("--partitions", options.partitions, 1) }),

@@ -1,4 +1,4 @@
-import { pb } from "@ottla/protocol";
+import { type DeletionEstimate, pb } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../records.ts";
 import { requireExtensions } from "./require-extensions.ts";
@@ -46,6 +46,7 @@ import { changeVoters, describeQuorum } from "./cluster/quorum.ts";
 import { alterReplicationFactor, cancelReassignments, drain, electLeaders, listReassignments, reassign } from "./cluster/replicas.ts";
 import { describeTraffic } from "./cluster/traffic.ts";
 import type { ConfigChanges, ConfigResource, DescribedConfigs } from "./configs/api.ts";
+import { estimateDeletion } from "./configs/estimate-deletion.ts";
 import { alterConfigs, describeConfigs } from "./configs/configs.ts";
 import { alterGroupConfigs, describeGroupConfigs } from "./configs/group-configs.ts";
 import type {
@@ -213,6 +214,16 @@ export class Admin {
    * @throws AdminError INVALID_CONFIG */
   async alterConfigs(changes: readonly ConfigChanges[], options: CallOptions & { validateOnly?: boolean } = {}): Promise<void> {
     await alterConfigs(this.#cluster, changes, options.validateOnly ?? false, callLimits(options));
+  }
+
+  /**
+   * Says which records {@link alterConfigs} would delete with these changes: by a lower retention, another `cleanup.policy`, a return to
+   * the default, or a new default. It changes nothing, and leaves out the topics that lose nothing or that the user cannot see.
+   * Brokers delete whole segments, so some
+   * of the records may stay for a while.
+   */
+  async estimateDeletion(changes: readonly ConfigChanges[], options: CallOptions = {}): Promise<DeletionEstimate[]> {
+    return await estimateDeletion(this, this.#cluster, changes, options);
   }
 
   async listOffsets(

@@ -43,7 +43,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
   // For each dead letter among the records, the record that would send it back to the topic it came from.
   const drafts = oldestFirst.flatMap((record) => parseDeadLetter(record)?.draft ?? []);
   const isSentBack = useSentBack(topic, drafts.length === 0 ? null : round);
-  const deadLetters = drafts.filter(({ source }) => source !== undefined && !isSentBack(source));
+  const deadLetters = drafts.filter(({ source }) => source !== undefined && isSentBack(source) === false);
   const [outcome, setOutcome] = useState<string | null>(null);
   // A dialog calls this after it has produced records: its message is shown, and the search is repeated.
   const written = (message: string): void => {

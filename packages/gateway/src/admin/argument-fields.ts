@@ -65,6 +65,7 @@ const argumentFields: { readonly [Method in PublicMethod]: FieldsOfEach<Required
   drainBroker: [unchecked, throttled],
   drainingBroker: [unchecked, { ...throttled, intervalMs: true }],
   electLeaders: [unchecked, { ...call, unclean: true, broker: true }],
+  estimateDeletion: [{ resource: true, set: true, append: true, subtract: true }, call],
   explainAccess: [question, call],
   fetchGroupOffsets: [unchecked, unchecked, call],
   groupHistory: [unchecked, call],

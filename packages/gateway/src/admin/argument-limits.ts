@@ -10,6 +10,11 @@ export function limitArguments(method: string, args: readonly unknown[]): void {
     const [resources, options] = args as Parameters<Admin[typeof method]>;
     requireAtMost(method, limits.costlyItems, resources.filter((each) => "broker" in each).length, "brokers");
     requireAtMost(method, limits.listItems, resources.length * (options?.names?.length ?? 0), "pairs of a resource and a name");
+  } else if (method === "estimateDeletion") {
+    const [changes] = args as Parameters<Admin[typeof method]>;
+    requireAtMost(method, limits.costlyItems, changes.length, "changes");
+    // A change of a broker's settings makes the method look at every topic.
+    requireAtMost(method, 1, changes.filter(({ resource }) => "broker" in resource).length, "changes of brokers");
   } else if (method === "describeLogDirs") {
     const [options] = args as Parameters<Admin[typeof method]>;
     requireAtMost(method, limits.costlyItems, options?.nodes?.length ?? 0, "brokers");

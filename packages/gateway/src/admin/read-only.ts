@@ -18,6 +18,7 @@ const readingMethods: ReadonlySet<string> = new Set<keyof Admin>([
   "describeTopics",
   "describeTraffic",
   "describeTransactions",
+  "estimateDeletion",
   "explainAccess",
   "fetchGroupOffsets",
   "groupHistory",
