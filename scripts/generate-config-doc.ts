@@ -47,7 +47,7 @@ Settings have Kafka's names wherever Kafka has the same setting.
 | [Topic settings](#topic-settings) | \`ottla topic create --config\` and \`ottla topic alter --set\` |
 | [Group settings](#group-settings) | \`ottla group config --set\` |
 
-Numbers are whole, unless their range says "a number". Without a range, they go from 1 to 2147483647. Durations and sizes have the unit that ends the name: \`.ms\`, \`.minutes\`, \`.hours\` or \`.bytes\`. Any value above 2^53 - 1, such as 9223372036854775807, means no limit. If a duration has several names, the finest unit wins, as in Kafka: \`log.retention.ms\` overrides \`log.retention.minutes\` and \`log.retention.hours\`, whatever their sources.
+Numbers are whole, unless their range says "a number". Without a range, they go from 1 to 2147483647. Durations and sizes have the unit that ends the name: \`.ms\`, \`.minutes\`, \`.hours\` or \`.bytes\`. In the settings of a node, the \`ottla\` command and the console, you may write a unit instead, such as \`7d\`, \`90s\`, \`10GB\` (powers of 1000) or \`10GiB\` (powers of 1024). Any value above 2^53 - 1, such as 9223372036854775807, means no limit. If a duration has several names, the finest unit wins, as in Kafka: \`log.retention.ms\` overrides \`log.retention.minutes\` and \`log.retention.hours\`, whatever their sources.
 
 ## Configure a node
 

@@ -162,6 +162,11 @@ test("quotes around a value are removed, in a file and in the environment", () =
   expect([config.dataDir, config.nodeId, config.logLevel, config.numPartitions]).toEqual(["./store with # and space", 7, "warn", 3]);
 });
 
+test("times and sizes take units", () => {
+  const { config } = loadNodeConfig(flags("log.segment.bytes=64MiB", "log.retention.hours=2d", "log.roll.ms=1h"));
+  expect([config.logSegmentBytes, config.logRetentionMs, config.logRollMs]).toEqual([64 * 2 ** 20, 172_800_000, 3_600_000]);
+});
+
 test.each([
   ["num.partitions=3 # per topic", 'num.partitions=3 # per topic (server.properties line 2) has the comment "# per topic" after the value'],
   ['data.dir="./a" # here', 'has the comment "# here" after the value; write it on a line of its own'],
@@ -222,7 +227,7 @@ describe("log.retention", () => {
     "log.retention.ms=-2",
     "log.retention.ms=9223372036854775808",
     "log.retention.hours=0",
-    "log.retention.minutes=1h",
+    "log.retention.minutes=90s",
     "log.roll.hours=0",
   ])("%s is refused", (setting) => {
     expect(refusal(flags(setting))).toContain("must be a whole number");
@@ -322,7 +327,8 @@ test.each([
   ["data.dir=", "must be a non-empty string"],
   ["log.flush.policy=interval:0", "must be commit, os, or interval:<ms> with 1 to 86400000"],
   ["log.flush.policy=interval:86400001", "must be commit, os, or interval:<ms> with 1 to 86400000"],
-  ["log.segment.bytes=1GB", "written in digits without a unit"],
+  ["log.segment.bytes=1d", "must be a whole number of bytes, or a size such as 500kB"],
+  ["num.partitions=1K", "written in digits without a unit"],
   ["default.replication.factor=0", "must be a whole number from -1 (automatic"],
   ["min.insync.replicas=0", "except 0"],
   ["controller.quorum.voters=1@a:1,2@b:2,1@c:3", "names node 1 twice, at a:1 and c:3"],

@@ -1,3 +1,4 @@
+import { acceptedForms, inUnit, unitOfSetting } from "@ottla/protocol";
 import { ConfigError, type ConfigProblem, hideCredentials } from "./config-error.ts";
 import { checkCombinations } from "./cross-checks.ts";
 import { withDerivedDefaults } from "./derived-defaults.ts";
@@ -60,7 +61,7 @@ export function loadNodeConfig(sources: ConfigSources): LoadedConfig {
     const listener = entry.source === "environment" ? listenerOfVariable(found.listener, listeners) : found.listener;
     parseEntry(
       entry,
-      (warn) => setting.parse(entry.value, warn),
+      (warn) => setting.parse(withoutUnit(entry, setting), warn),
       collected,
       (value) => {
         ofListeners.set(listener, { ...ofListeners.get(listener), [key]: value });
@@ -156,8 +157,20 @@ function entryInFinestUnit(
   const { entry, factor } = first;
   return {
     entry,
-    parse: (warn) => (factor === 1 ? setting.parse(entry.value, warn) : parseCoarse(name, entry.value, factor, setting, warn)),
+    parse: (warn) =>
+      factor === 1
+        ? setting.parse(withoutUnit(entry, setting), warn)
+        : parseCoarse(name, withoutUnit(entry, setting), factor, setting, warn),
   };
+}
+
+/** Converts a time or a size, such as 7d or 1GB, to the digits that a setting takes. */
+function withoutUnit({ name, value }: Entry, { type }: Setting<unknown>): string {
+  const unit = type === "int" || type === "long" || type === "double" ? unitOfSetting(name) : null;
+  if (unit === null) return value;
+  const plain = inUnit(unit, value);
+  if (plain === null) throw new InvalidValue(`must be ${acceptedForms(unit)}`);
+  return plain;
 }
 
 /** Parses a value given in a larger unit, such as log.retention.hours, as a value of the setting `name`. */
@@ -174,6 +187,6 @@ function parseCoarse(name: string, text: string, factor: number, setting: Settin
 /** Converts a value from a larger unit. A negative value, such as -1 for no limit, is the same in every unit. */
 function fromLargerUnit(text: string, factor: number): string {
   const trimmed = text.trim();
-  if (!/^-?\d{1,10}$/.test(trimmed)) throw new InvalidValue("must be a whole number, written in digits without a unit");
+  if (!/^-?\d{1,10}$/.test(trimmed)) throw new InvalidValue("must be a whole number");
   return trimmed.startsWith("-") ? trimmed : String(BigInt(trimmed) * BigInt(factor));
 }
