@@ -5,7 +5,7 @@ import { type ConnectionFlags, withConnectionOptions } from "./connection/connec
 import { type Connection, renewingSecurity, resolveConnection } from "./connection/resolve-connection.ts";
 import { explainingControllerOutage } from "./controller-outage.ts";
 import { initialConnection } from "./initial-connection.ts";
-import { parseWholeNumber } from "./option-values.ts";
+import { parseAmount } from "./option-values.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** The context of every command: its output, the environment variables, and the signal that aborts it (Ctrl-C). */
@@ -39,7 +39,7 @@ export function withClusterOptions(command: Command): Command {
   return withConnectionOptions(command)
     .setOptionValue("onlyReads", readingSubcommands.has(command.name()))
     .option("--context <name>", "a connection saved with ottla context add (OTTLA_CONTEXT)")
-    .option("--timeout <ms>", "how long one request may take", "30000")
+    .option("--timeout <ms>", "how long one request may take, such as 5000 or 5s", "30000")
     .on("option:timeout", () => command.setOptionValue("hasOwnTimeout", true))
     .option("--json", "print JSON, for programs", false);
 }
@@ -60,7 +60,7 @@ export function clusterOptions(options: ClusterFlags, context: CommandContext): 
   return {
     ...resolveConnection(options, context.env),
     json: options.json,
-    timeoutMs: parseWholeNumber("--timeout", options.timeout, 1),
+    timeoutMs: parseAmount("--timeout", options.timeout, "milliseconds", 1),
     context,
     explainsOutage: options.onlyReads === true,
     hasOwnTimeout: options.hasOwnTimeout === true,

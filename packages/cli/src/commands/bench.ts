@@ -3,7 +3,7 @@ import type { Ottla, Producer } from "@ottla/client";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
-import { parseWholeNumber } from "../option-values.ts";
+import { parseAmount, parseWholeNumber } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
 import { showJson } from "../output/show.ts";
 import { formatBytes, formatCount } from "../output/size.ts";
@@ -41,9 +41,9 @@ function produceBench(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       const topic = topicOf(topicArg, options);
       const records = parseWholeNumber("--records", options.records, 1);
-      const size = parseWholeNumber("--size", options.size, 1, 64 * 1024 * 1024);
+      const size = parseAmount("--size", options.size, "bytes", 1, 64 * 1024 * 1024);
       const rate = options.rate === undefined ? undefined : parseWholeNumber("--rate", options.rate, 1);
-      const lingerMs = parseWholeNumber("--linger", options.linger, 0, 60_000);
+      const lingerMs = parseAmount("--linger", options.linger, "milliseconds", 0, 60_000);
       const warmup = parseWholeNumber("--warmup", options.warmup, 0);
       await withClient(cluster, async (ottla) => {
         await ensureTopic(ottla, topic);

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Command } from "commander";
 import type { CommandContext } from "../invocation.ts";
-import { parseWholeNumber } from "../option-values.ts";
+import { parseAmount, parseWholeNumber } from "../option-values.ts";
 import { requestAction } from "../local-cluster/control.ts";
 import { defaultClusterDirectory } from "../local-cluster/control-file.ts";
 import type { NodeAction } from "../local-cluster/local-cluster.ts";
@@ -29,7 +29,7 @@ export function clusterNodeCommand(action: NodeAction): (context: CommandContext
           dataDir,
           action,
           nodeId: parseWholeNumber("The node", id, 0),
-          timeoutMs: parseWholeNumber("--timeout", timeout, 1, 86_400_000),
+          timeoutMs: parseAmount("--timeout", timeout, "milliseconds", 1, 86_400_000),
         };
         await context.terminal.write(`${await perform(request, context)}\n`);
       });

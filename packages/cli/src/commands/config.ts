@@ -1,6 +1,7 @@
 import type { ConfigEntry, ConfigResource, GroupConfigEntry, Ottla } from "@ottla/client";
 import { describeNodeConfig, loadNodeConfig } from "@ottla/settings";
 import { Command } from "commander";
+import { confirmDeletion, EXECUTE_HELP } from "../confirm-deletion.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { collectRepeated, settingChanges } from "../option-values.ts";
@@ -76,10 +77,11 @@ function alterCommand(context: CommandContext): Command {
     .description("change settings of a topic or a node while it runs")
     .option("-t, --topic <name>")
     .option("--node <id>", "a node id, or the word default for all nodes")
-    .option("-s, --set <name=value>", "may be repeated", collectRepeated, [])
+    .option("-s, --set <name=value>", "a setting, such as retention.ms=7d; may be repeated", collectRepeated, [])
     .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collectRepeated, [])
+    .option("--execute", EXECUTE_HELP, false)
     .option("--validate-only", "check, change nothing", false)
-    .action(async (options: Target & { set: string[]; delete: string[]; validateOnly: boolean }) => {
+    .action(async (options: Target & { set: string[]; delete: string[]; execute: boolean; validateOnly: boolean }) => {
       const cluster = clusterOptions(options, context);
       const target = resource(options);
       const set = settingChanges(options.set, options.delete);
@@ -87,6 +89,7 @@ function alterCommand(context: CommandContext): Command {
       await withClient(cluster, async (ottla) => {
         const admin = ottla.admin();
         await checkKafkaBroker(ottla, target, context.signal);
+        await confirmDeletion(admin, { resource: target, set }, options, context);
         await admin.alterConfigs([{ resource: target, set }], { validateOnly: options.validateOnly, signal: context.signal });
         const [described] = await admin.describeConfigs([target], { signal: context.signal });
         await showConfigs(

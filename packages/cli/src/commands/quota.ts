@@ -10,6 +10,7 @@ import {
   withClient,
   withClusterOptions,
 } from "../invocation.ts";
+import { settingValue } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
 
 const kinds: readonly QuotaKind[] = [...clientQuotaKinds, ...addressQuotaKinds];
@@ -45,7 +46,7 @@ function listCommand(context: CommandContext): Command {
 
 function setCommand(context: CommandContext): Command {
   return new Command("set")
-    .description("set limits: ottla quota set user:alice producer_byte_rate=1000000")
+    .description("set limits: ottla quota set user:alice producer_byte_rate=1MB")
     .argument("<target and limits...>")
     .addHelpText("after", `\n${notes}`)
     .action(async (words: string[], flags: ClusterFlags) => {
@@ -124,7 +125,7 @@ function formatTarget(target: QuotaTarget): string {
 function parseLimit(word: string): [QuotaKind, number] {
   // Splits at the first "=" only.
   const [name = "", text = ""] = word.split(/=(.*)/s);
-  const limit = text.trim() === "" ? Number.NaN : Number(text);
+  const limit = text.trim() === "" ? Number.NaN : Number(settingValue(name, text));
   if (!(limit > 0)) throw new UsageError(`${name} is "${text}"; it takes a number above 0`);
   return [parseKind(name), limit];
 }

@@ -4,7 +4,7 @@ import type { Admin, ClusterNode } from "@ottla/client";
 import { Command } from "commander";
 import { fetchClusterView, summarizeCluster } from "@ottla/client/internal";
 import { type ClusterFlags, clusterOptions, type CommandContext, requireGrpc, withClient } from "../invocation.ts";
-import { parseWholeNumber } from "../option-values.ts";
+import { parseAmount } from "../option-values.ts";
 import { missingRightsError } from "./cluster-status.ts";
 
 const POLL_INTERVAL_MS = 500;
@@ -31,7 +31,7 @@ export function rollingRestartCommand(context: CommandContext): Command {
     )
     .action(async (command: string, nodes: string[], options: Options) => {
       const cluster = clusterOptions(options, context);
-      const withinMs = parseWholeNumber("--within", options.within, 1, 86_400) * 1000;
+      const withinMs = parseAmount("--within", options.within, "seconds", 1, 86_400) * 1000;
       const { terminal, signal } = context;
       const report = (event: string, node: string | null, text: string): Promise<void> =>
         terminal.write(cluster.json ? `${JSON.stringify({ event, node })}\n` : `${text}\n`);

@@ -1,4 +1,5 @@
 import { Command } from "commander";
+import { confirmDeletion, EXECUTE_HELP } from "../confirm-deletion.ts";
 import { repeatedFlags } from "../connection/repeated-flags.ts";
 import { retentionNotice } from "../disk-space/retention-notice.ts";
 import { UsageError } from "../exit-codes.ts";
@@ -19,11 +20,12 @@ export function alterCommand(context: CommandContext): Command {
     )
     .option("-r, --replication-factor <count>", "the new number of replicas of each partition; changed without interrupting clients")
     .option("--rate <bytes>", "with --replication-factor: bytes a second that a leader sends to each new replica, such as 20MiB")
-    .option("-s, --set <name=value>", "set, may be repeated", collectRepeated, [])
+    .option("-s, --set <name=value>", "a setting, such as retention.ms=7d or retention.bytes=10GB; may be repeated", collectRepeated, [])
     .option("-d, --delete <name>", "reset a setting to its default, may be repeated", collectRepeated, [])
     .option("--append <name=value>", "add to a list setting", collectRepeated, [])
     .option("--subtract <name=value>", "remove from a list setting", collectRepeated, [])
-    .option("--validate-only", "check, change nothing; also shows what a lower retention would free", false)
+    .option("--execute", EXECUTE_HELP, false)
+    .option("--validate-only", "check, change nothing; also shows what a lower retention would delete and free", false)
     .action(
       async (
         name: string,
@@ -36,6 +38,7 @@ export function alterCommand(context: CommandContext): Command {
           delete: string[];
           append: string[];
           subtract: string[];
+          execute: boolean;
           validateOnly: boolean;
         },
       ) => {
@@ -65,6 +68,9 @@ export function alterCommand(context: CommandContext): Command {
             force: options.force,
             signal: context.signal,
           });
+          // With retention.ms, --force is the consent to a deletion.
+          const execute = options.execute || (options.force && options.partitions === undefined);
+          if (changesSettings) await confirmDeletion(admin, changes, { validateOnly: options.validateOnly, execute }, context);
           if (options.partitions !== undefined)
             await admin.createPartitions(name, parseWholeNumber("--partitions", options.partitions, 1), {
               ...request,

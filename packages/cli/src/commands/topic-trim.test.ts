@@ -128,7 +128,7 @@ describe("topic alter", { tags: "slow" }, () => {
   test("if only part of the active segment is older than the new retention.ms, the command says that no space is freed", async () => {
     await createFilled("mixed", 4, {}, Date.now() - DAY_MS);
     await fill(node, "mixed", 1);
-    const { errors } = await ottla(node, "topic alter mixed --set retention.ms=3600000");
+    const { errors } = await ottla(node, "topic alter mixed --set retention.ms=3600000 --execute");
     expect(errors).toContain("this retention deletes no records of topic mixed and frees no disk space.\n");
     expect(errors).toContain("what a trim would free: ottla topic trim mixed --before end --dry-run");
   });
@@ -142,7 +142,7 @@ describe("topic alter", { tags: "slow" }, () => {
     await createFilled(topic, 4, SMALL_SEGMENTS, Date.now() - DAY_MS);
     await fill(node, topic, 5);
     const segmentBytes = (await sizeOf(node, topic)) / 3;
-    const { errors } = await ottla(node, `topic alter ${topic} --set ${setting}`);
+    const { errors } = await ottla(node, `topic alter ${topic} --set ${setting} --execute`);
     expect(errors).toContain(
       `deletes the records at ${3 * segments} of the 9 offsets of topic ${topic} and frees ${formatBytes(segments * segmentBytes)}.`,
     );
@@ -161,8 +161,10 @@ describe("topic alter", { tags: "slow" }, () => {
   ])("the notice about a lower retention takes account of $flag cleanup.policy=delete", async ({ policy, flag, notice }) => {
     const topic = `policy${flag}`;
     await createFilled(topic, 2, {}, Date.now() - DAY_MS);
-    await ottla(node, `topic alter ${topic} --set cleanup.policy=${policy} --set min.compaction.lag.ms=${7 * DAY_MS}`);
-    expect((await ottla(node, `topic alter ${topic} ${flag} cleanup.policy=delete --set retention.ms=1000`)).errors).toMatch(notice);
+    await ottla(node, `topic alter ${topic} --set cleanup.policy=${policy} --set min.compaction.lag.ms=${7 * DAY_MS} --execute`);
+    expect((await ottla(node, `topic alter ${topic} ${flag} cleanup.policy=delete --set retention.ms=1000 --execute`)).errors).toMatch(
+      notice,
+    );
   });
 });
 
