@@ -16,3 +16,17 @@ test("headers that were not edited stay as they were, beside those that were", (
     ["url", "a=b"],
   ]);
 });
+
+test("editing the name of a header keeps its value, and editing its value keeps its name", () => {
+  const before = [
+    ["trace", { base64: "AAE=" }],
+    ["a=b ", " padded 1 "],
+    ["two\nlines", ""],
+    ["", null],
+  ] as const;
+  expect(parseHeaderLines(formatHeaderLines(before).replace("trace", "span").replace("1", "2"), before)).toEqual([
+    ["span", { base64: "AAE=" }],
+    ["a=b ", " padded 2 "],
+    ...before.slice(2),
+  ]);
+});

@@ -110,11 +110,12 @@ export function produceCommand(topic: string, drafts: readonly OutgoingRecord[],
   return `printf '%s\\n' ${lines} |\n  ${npxCommand("produce", [topic], flags)}`;
 }
 
-/** Produces records through the HTTP API.
+/** Produces records through the HTTP API. The topic is never created.
+ * @param topicId the records go to no other topic of this name
  * @returns a message for the user
  * @throws Error with the message of the node */
-export async function produceRecords(topic: string, drafts: readonly OutgoingRecord[]): Promise<string> {
-  return produceResultMessage(topic, await postRecords(topic, drafts, "", null));
+export async function produceRecords(topic: string, topicId: string, drafts: readonly OutgoingRecord[]): Promise<string> {
+  return produceResultMessage(topic, await postRecords(topic, drafts, `&topic-id=${encodeURIComponent(topicId)}`, null));
 }
 
 /** Checks a record against its schemas, and writes nothing.

@@ -1,31 +1,34 @@
 import { COPY_STAYS_NOTICE } from "@ottla/protocol";
 import { createContext, type JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useContext, useState } from "preact/hooks";
 import { post, request } from "../api.ts";
 import { Dialog } from "../components.tsx";
 import { count, plural } from "../format.ts";
 import { npxCommand } from "../shell.ts";
+import { findTopicId, ShownTopicContext } from "../topics/shown-topic.ts";
 import { editOf, type OutgoingRecord } from "./outgoing-record.ts";
 import type { DisplayRecord } from "./record-store.ts";
 import { placeOf } from "./stored-records.ts";
-import { useLoaded } from "./use-loaded.ts";
+import { isPending, useLoaded } from "./use-loaded.ts";
 
-type IsSentBack = (record: DisplayRecord) => boolean;
+/** Null until the cluster has answered. */
+type IsSentBack = (record: DisplayRecord) => boolean | null;
 
 /** Whether a dead letter of the topic that is shown has been sent back. */
 export const SentBackContext = createContext<IsSentBack>(() => false);
 
 const pathOf = (topic: string): string => `api/topics/${encodeURIComponent(topic)}/send-back`;
 
-/** Asks the cluster which dead letters have been sent back. Until it answers none counts as sent, and the server still sends none twice.
+/** Asks the cluster which dead letters have been sent back. If that fails none counts as sent, and the server still sends none twice.
  * @param round null while no dead letter is shown; a new number asks again */
 export function useSentBack(topic: string, round: number | null): IsSentBack {
-  const { value } = useLoaded(async (signal) => {
+  const loaded = useLoaded(async (signal) => {
     if (round === null) return {};
     const response = await request(pathOf(topic), { signal });
     return ((await response.json()) as { sent: Record<number, [from: number, until: number][]> }).sent;
   }, `${topic} ${round}`);
-  return ({ partition, offset }) => value?.[partition]?.some(([from, until]) => from <= offset && offset < until) === true;
+  if (isPending(loaded)) return () => null;
+  return ({ partition, offset }) => loaded.value?.[partition]?.some(([from, until]) => from <= offset && offset < until) === true;
 }
 
 interface SendBackOptions {
@@ -36,6 +39,12 @@ interface SendBackOptions {
 export function sendBackCommand(topic: string, letters: readonly DisplayRecord[], { again, force }: SendBackOptions): string {
   const flags = [...letters.flatMap((each) => ["--record", placeOf(each)]), ...(again ? ["--again"] : []), ...(force ? ["--force"] : [])];
   return npxCommand("topic send-back", [topic], flags);
+}
+
+/** @throws Error if a topic that the dead letters came from was deleted */
+export async function requireOriginalTopics(letters: readonly OutgoingRecord[]): Promise<void> {
+  for (const topic of new Set(letters.map((letter) => letter.topic)))
+    if ((await findTopicId(topic)) === null) throw new Error(`Nothing was sent back, because the topic ${topic} was deleted`);
 }
 
 /** Sends dead letters of a topic back.
@@ -90,12 +99,19 @@ export function SendBackDialog({
   const { force, checkbox, offer } = useForce();
   const sources = letters.flatMap(({ source }) => source ?? []);
   const options = { again: false, force };
+  const requireShownTopic = useContext(ShownTopicContext);
+  const run = async (): Promise<void> => {
+    // The same offsets of a new topic are other records.
+    await requireShownTopic();
+    await requireOriginalTopics(letters);
+    written(await sendBack(topic, sources, options).catch(offer));
+  };
   return (
     <Dialog
       title={`Send ${plural(letters.length, "record")} back to ${[...new Set(letters.map((letter) => letter.topic))].join(", ")}`}
       action="Send back"
       command={sendBackCommand(topic, sources, options)}
-      run={async () => written(await sendBack(topic, sources, options).catch(offer))}
+      run={run}
       close={close}
     >
       <p>Each record is written to its original topic again, for the group that failed to process it. It also stays in this topic.</p>

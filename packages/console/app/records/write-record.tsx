@@ -3,12 +3,14 @@ import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import { messageOf } from "../api.ts";
 import { Dialog } from "../components.tsx";
+import { ShownTopicContext } from "../topics/shown-topic.ts";
 import { formatHeaderLines, parseHeaderLines } from "./header-lines.ts";
 import { indentedJson } from "./json-text.ts";
+import { withLineEndsOf, withLineFeeds } from "./line-ends.ts";
 import { contentOf, type OutgoingRecord, produceCommand, produceRecords, validateRecord } from "./outgoing-record.ts";
 import type { RecordContent, SchemaLabel } from "./record-store.ts";
 import { SchemaLink } from "./schema-label.tsx";
-import { sendBack, sendBackCommand, SentBackContext, useForce } from "./send-back.tsx";
+import { requireOriginalTopics, sendBack, sendBackCommand, SentBackContext, useForce } from "./send-back.tsx";
 import { storedRecords } from "./stored-records.ts";
 import { useRegistryFlags, useTopicSchemas } from "./topic-schemas.ts";
 import { isPending, useLoaded } from "./use-loaded.ts";
@@ -34,7 +36,8 @@ export function WriteRecordDialog({
   const isReturned = source !== undefined;
   const isSentBack = useContext(SentBackContext);
   // The dialog says so from the start, or the user has not agreed to a second copy.
-  const [again] = useState(isReturned && isSentBack(source));
+  const [again] = useState(isReturned && isSentBack(source) === true);
+  const requireShownTopic = useContext(ShownTopicContext);
   const { force, checkbox, offer } = useForce();
   const isEditable = typeof draft.value === "string" && draft.value.length <= MAX_EDITED_LENGTH;
   const [firstValue] = useState(() => (isEditable && draft.valueSchema !== undefined ? indentedJson(draft.value) : draft.value));
@@ -79,9 +82,11 @@ export function WriteRecordDialog({
     isChecked && JSON.stringify(edited),
   );
   const run = async (): Promise<void> => {
+    const topicId = await requireShownTopic();
     if (stored.error !== null) throw new Error(stored.error);
     if (isMalformed) throw new Error("Nothing was written, because the value is not valid JSON");
-    if (source === undefined) return written(await produceRecords(draft.topic, [edited]));
+    if (source === undefined) return written(await produceRecords(draft.topic, topicId, [edited]));
+    await requireOriginalTopics([draft]);
     written(await sendBack(source.topic, [source], { again, force }, isChanged ? edited : undefined).catch(offer));
   };
   const registryFlags = useRegistryFlags();
@@ -106,7 +111,16 @@ export function WriteRecordDialog({
       {typeof key === "string" || key === null ? (
         <label>
           Key; may be empty
-          <input value={key ?? ""} onInput={(event) => setKey(event.currentTarget.value)} autocomplete="off" />
+          {/* An input would drop the line ends. */}
+          {typeof draft.key === "string" && /[\r\n]/.test(draft.key) ? (
+            <textarea
+              rows={2}
+              value={withLineFeeds(key ?? "")}
+              onInput={(event) => setKey(withLineEndsOf(key ?? "", event.currentTarget.value))}
+            />
+          ) : (
+            <input value={key ?? ""} onInput={(event) => setKey(event.currentTarget.value)} autocomplete="off" />
+          )}
         </label>
       ) : (
         <p class="quiet">The key is binary and is sent unchanged</p>
@@ -116,18 +130,19 @@ export function WriteRecordDialog({
           Value
           <textarea
             class="json"
-            required={!isTombstone}
+            required={!isTombstone && !isReturned}
             disabled={isTombstone}
             rows={8}
             spellcheck={false}
-            value={value}
-            onInput={(event) => setValue(event.currentTarget.value)}
+            value={withLineFeeds(value)}
+            onInput={(event) => setValue(withLineEndsOf(value, event.currentTarget.value))}
             placeholder='{"id":1,"item":"tea"}'
           />
         </label>
       ) : (
         <p class="quiet">
-          The value is {value === null ? "empty" : typeof value === "string" ? "too long to edit here" : "binary"} and is sent unchanged
+          The value is {value === null ? "a tombstone" : typeof value === "string" ? "too long to edit here" : "binary"} and is sent
+          unchanged
         </p>
       )}
       <p class="verdict" role="status">

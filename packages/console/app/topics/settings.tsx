@@ -1,12 +1,12 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
-import { Dialog, ErrorMessage, Filter, Loading } from "../components.tsx";
+import { ErrorMessage, Filter, Loading } from "../components.tsx";
 import { readableSetting } from "../format.ts";
-import { npxCommand } from "../shell.ts";
 import { Table } from "../table.tsx";
 import { useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
+import { ChangeSetting } from "./change-setting.tsx";
 import type { Setting } from "./cleanup.ts";
 import { DeleteTopic, EmptyTopic } from "./delete-dialogs.tsx";
 
@@ -72,7 +72,9 @@ export function Settings({ topic, changed }: { topic: string; changed(): void })
         </Table>
       )}
       {editedSetting === null ? null : (
-        <ChangeSetting topic={topic} setting={editedSetting} changed={reloadAll} close={() => setEditedSetting(null)} />
+        <ChangeSetting topic={topic} setting={editedSetting} reload={reloadAll} close={() => setEditedSetting(null)}>
+          <p>{withoutMarkup(editedSetting.documentation)}</p>
+        </ChangeSetting>
       )}
     </>
   );
@@ -91,39 +93,6 @@ function Documentation({ setting }: { setting: Setting }): JSX.Element {
         {isOpen ? "Less" : "More"}
       </button>
     </p>
-  );
-}
-
-function ChangeSetting({
-  topic,
-  setting,
-  changed,
-  close,
-}: {
-  topic: string;
-  setting: Setting;
-  changed(): void;
-  close(): void;
-}): JSX.Element {
-  const [text, setText] = useState(setting.value ?? "");
-  const run = async (): Promise<void> => {
-    await callAdmin("alterConfigs", [{ resource: { topic }, set: { [setting.name]: text === "" ? null : text } }]);
-    changed();
-  };
-  return (
-    <Dialog
-      title={setting.name}
-      action={text === "" ? "Restore default" : "Change setting"}
-      command={npxCommand("topic alter", [topic], text === "" ? ["--delete", setting.name] : ["--set", `${setting.name}=${text}`])}
-      run={run}
-      close={close}
-    >
-      <p>{withoutMarkup(setting.documentation)}</p>
-      <label>
-        Value; empty for the default
-        <input value={text} onInput={(event) => setText(event.currentTarget.value)} autocomplete="off" />
-      </label>
-    </Dialog>
   );
 }
 

@@ -9,6 +9,7 @@ import { usePolled } from "../use-polled.ts";
 import { CLEANUP_SETTINGS, hasPolicy, isTiered, mirrorText, retentionText, tieringText } from "./cleanup.ts";
 import { Partitions } from "./partitions.tsx";
 import { Settings } from "./settings.tsx";
+import { ShownTopicContext, useShownTopic } from "./shown-topic.ts";
 import { TopicGroups } from "./topic-groups.tsx";
 
 const SUMMARY_EVERY_MS = 120_000;
@@ -26,8 +27,9 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
   // Errors are left to the tabs: the summary only lacks what the user may not see.
   const summary = usePolled(() => loadSummary(topic), SUMMARY_EVERY_MS, topic);
   const subjects = usePolled(async () => (hasRegistry ? await subjectsOfTopic(topic) : []), SUMMARY_EVERY_MS, topic).value ?? [];
+  const requireShownTopic = useShownTopic(topic, view);
   return (
-    <>
+    <ShownTopicContext.Provider value={requireShownTopic}>
       <div class="title topic-title">
         <div>
           <h1>{topic}</h1>
@@ -53,7 +55,7 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
       {view === "partitions" ? <Partitions topic={topic} isTiered={summary.value?.isTiered === true} changed={summary.reload} /> : null}
       {view === "groups" ? <TopicGroups topic={topic} /> : null}
       {view === "settings" ? <Settings topic={topic} changed={summary.reload} /> : null}
-    </>
+    </ShownTopicContext.Provider>
   );
 }
 

@@ -199,6 +199,8 @@ class Sending {
       if (letter === null) this.#skipped++;
       else if (copy === null) this.#lost++;
       else {
+        // A topic that is deleted meanwhile must not be created again.
+        producer.pinTopic(letter.topic, (await this.#routes.of(letter)).topicId);
         outgoing.push([letter.topic, copy]);
         await this.#noteOriginal(letter, notes);
       }
