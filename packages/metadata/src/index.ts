@@ -3,7 +3,7 @@
 export { aclKey, Acls, principalsOf, coversOperation, type AuthorizationRequest } from "./access/acls.ts";
 export { type Requirement, requiredRights } from "./access/required-rights.ts";
 export { hasAdministrator } from "./access/administrator.ts";
-export { accessPolicy, decideAccess, decideAny, isSuperUser, type AccessPolicy, type Verdict } from "./access/decide.ts";
+export { accessPolicy, decideAccess, decideAll, decideAny, isSuperUser, type AccessPolicy, type Verdict } from "./access/decide.ts";
 export { exactAcl } from "./access/filter.ts";
 export { isHost, parseAddress } from "./access/hosts.ts";
 export { Credentials } from "./access/credentials.ts";

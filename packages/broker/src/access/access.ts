@@ -2,6 +2,7 @@ import type { Clock, Logger } from "@ottla/host";
 import {
   accessPolicy,
   decideAccess,
+  decideAll,
   decideAny,
   isSuperUser,
   type AccessPolicy,
@@ -143,7 +144,10 @@ export class Access {
     });
   }
 
-  /** Explains whether the requesting client itself is authorized, and why. An empty resource name stands for any resource of this type. */
+  /**
+   * Explains whether the requesting client itself is authorized, and why. An empty resource name stands for any resource of this type, and
+   * `*` for all of them.
+   */
   explainForCaller(
     { principal, kafkaPrincipal, peer }: RequestingClient,
     { operation, resourceType, resource }: AuthorizationRequest,
@@ -158,10 +162,15 @@ export class Access {
       resourceType,
       resource: resource || WILDCARD,
     };
-    const isAllowedOnSome = resource === "" && decideAny(this.#image.acls, this.#policy, question);
+    if (resource === "" && decideAny(this.#image.acls, this.#policy, question))
+      return { allowed: true, reason: `${name} may do this on some resources of this type`, acl: undefined, caller: name };
     // If no resource is named and none is allowed, the denial is explained for the resource `*`.
-    if (!isAllowedOnSome) return { ...this.explain(question), caller: name };
-    return { allowed: true, reason: `${question.principal} may do this on some resources of this type`, acl: undefined, caller: name };
+    const explained = { ...this.explain(question), caller: name };
+    if (resource !== WILDCARD || !this.hasAuthorizer || !explained.allowed || decideAll(this.#image.acls, this.#policy, question))
+      return explained;
+    // The ACL is not named, because it would tell the name of a hidden resource.
+    const reason = `ACLs keep some of the resources from ${name}. An administrator can list them with: ottla acl list`;
+    return { allowed: false, reason, acl: undefined, caller: name };
   }
 
   /**

@@ -2,7 +2,7 @@ import { accessOperations, ALL_OPERATIONS, resourceTypes, type pb } from "@ottla
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Acls, type AuthorizationRequest } from "./acls.ts";
-import { decideAccess, decideAny, type AccessPolicy } from "./decide.ts";
+import { decideAccess, decideAll, decideAny, type AccessPolicy } from "./decide.ts";
 
 const { read, write, create, delete: remove, alter, describe, describeConfigs, alterConfigs } = accessOperations;
 const { topic, group } = resourceTypes;
@@ -88,6 +88,19 @@ test("a client may write to any topic at all only if some allowed name is not de
   expect(may(allowed, rule({ operation: write, deny: true, resource: "*" }))).toBe(false);
   expect(may(rule({ operation: write }), rule({ operation: write, deny: true }))).toBe(false);
   expect(may(rule({ operation: write, principal: "User:bob" }))).toBe(false);
+});
+
+test("a client may read all topics only if no rule makes an exception", () => {
+  const [everything, lenient] = [rule({ resource: "*" }), { ...strict, allowWithoutAcl: true }];
+  const may = (policy: AccessPolicy, ...rules: pb.Acl[]): boolean => decideAll(acls(...rules), policy, ask());
+  expect(may(strict, rule({}))).toBe(false);
+  expect(may(strict, everything)).toBe(true);
+  expect(may(strict, everything, rule({ deny: true }))).toBe(false);
+  expect(may(strict, everything, rule({ deny: true, prefixed: true }))).toBe(false);
+  expect(may(strict, everything, rule({ deny: true, principal: "User:bob" }))).toBe(true);
+  expect(may(strict, everything, rule({ deny: true, operation: write }))).toBe(true);
+  expect(may(lenient, rule({}))).toBe(true);
+  expect(may(lenient, rule({ principal: "User:bob" }))).toBe(false);
 });
 
 /** Kafka's decision, written as a loop over all rules. */

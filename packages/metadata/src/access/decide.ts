@@ -41,6 +41,17 @@ export function isSuperUser(
   return superUsers.has(principal) || (alias !== undefined && superUsers.has(alias));
 }
 
+/** Whether the client may perform the operation on every resource of the type, whether or not it exists. */
+export function decideAll(acls: Acls, policy: AccessPolicy, request: Omit<AuthorizationRequest, "resource">): boolean {
+  if (isSuperUser(policy.superUsers, request)) return true;
+  const allows = (resource: string): boolean => decideAccess(acls, policy, { ...request, resource }).allowed;
+  if (!allows("")) return false;
+  // A rule makes an exception if it denies, or if its resource would be open to everyone without it.
+  for (const acl of acls.all())
+    if (acl.resourceType === request.resourceType && (acl.deny || policy.allowWithoutAcl) && !allows(nameMatching(acl))) return false;
+  return true;
+}
+
 /** Whether the client may perform the operation on at least one resource of the type, whether or not it exists. */
 export function decideAny(acls: Acls, policy: AccessPolicy, request: Omit<AuthorizationRequest, "resource">): boolean {
   const { operation, resourceType } = request;
@@ -50,8 +61,12 @@ export function decideAny(acls: Acls, policy: AccessPolicy, request: Omit<Author
   if (allows("")) return true;
   for (const acl of acls.all()) {
     if (acl.deny || acl.resourceType !== resourceType || !principals.includes(acl.principal)) continue;
-    // No real name contains a NUL, so prefix + NUL stands for all names with that prefix that have no rule of their own.
-    if (coversOperation(acl, operation) && allows(acl.prefixed ? `${acl.resource}\0` : acl.resource)) return true;
+    if (coversOperation(acl, operation) && allows(nameMatching(acl))) return true;
   }
   return false;
+}
+
+/** No real name contains a NUL, so prefix + NUL stands for all names with that prefix that have no rule of their own. */
+function nameMatching({ prefixed, resource }: pb.Acl): string {
+  return prefixed ? `${resource}\0` : resource;
 }
