@@ -194,3 +194,12 @@ test("the status names a demoted broker with the evidence, a balance that waits,
   expect(text).toContain("Under way: a balance (3 of 8 moves done; it waits because broker 2 is demoted)\n");
   expect(text).toMatch(/ 1 .* live .* 1 h 2 min ago\n +2 .* demoted .* not yet\n/);
 });
+
+test.each([[["No ACL"]], [[]]])(
+  "the status says that its counts may leave out topics only if a permission is missing: %j",
+  (missingRights) => {
+    const view = { cluster, quorum, ...noDetails, missingRights };
+    const text = statusText(summarizeCluster(view, Date.now()), view, []);
+    expect(text.includes("The counts below include only the topics that this user may see\n")).toBe(missingRights.length > 0);
+  },
+);

@@ -40,6 +40,7 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
     `${verdictLine(status)}\n`,
     // One line for each right that the user lacks to see the whole status.
     ...view.missingRights.map((missing) => `${missing}\n`),
+    ...(view.missingRights.length > 0 ? ["The counts below include only the topics that this user may see\n"] : []),
     ...uncheckedNotice(status),
     ...demotionNotices(view),
     ...fullDiskNotices(view, connectionFlags),
