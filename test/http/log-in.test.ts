@@ -93,6 +93,7 @@ test("a browser opens its own dialog only where no page has a form for the passw
   expect(asks(await browser.get("", ofPage))).toEqual([401, false]);
   expect(asks(await browser.get("login", ofPage))).toEqual([401, true]);
   expect(asks(await browser.get("topics/orders/records"))).toEqual([401, true]);
+  expect(asks(await browser.get("topics/orders/records", { "x-requested-with": "fetch" }))).toEqual([401, false]);
   await browser.post("login", { user: "ann", password: "pencil" });
   const { cookie } = browser;
   await browser.post("logout");

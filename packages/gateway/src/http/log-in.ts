@@ -53,13 +53,14 @@ export async function answerLogIn(received: LogInRequest, clock: Clock, signal: 
 
 /**
  * Whether a 401 response should open the browser's own password dialog (`WWW-Authenticate`). The dialog must not cover the console's login
- * form, so it stays closed when the console asks who the user is, submits the form, or sends the cookie of an ended session.
+ * form, so it stays closed for the console's requests, when a script asks who the user is or submits a form, and for an ended session.
  */
 export function shouldOpenPasswordDialog({ request, url, hasSessionCookie }: LogInRequest): boolean {
   const { method, headers } = request;
   if (url.pathname === "/api/login") return method !== "POST";
   // Browsers send Sec-Fetch-Mode only to localhost and over TLS, so the console marks its requests with X-Requested-With.
-  const isScript = headers["x-requested-with"] !== undefined || (headers["sec-fetch-mode"] ?? "navigate") !== "navigate";
+  if (headers["x-requested-with"] !== undefined) return false;
+  const isScript = (headers["sec-fetch-mode"] ?? "navigate") !== "navigate";
   return !hasSessionCookie && !(isScript && /^\/api\/?$/.test(url.pathname));
 }
 
