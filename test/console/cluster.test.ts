@@ -48,7 +48,12 @@ test.skipIf(browserPath === null)(
     const page = await browsing.open(shown.url);
     await page.getByRole("columnheader", { name: "Leaders" }).waitFor();
     // The test fakes the health response, because a cluster of one node cannot lose its controller and still respond.
-    const controllerOutage = { explanation: "Nodes 2, 3 are down.", nextSteps: ["Start nodes 2, 3."] };
+    const controllerOutage = {
+      answering: [1],
+      notAnswering: [2, 3],
+      explanation: "Nodes 2, 3 are down.",
+      nextSteps: ["Start nodes 2, 3."],
+    };
     const result = { ...(await ottla.admin().describeHealth()), controllerOutage };
     await page.route("**/api/admin/describeHealth", (route) => route.fulfill({ json: { result } }));
     await page.getByText(/Nodes 2, 3 are down.*out of date/).waitFor();
@@ -93,6 +98,6 @@ test.skipIf(browserPath === null)("the overview stops saying Healthy when its no
   await asked.promise;
   await page.clock.fastForward(20_000);
   await page.getByText("This node has not answered within 20 s").waitFor();
-  expect(await page.locator(".verdict.unknown").textContent()).toBe("Unknown");
+  expect(await page.locator(".health.unknown").textContent()).toMatch(/^Unknown The newest data is \d+ s old\.$/);
   expect(await page.getByText("Healthy").count()).toBe(0);
 });

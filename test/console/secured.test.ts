@@ -1,22 +1,11 @@
 import { AxeBuilder } from "@axe-core/playwright";
 import { Ottla } from "@ottla/client";
-import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { browserPath } from "./browser.ts";
 import { Browsing, ShownNode } from "./browsing.test.kit.ts";
+import { logIn, securings } from "./login.test.kit.ts";
 
-const secured = {
-  "grpc.security.protocol": "SASL_PLAINTEXT",
-  "sasl.initial.users": "admin=secret,ann=pencil",
-  "authorizer.class.name": "acl",
-  "super.users": "User:admin",
-};
-
-async function logIn(page: Page, user: string, password: string): Promise<void> {
-  await page.getByLabel("User").fill(user);
-  await page.getByLabel("Password").fill(password);
-  await page.getByRole("main").getByRole("button", { name: "Log in" }).click();
-}
+const secured = securings["a login and ACLs"];
 
 test.skipIf(browserPath === null)("in a secured cluster one logs in, sees what one may see, and logs out", async () => {
   await using shown = await ShownNode.start(secured);

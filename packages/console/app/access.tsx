@@ -3,12 +3,27 @@ import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin, messageOf } from "./api.ts";
 import { count } from "./format.ts";
 import { CommandLine, Loading, ErrorMessage } from "./components.tsx";
+import { useSight } from "./sight.ts";
 import { Table } from "./table.tsx";
 import { useTarget } from "./target.ts";
 import { usePolled } from "./use-polled.ts";
 
 /** The page for access control: ACLs, users and quotas. */
 export function AccessView(): JSX.Element {
+  const sight = useSight();
+  return (
+    <>
+      <h1>Access control</h1>
+      <Loading when={sight === undefined} />
+      {sight?.cluster === true ? <AccessControl /> : null}
+      {sight?.cluster === false ? (
+        <p class="empty">You may not see the ACLs and the users. That needs the permission Describe on the cluster.</p>
+      ) : null}
+    </>
+  );
+}
+
+function AccessControl(): JSX.Element {
   const { kind, isNode } = useTarget();
   const everyMs = isNode ? 5000 : 30_000;
   // Each part loads by itself, because each needs other permissions, and managed Kafka services offer only some.
@@ -18,7 +33,6 @@ export function AccessView(): JSX.Element {
   const errors = [...new Set([rules, users, quotas].flatMap(({ error }) => error ?? []))];
   return (
     <>
-      <h1>Access control</h1>
       <ErrorMessage text={errors.length === 0 ? null : errors.join(". ")} />
       <Loading when={rules.value === undefined && errors.length === 0} />
       {rules.value?.enabled === true && kind === "ottla" ? <AccessCheckForm /> : null}

@@ -1,8 +1,9 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { type AuthState, LoginStatus } from "./log-in.tsx";
+import { LoginStatus } from "./log-in.tsx";
 import { useTarget } from "./target.ts";
 import { TimeZoneChoice } from "./time-zone-choice.tsx";
+import type { AuthState } from "./visitor.ts";
 
 const sections = [
   ["", "Cluster"],
@@ -21,14 +22,16 @@ interface HeaderProps {
   readonly name: string | undefined;
   /** Undefined until the server has responded. */
   readonly visitor: AuthState | undefined;
+  /** Opens the login form. Undefined unless logging in is optional. */
+  readonly logIn: (() => void) | undefined;
 }
 
 /** The navigation, and which cluster this is. It keeps the title of the tab up to date too. */
-export function Header({ section, name, visitor }: HeaderProps): JSX.Element {
+export function Header({ section, name, visitor, logIn }: HeaderProps): JSX.Element {
   const target = useTarget();
   const cluster = visitor === undefined ? "" : target.name || location.host;
   const current = section === "brokers" ? "" : section;
-  const title = section === "login" ? "Log in" : sections.find(([path]) => path === current)?.[1];
+  const title = sections.find(([path]) => path === current)?.[1];
   const page = name === undefined ? (title ?? "Not found") : section === "brokers" ? `Broker ${name}` : name;
   useEffect(() => void (document.title = [page, cluster, "Ottla"].filter(Boolean).join(" · ")), [page, cluster]);
   const shown = sections.filter(([path]) => path !== "schemas" || (visitor !== undefined && target.hasRegistry));
@@ -51,7 +54,7 @@ export function Header({ section, name, visitor }: HeaderProps): JSX.Element {
         ))}
       </nav>
       <TimeZoneChoice />
-      {visitor === undefined ? null : <LoginStatus visitor={visitor} />}
+      {visitor === undefined ? null : <LoginStatus visitor={visitor} logIn={logIn} />}
     </header>
   );
 }

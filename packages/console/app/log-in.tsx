@@ -1,71 +1,75 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { errorMessageOf, messageOf, post, serverName, setServedByNode } from "./api.ts";
+import { messageOf, post, RequestError, textOf } from "./api.ts";
 import { CommandLine, ErrorMessage } from "./components.tsx";
+import { preference, setPreference } from "./preferences.ts";
 import { shellQuote } from "./shell.ts";
-import { DEFAULT_CONNECTION, type Login } from "./snippets.ts";
-import type { Target } from "./target.ts";
+import { type AuthState, nameOf } from "./visitor.ts";
 
-/** The authentication state of this browser, as the node reports it. */
-export interface AuthState extends Login {
-  /** Whether the node requires a login before it shows anything. */
-  readonly mustLogIn: boolean;
-  /** Whether the node has an authorizer, so that what is shown depends on the user. */
-  readonly hasRights: boolean;
-  readonly readOnly: boolean;
-  /** Missing until the user has logged in. */
-  readonly target?: Target;
+/** Who has last logged in here and not logged out. If the node no longer knows this user, the session has ended. */
+export function rememberedUser(): string | null {
+  return preference("user");
 }
 
-/** Fetches the authentication state from the node.
- * @throws Error when the node does not answer */
-export async function fetchAuthState(): Promise<AuthState> {
-  // With this header the node does not make the browser open its own dialog for the password.
-  const answer = await fetch("api/", { headers: { "x-requested-with": "fetch" } }).catch(() => null);
-  if (answer?.status === 401) return { ...DEFAULT_CONNECTION.login, mustLogIn: true, hasRights: true, readOnly: false };
-  if (answer?.status === 403) throw new Error(await errorMessageOf(answer));
-  if (answer?.ok !== true) throw new Error(`${serverName()} does not answer. Is it running?`);
-  const state = (await answer.json()) as Omit<AuthState, "mustLogIn">;
-  setServedByNode(state.target?.isNode !== false);
-  return { ...state, mustLogIn: false };
+export function rememberUser(user: string | null): void {
+  setPreference("user", user);
 }
 
-/** Shows the user's name and a logout button; or, if the node has an authorizer and logging in is optional, a login link. */
-export function LoginStatus({ visitor: { mustLogIn, user, hasRights } }: { visitor: AuthState }): JSX.Element | null {
+/** Shows the user's name and a logout button; or, if the node has an authorizer and logging in is optional, a login button. */
+export function LoginStatus({ visitor, logIn }: { visitor: AuthState; logIn: (() => void) | undefined }): JSX.Element | null {
+  const [hasFailed, setFailed] = useState(false);
   const logOut = async (): Promise<void> => {
     await post("api/logout", "{}");
+    rememberUser(null);
     location.reload();
   };
-  if (user !== null)
-    return (
+  if (visitor.user === null)
+    return logIn === undefined ? null : (
       <div class="visitor">
-        {user.replace(/^User:/, "")}
-        <button type="button" class="small" onClick={() => void logOut()}>
-          Log out
+        <button type="button" class="small" onClick={logIn}>
+          Log in
         </button>
       </div>
     );
-  return hasRights && !mustLogIn ? (
-    <a class="visitor" href="#/login">
-      Log in
-    </a>
-  ) : null;
+  // A browser sends its certificate with every request, so such a user cannot log out.
+  return (
+    <div class="visitor">
+      {hasFailed ? <span role="alert">The logout has failed.</span> : null}
+      {nameOf(visitor.user)}
+      {visitor.proof === "certificate" ? null : (
+        <button type="button" class="small" onClick={() => void logOut().catch(() => setFailed(true))}>
+          Log out
+        </button>
+      )}
+    </div>
+  );
+}
+
+interface LogInProps {
+  /** The principal whose session has ended, if that is the reason for the form. */
+  readonly endedUser: string | null;
+  /** More to say about the ended session. */
+  readonly children?: ComponentChildren;
+  /** Left out if there is nothing to see without a login. */
+  readonly skip?: (() => void) | undefined;
+  loggedIn(user: string): void;
 }
 
 /** The login form, for a user name and password or for a token. */
-export function LogIn(): JSX.Element {
+export function LogIn({ endedUser, children, skip, loggedIn }: LogInProps): JSX.Element {
   const [usesToken, setUsesToken] = useState(false);
-  const [user, setUser] = useState("");
+  const [user, setUser] = useState(nameOf(endedUser ?? ""));
   const [secret, setSecret] = useState("");
   const [error, setError] = useState<string | null>(null);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
+    setError(null);
     try {
-      await post("api/login", JSON.stringify(usesToken ? { token: secret } : { user, password: secret }));
-      if (location.hash === "#/login") location.hash = "";
-      location.reload();
+      const response = await post("api/login", JSON.stringify(usesToken ? { token: secret } : { user, password: secret }));
+      loggedIn((JSON.parse(await textOf(response)) as { user: string }).user);
     } catch (cause) {
-      setError(messageOf(cause));
+      const wrong = usesToken ? "The token is not valid, or has expired." : "The user name or the password is wrong.";
+      setError(cause instanceof RequestError && cause.status === 401 ? wrong : messageOf(cause));
     }
   };
   const toggleMethod = (): void => {
@@ -75,9 +79,13 @@ export function LogIn(): JSX.Element {
   };
   const credentials = usesToken ? "-H 'Authorization: Bearer TOKEN'" : `-u ${shellQuote(user || "ann")}`;
   return (
-    <form class="log-in" onSubmit={(event) => void submit(event)}>
+    <form class="log-in" aria-label="Log in" onSubmit={(event) => void submit(event)}>
       <h1>Log in</h1>
-      <p class="quiet">What you can see depends on your permissions.</p>
+      {endedUser === null ? (
+        <p class="quiet">This cluster is secured. What you can see depends on your permissions.</p>
+      ) : (
+        <p role="status">Your session has ended. {children}</p>
+      )}
       {usesToken ? null : (
         <label>
           User
@@ -96,6 +104,11 @@ export function LogIn(): JSX.Element {
       </label>
       <ErrorMessage text={error} />
       <div class="buttons">
+        {skip === undefined ? null : (
+          <button type="button" onClick={skip}>
+            Continue without logging in
+          </button>
+        )}
         <button type="button" onClick={toggleMethod}>
           {usesToken ? "Use a password" : "Use a token"}
         </button>

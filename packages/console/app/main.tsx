@@ -5,14 +5,18 @@ import { callAdmin } from "./api.ts";
 import { BrokerView } from "./cluster/broker.tsx";
 import { ClusterView } from "./cluster/cluster.tsx";
 import { OtherNodes } from "./cluster/other-nodes.tsx";
+import type { LoginChoice } from "./entrance.ts";
 import { GroupView } from "./groups/group.tsx";
 import { GroupsView } from "./groups/groups.tsx";
 import { Header } from "./header.tsx";
-import { LogIn, fetchAuthState } from "./log-in.tsx";
+import { LoginGate } from "./login-gate.tsx";
 import { ConnectionContext, ErrorMessage } from "./components.tsx";
+import { preference, setPreference } from "./preferences.ts";
 import { ProgramView } from "./programs/program.tsx";
 import { ProgramsView } from "./programs/programs.tsx";
 import { useRoute } from "./route.ts";
+import { SightContext, useLoadedSight } from "./sight.ts";
+import { sightNote } from "./sight-note.ts";
 import { addressesOf, DEFAULT_CONNECTION } from "./snippets.ts";
 import { DEFAULT_TARGET, TargetContext } from "./target.ts";
 import { useTimeZone } from "./time-zone.ts";
@@ -23,13 +27,22 @@ import { TopicsView } from "./topics/topics.tsx";
 import { TransactionsView } from "./transactions.tsx";
 import { usePolled } from "./use-polled.ts";
 import { visibleText } from "./visible-text.ts";
+import { couldLogIn, fetchAuthState } from "./visitor.ts";
 
 /** The root component of the web console: navigation, login, and the page for the current route. */
 function Console(): JSX.Element {
-  const [section = "", name, view = "records"] = useRoute().path;
+  const { path } = useRoute();
+  const [section = "", name, view = "records"] = path;
   // Every time on the page is written anew when the zone changes.
   useTimeZone();
-  const { value: visitor, error } = usePolled(fetchAuthState, 5000, "visitor");
+  const { value: visitor, error, reload } = usePolled(fetchAuthState, 5000, "visitor");
+  const sight = useLoadedSight(visitor);
+  const note = sight === undefined ? "" : sightNote(path, sight);
+  const [choice, setChoice] = useState<LoginChoice>(preference("login") === "skipped" ? "skipped" : null);
+  const choose = (chosen: LoginChoice): void => {
+    setPreference("login", chosen);
+    setChoice(chosen);
+  };
   const target = visitor?.target ?? DEFAULT_TARGET;
   // The style sheet hides buttons whose requests would be rejected.
   useEffect(() => void document.body.classList.toggle("read-only", visitor?.readOnly === true), [visitor?.readOnly]);
@@ -53,10 +66,28 @@ function Console(): JSX.Element {
           flags: target.flags,
         }}
       >
-        <Header section={section} name={name} visitor={visitor} />
+        <Header
+          section={section}
+          name={name}
+          visitor={visitor}
+          logIn={hasAccess && couldLogIn(visitor) ? () => choose("wanted") : undefined}
+        />
         <main>
           {hasAccess && target.isNode ? <OtherNodes isDown={error !== null} /> : null}
-          {visitor === undefined ? <ErrorMessage text={error} /> : visitor.mustLogIn ? <LogIn /> : viewOf(section, name, view)}
+          {visitor === undefined ? (
+            <ErrorMessage text={error} />
+          ) : (
+            <SightContext.Provider value={sight}>
+              <LoginGate visitor={visitor} choice={choice} skip={() => choose("skipped")} identify={reload}>
+                {note === "" ? null : (
+                  <p class="quiet sight-note" role="note">
+                    {note}
+                  </p>
+                )}
+                {viewOf(section, name, view)}
+              </LoginGate>
+            </SightContext.Provider>
+          )}
         </main>
       </ConnectionContext.Provider>
     </TargetContext.Provider>
@@ -72,7 +103,6 @@ function viewOf(section: string, name: string | undefined, view: string): JSX.El
   if (section === "programs") return name === undefined ? <ProgramsView /> : <ProgramView key={name} id={name} />;
   if (section === "transactions") return <TransactionsView />;
   if (section === "access") return <AccessView />;
-  if (section === "login") return <LogIn />;
   return (
     <p>
       Page not found. Go to the <a href="#/">cluster overview</a>.

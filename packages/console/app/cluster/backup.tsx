@@ -10,7 +10,7 @@ export function Backup({ backup }: { backup: BackupDescription }): JSX.Element {
   const { url, lagMs, newestPointMs, oldestPointMs, checkedMs, storedBytes, tieredBytes, tieredPartitions } = backup;
   const facts = [
     ["Object store", url],
-    ["Not backed up", lagMs === 0 ? "nothing" : `the last ${durationText(lagMs)}`],
+    ["Not backed up", lagMs > 0 ? `the last ${durationText(lagMs)}` : backup.behind ? "unknown" : "nothing"],
     ["Newest restore point", newestPointMs === null ? "none yet" : timeText(newestPointMs)],
     ["Oldest restore point", oldestPointMs === null ? "" : timeText(oldestPointMs)],
     ["Last check", checkedMs === null ? "" : timeText(checkedMs)],

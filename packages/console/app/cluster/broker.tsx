@@ -1,49 +1,50 @@
-import type { ClusterNode, LogDirDescription, PartitionDescription, TopicDescription } from "@ottla/client";
+import type { ClusterHealth, ClusterNode, LogDirDescription, PartitionDescription, TopicDescription } from "@ottla/client";
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
 import { ErrorMessage, Loading } from "../components.tsx";
 import { bytes, count } from "../format.ts";
 import { linkTo } from "../route.ts";
+import { useSight } from "../sight.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { usePolled } from "../use-polled.ts";
+import { Dated } from "../verdict.tsx";
 import { BrokerSettings } from "./broker-settings.tsx";
 import { NodeState } from "./node-state.tsx";
 import { usePollInterval } from "./poll-interval.ts";
 import { MissingTraffic, TrafficCharts, useTraffic } from "./traffic-charts.tsx";
+import { useHealth } from "./use-health.ts";
 
 /** One broker: its addresses and traffic, and its partitions and disks or its settings. */
 export function BrokerView({ id, view }: { id: string; view: string }): JSX.Element {
-  const { value: cluster, error } = usePolled(() => callAdmin("describeCluster"), 10_000, "cluster");
-  const node = cluster?.nodes.find(({ nodeId, broker }) => broker && String(nodeId) === id);
+  const { value: health, error, freshness } = useHealth();
+  const node = health?.cluster.nodes.find(({ nodeId, broker }) => broker && String(nodeId) === id);
   return (
     <>
       <h1>Broker {id}</h1>
       <ErrorMessage text={error} />
-      <Loading when={cluster === undefined && error === null} />
-      {cluster === undefined ? null : node === undefined ? (
+      <Loading when={health === undefined && error === null} />
+      {health === undefined ? null : node === undefined ? (
         <p class="empty">
           The cluster lists no such broker. The <a href="#/">overview</a> has those that it knows.
         </p>
       ) : (
-        <div class={error === null ? "" : "stale"}>
-          <Broker node={node} isActiveController={node.nodeId === cluster.controllerId} showsSettings={view === "settings"} />
-        </div>
+        <Dated freshness={freshness}>
+          {health.controllerOutage === undefined ? null : (
+            <p class="problem" role="alert">
+              The leaders and in-sync replicas on this page are only the last known ones. {health.controllerOutage.explanation}
+            </p>
+          )}
+          <Broker node={node} health={health} showsSettings={view === "settings"} />
+        </Dated>
       )}
     </>
   );
 }
 
-function Broker({
-  node,
-  isActiveController,
-  showsSettings,
-}: {
-  node: ClusterNode;
-  isActiveController: boolean;
-  showsSettings: boolean;
-}): JSX.Element {
+function Broker({ node, health, showsSettings }: { node: ClusterNode; health: ClusterHealth; showsSettings: boolean }): JSX.Element {
   const { nodeId } = node;
+  const isActiveController = health.controllerOutage === undefined && nodeId === health.cluster.controllerId;
   const interval = usePollInterval();
   const traffic = useTraffic(interval.ms);
   const facts = [
@@ -61,7 +62,7 @@ function Broker({
         <div>
           <dt>State</dt>
           <dd>
-            <NodeState node={node} />
+            <NodeState node={node} health={health} />
           </dd>
         </div>
         {facts.map(([name, value]) => (
@@ -95,30 +96,36 @@ interface Replica {
 }
 
 function Storage({ node: { nodeId, fenced }, interval }: { node: ClusterNode; interval: ReturnType<typeof usePollInterval> }): JSX.Element {
+  const sight = useSight();
+  const showsDisks = !fenced && sight?.cluster === true;
   const loadTopics = async (): Promise<TopicDescription[]> => {
     const found = await callAdmin("describeTopics");
     interval.adaptTo(found.reduce((sum, { partitions }) => sum + partitions.length, 0));
     return found;
   };
   const loadDisks = async (): Promise<LogDirDescription[]> =>
-    fenced ? [] : callAdmin("describeLogDirs", { nodes: [nodeId], timeoutMs: 10_000 });
+    showsDisks ? callAdmin("describeLogDirs", { nodes: [nodeId], timeoutMs: 10_000 }) : [];
   const topics = usePolled(loadTopics, interval.ms, "topics");
-  const disks = usePolled(loadDisks, interval.ms, `disks ${fenced}`);
-  const replicas = useMemo(() => replicasOf(nodeId, topics.value ?? [], disks.value ?? []), [nodeId, topics.value, disks.value]);
+  const disks = usePolled(loadDisks, interval.ms, `disks ${showsDisks}`);
+  const currentDisks = disks.freshness.isFresh ? disks.value : undefined;
+  const replicas = useMemo(() => replicasOf(nodeId, topics.value ?? [], currentDisks ?? []), [nodeId, topics.value, currentDisks]);
   const [filter, setFilter] = useState("");
   return (
     <>
-      {disks.error === null || disks.value !== undefined ? null : <p class="quiet">The disk is not shown: {disks.error}</p>}
-      {disks.value?.map((disk) => (
+      {disks.error === null ? null : <p class="quiet">The disk is not shown: {disks.error}</p>}
+      {currentDisks?.map((disk) => (
         <Disk key={disk.directory} disk={disk} />
       ))}
-      <ErrorMessage text={topics.value === undefined ? topics.error : null} />
+      <ErrorMessage text={topics.error} />
       <Loading when={topics.value === undefined && topics.error === null} />
       {topics.value === undefined ? null : (
-        <>
+        <Dated freshness={topics.freshness}>
           <div class="toolbar">
             <p>
-              Leads {count(replicas.filter(({ state }) => state.leader === nodeId).length)} of its {count(replicas.length)} partitions
+              Leads {count(replicas.filter(({ state }) => state.leader === nodeId).length)} of{" "}
+              {sight?.topic.extent === "all"
+                ? `its ${count(replicas.length)} partitions`
+                : `the ${count(replicas.length)} partitions that you may see`}
             </p>
             <input
               type="search"
@@ -136,7 +143,7 @@ function Storage({ node: { nodeId, fenced }, interval }: { node: ClusterNode; in
             order={{ by: "Size", descending: true }}
             pageSize={25}
           />
-        </>
+        </Dated>
       )}
     </>
   );

@@ -1,36 +1,29 @@
 import type { ClusterHealth, ClusterNode } from "@ottla/client";
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { callAdminWithin } from "../api.ts";
 import { CommandLine, ErrorMessage, Loading } from "../components.tsx";
 import { bytes, count, durationText } from "../format.ts";
 import { linkTo } from "../route.ts";
+import { useSight } from "../sight.ts";
 import { isKafkaListener } from "../snippets.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { useTarget } from "../target.ts";
-import { usePolled } from "../use-polled.ts";
+import { Dated, Verdict } from "../verdict.tsx";
 import { Backup } from "./backup.tsx";
 import { Events } from "./events.tsx";
 import { Health } from "./health.tsx";
 import { NodeState } from "./node-state.tsx";
-import { usePollInterval } from "./poll-interval.ts";
+import { OwnResources } from "./own-resources.tsx";
 import { MissingTraffic, TrafficCharts, useTraffic } from "./traffic-charts.tsx";
 import { ratesOf, type Sample } from "./traffic.ts";
-
-/** Longer than the verdict takes while some nodes are silent. Without a limit, a frozen node would leave its last verdict on the page. */
-const HEALTH_TIMEOUT_MS = 20_000;
+import { useHealth } from "./use-health.ts";
 
 /** The start page: the health of the cluster, its traffic, its nodes, its backup and its events. */
 export function ClusterView(): JSX.Element {
   const { kind } = useTarget();
-  const interval = usePollInterval();
-  const load = async (): Promise<ClusterHealth> => {
-    const found = await callAdminWithin(HEALTH_TIMEOUT_MS, "describeHealth");
-    interval.adaptTo(found.partitions);
-    return found;
-  };
-  const { value: health, error, reload } = usePolled(load, interval.ms, "health");
-  const traffic = useTraffic(interval.ms);
+  const sight = useSight();
+  const { value: health, error, freshness, reload, intervalMs } = useHealth();
+  const traffic = useTraffic(intervalMs);
   const responding = traffic.samples.at(-1)?.brokers;
   // A large cluster's health is polled rarely, so a broker that stops or resumes responding is a reason to ask again.
   const respondingIds = traffic.error === null ? responding && [...responding.keys()].join() : "";
@@ -39,31 +32,35 @@ export function ClusterView(): JSX.Element {
     if (previousIds.current !== undefined && previousIds.current !== respondingIds) reload();
     previousIds.current = respondingIds;
   }, [respondingIds]);
-  const records = kind === "kafka" && responding ? [...responding.values()].reduce((sum, one) => sum + one.storedOffsets, 0) : undefined;
+  const records =
+    kind === "kafka" && responding && traffic.freshness.isFresh
+      ? [...responding.values()].reduce((sum, one) => sum + one.storedOffsets, 0)
+      : undefined;
   return (
     <>
       <h1>Cluster</h1>
-      {error === null ? null : (
-        <div class="health unknown verdict">
-          <b role="status">Unknown</b>
-        </div>
+      {health !== undefined && sight !== undefined ? (
+        <Health health={health} freshness={freshness} sight={sight} records={records} />
+      ) : error === null ? (
+        <Loading when />
+      ) : (
+        <Verdict class="health" freshness={freshness} tone="unknown" title="Unknown" />
       )}
       <ErrorMessage text={error} />
-      <Loading when={health === undefined && error === null} />
-      {health === undefined ? null : (
-        <div class={error === null ? "" : "stale"}>
-          {error === null ? <Health health={health} records={records} /> : null}
+      {health === undefined || sight === undefined ? null : (
+        <Dated freshness={freshness} isBelowVerdict>
+          {health.missingRights.length > 0 ? <OwnResources /> : null}
           <TrafficCharts traffic={traffic} />
           <MissingTraffic traffic={traffic} nodes={health.cluster.nodes} />
-          <Nodes health={health} samples={traffic.samples.slice(-2)} />
+          <Nodes health={health} samples={traffic.freshness.isFresh ? traffic.samples.slice(-2) : []} showsUsage={sight.cluster} />
           {health.backup === undefined ? null : <Backup backup={health.backup} />}
-          {kind === "ottla" ? (
+          {kind === "ottla" && sight.cluster ? (
             <>
               <Events />
               <CommandLine text="npx ottla cluster status" />
             </>
           ) : null}
-        </div>
+        </Dated>
       )}
     </>
   );
@@ -79,8 +76,9 @@ function kafkaAddresses({ endpoints }: ClusterNode): string[] {
   return endpoints.filter(({ listener }) => isKafkaListener(listener)).map(({ host, port }) => `${host}:${port}`);
 }
 
-function Nodes({ health, samples }: { health: ClusterHealth; samples: readonly Sample[] }): JSX.Element {
-  const { cluster, brokers, silent, controllerOutage } = health;
+/** @param showsUsage false for a user who may not describe the cluster, who would see empty cells and counts of a few topics */
+function Nodes({ health, samples, showsUsage }: { health: ClusterHealth; samples: readonly Sample[]; showsUsage: boolean }): JSX.Element {
+  const { cluster, brokers, controllerOutage } = health;
   // During an outage of the controllers, the active controller and the leaders are only the last known ones.
   const isCurrent = controllerOutage === undefined;
   const isKafka = useTarget().kind === "kafka";
@@ -120,6 +118,14 @@ function Nodes({ health, samples }: { health: ClusterHealth; samples: readonly S
       return lastScrubMs === undefined ? "not yet" : `${durationText(Math.max(0, Date.now() - lastScrubMs))} ago`;
     },
   };
+  const usageColumns = [
+    ...(isCurrent ? [number("Leaders", (nodeId) => usage.get(nodeId)?.leads, count)] : []),
+    number("Replicas", (nodeId) => usage.get(nodeId)?.replicas, count),
+    number("Records in/s", (nodeId) => ratesOf(samples, "recordsIn", nodeId).at(-1), count),
+    number("Size", (nodeId) => usage.get(nodeId)?.sizeBytes, bytes),
+    number("Disk free", (nodeId) => usage.get(nodeId)?.freeBytes, bytes),
+    ...(isKafka ? [] : [filesChecked]),
+  ];
   const columns: Column<ClusterNode>[] = [
     {
       title: title.slice(0, -1),
@@ -132,15 +138,10 @@ function Nodes({ health, samples }: { health: ClusterHealth; samples: readonly S
         </>
       ),
     },
-    { title: "State", cell: (node) => <NodeState node={node} isSilent={silent.includes(node.nodeId)} /> },
+    { title: "State", cell: (node) => <NodeState node={node} health={health} /> },
     ...addresses,
     ...optional("Rack", "rack"),
-    ...(isCurrent ? [number("Leaders", (nodeId) => usage.get(nodeId)?.leads, count)] : []),
-    number("Replicas", (nodeId) => usage.get(nodeId)?.replicas, count),
-    number("Records in/s", (nodeId) => ratesOf(samples, "recordsIn", nodeId).at(-1), count),
-    number("Size", (nodeId) => usage.get(nodeId)?.sizeBytes, bytes),
-    number("Disk free", (nodeId) => usage.get(nodeId)?.freeBytes, bytes),
-    ...(isKafka ? [] : [filesChecked]),
+    ...(showsUsage ? usageColumns : []),
     ...optional("Version", "version"),
   ];
   return (

@@ -11,7 +11,7 @@ const EVENTS_KEPT = 1000;
 const GROUPS_AT_FIRST = 8;
 const WARNINGS = new Set(["demoted", "fenced", "forgotten", "unclean"]);
 
-/** The cluster's history, newest first. Shows nothing to a user who may not see it. */
+/** The cluster's history, newest first. */
 export function Events(): JSX.Element | null {
   const known = useRef<readonly ClusterEvent[]>([]);
   const load = async (): Promise<readonly ClusterEvent[]> => {
@@ -20,14 +20,15 @@ export function Events(): JSX.Element | null {
     if (added.length > 0) known.current = [...before, ...added].slice(-EVENTS_KEPT);
     return known.current;
   };
-  const { value: events } = usePolled(load, 3000, "events");
+  const { value: events, error } = usePolled(load, 3000, "events");
   const groups = useMemo(() => groupEvents(events ?? []).toReversed(), [events]);
   const [showsAll, setShowsAll] = useState(false);
-  if (groups.length === 0) return null;
+  if (groups.length === 0 && error === null) return null;
   return (
     <>
       <h2>Events</h2>
-      <ul class="event-groups">
+      {error === null ? null : <p class="quiet">The newest events may be missing: {error}</p>}
+      <ul class="event-groups" hidden={groups.length === 0}>
         {(showsAll ? groups : groups.slice(0, GROUPS_AT_FIRST)).map((group) => (
           <Entry key={group.events[0]?.number} group={group} />
         ))}

@@ -3,7 +3,10 @@ import { describeHold, describeUnreplicated } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { CommandLine } from "../components.tsx";
 import { count, durationText, plural, timeText } from "../format.ts";
+import type { Freshness } from "../freshness.ts";
+import type { Sight } from "../sight.ts";
 import { useTarget } from "../target.ts";
+import { Verdict } from "../verdict.tsx";
 import { BackupWarning } from "./backup.tsx";
 
 const TRANSACTIONS_NAMED = 5;
@@ -12,22 +15,25 @@ const TOPICS_NAMED = 10;
 const tones = { healthy: "good", "needs-attention": "bad", unhealthy: "bad", unknown: "unknown" } as const;
 const approximately = new Intl.NumberFormat("en", { notation: "compact", compactDisplay: "long", maximumSignificantDigits: 3 });
 
-/** Shows the verdict of `ottla cluster status`, and judges nothing itself.
- * @param records an estimate, if there is one */
-export function Health({ health, records }: { health: ClusterHealth; records: number | undefined }): JSX.Element {
+interface HealthProps {
+  readonly health: ClusterHealth;
+  readonly freshness: Freshness;
+  readonly sight: Sight;
+  /** An estimate, if there is one. */
+  readonly records: number | undefined;
+}
+
+/** Shows the verdict of `ottla cluster status`, and judges nothing itself. */
+export function Health({ health, freshness, sight, records }: HealthProps): JSX.Element {
   const { headline, troubles, longTransactions, endingCertificates, nearLimits = [], backup, missingRights, underWay } = health;
   const warnings = [...(backup?.warnings ?? []), ...nearLimits.map(({ message }) => message)];
   const { shareGroupHolds: holds = [], unreplicatedTopics = [] } = health;
-  const notes = [
-    ...health.unchecked.map(capitalized),
-    ...missingRights,
-    ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : []),
-  ];
+  const notes = [...health.unchecked.map(capitalized), ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
   return (
-    <div class={`health ${tones[health.verdict]} verdict`}>
-      <b role="status">{headline}</b>
+    <Verdict class="health" freshness={freshness} tone={tones[health.verdict]} title={headline}>
       <span>
         {plural(health.topics, "topic")}, {plural(health.partitions, "partition")}
+        {sight.topic.extent === "all" ? "" : " that you may see"}
         {records === undefined ? "" : `, about ${approximately.format(records)} offsets`}
       </span>
       <ul>
@@ -78,8 +84,23 @@ export function Health({ health, records }: { health: ClusterHealth; records: nu
           <li key={text}>{text}</li>
         ))}
       </ul>
+      {missingRights.length === 0 ? null : sight.isVisitor ? <p>Log in to see more.</p> : <MissingRights sentences={missingRights} />}
       {health.controllerOutage === undefined ? <DownNodesFix health={health} /> : <OutageAdvice outage={health.controllerOutage} />}
-    </div>
+    </Verdict>
+  );
+}
+
+/** Folded, because having few permissions is no fault of the cluster. */
+function MissingRights({ sentences }: { sentences: readonly string[] }): JSX.Element {
+  return (
+    <details class="missing-rights">
+      <summary>Permissions that would show more</summary>
+      <ul>
+        {sentences.map((text) => (
+          <li key={text}>{text}</li>
+        ))}
+      </ul>
+    </details>
   );
 }
 

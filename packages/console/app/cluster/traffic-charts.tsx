@@ -2,8 +2,11 @@ import type { ClusterNode } from "@ottla/client";
 import type { JSX } from "preact";
 import { callAdmin } from "../api.ts";
 import { Chart } from "../chart.tsx";
+import type { Freshness } from "../freshness.ts";
+import { useSight } from "../sight.ts";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
+import { Dated } from "../verdict.tsx";
 import { missingBrokersText, ratesOf, type Sample, withSample } from "./traffic.ts";
 
 /** Outside of the components, so that the charts continue after a visit to another view. */
@@ -12,6 +15,9 @@ let history: readonly Sample[] = [];
 interface Traffic {
   readonly samples: readonly Sample[];
   readonly error: string | null;
+  readonly freshness: Freshness;
+  /** False for a user who may not see the traffic. */
+  readonly isShown: boolean;
 }
 
 /** @param intervalMs the interval of requests that describe every partition */
@@ -19,19 +25,31 @@ export function useTraffic(intervalMs: number): Traffic {
   const target = useTarget();
   // Ottla's brokers keep counters. On Kafka the offsets of every partition are listed.
   const everyMs = target.kind === "ottla" ? 2000 : intervalMs / 2;
+  const isShown = useSight()?.cluster === true || target.kind === "kafka";
   const load = async (): Promise<readonly Sample[]> => {
+    if (!isShown) return [];
     const brokers = await callAdmin("describeTraffic");
     history = withSample(history, brokers);
     return history;
   };
-  const { value, error } = usePolled(load, everyMs, "traffic");
-  return { samples: value ?? history, error };
+  const { value, error, freshness } = usePolled(load, everyMs, `traffic ${isShown}`);
+  return { samples: value ?? history, error, freshness, isShown };
 }
 
 /** @param nodeId undefined for the whole cluster */
-export function TrafficCharts({ traffic: { samples, error }, nodeId }: { traffic: Traffic; nodeId?: number }): JSX.Element {
+export function TrafficCharts({ traffic, nodeId }: { traffic: Traffic; nodeId?: number }): JSX.Element | null {
+  const { samples, error, freshness, isShown } = traffic;
+  if (!isShown) return null;
+  if (error !== null && freshness.ageMs() === null) return <p class="quiet">No traffic is shown: {error}</p>;
+  return (
+    <Dated freshness={freshness}>
+      <Charts samples={samples} nodeId={nodeId} />
+    </Dated>
+  );
+}
+
+function Charts({ samples, nodeId }: { samples: readonly Sample[]; nodeId: number | undefined }): JSX.Element {
   const { kind } = useTarget();
-  if (error !== null && samples.length === 0) return <p class="quiet">No traffic is shown: {error}</p>;
   const timesMs = samples.slice(1).map(({ timeMs }) => timeMs);
   const recordsIn = { name: "in", values: ratesOf(samples, "recordsIn", nodeId) };
   if (kind === "kafka")

@@ -4,6 +4,7 @@ import { callAdmin, messageOf } from "../api.ts";
 import { CommandLine, ErrorMessage, Filter, Loading } from "../components.tsx";
 import { linkTo } from "../route.ts";
 import { npxCommand } from "../shell.ts";
+import { useSight } from "../sight.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { useTarget } from "../target.ts";
 import { useFilter } from "../use-filter.ts";
@@ -121,11 +122,12 @@ async function loadDetails(subject: string): Promise<Details> {
 }
 
 function NoSchemas(): JSX.Element {
+  const seesAll = useSight()?.topic.extent === "all";
   return (
     <div class="empty">
       <p>
-        There is no schema yet. With an Avro, Protobuf or JSON schema, the console decodes a topic's records, and the registry rejects
-        changes that would break their consumers.
+        There is no schema {seesAll ? "yet" : "that you may see"}. With an Avro, Protobuf or JSON schema, the console decodes a topic's
+        records, and the registry rejects changes that would break their consumers.
       </p>
       <p>Register a file as the schema of a topic's values:</p>
       <CommandLine text={npxCommand("schema register", ["orders", "order.avsc"])} />

@@ -58,7 +58,7 @@ interface ReplicaSize {
   readonly sizeBytes: number;
 }
 
-/** The sizes of all replicas by topic. Undefined while they load, and if the user may not describe log directories. */
+/** The sizes of all replicas by topic. Undefined while they load or are out of date, and if the user may not describe log directories. */
 export function useReplicaSizes(): ReadonlyMap<string, readonly ReplicaSize[]> | undefined {
   const load = async (): Promise<{ byTopic: Map<string, ReplicaSize[]>; replicas: number }> => {
     const byTopic = new Map<string, ReplicaSize[]>();
@@ -72,5 +72,6 @@ export function useReplicaSizes(): ReadonlyMap<string, readonly ReplicaSize[]> |
       }
     return { byTopic, replicas };
   };
-  return usePolled(load, (latest) => (latest === undefined ? 30_000 : pauseMsFor(latest.replicas)), "sizes").value?.byTopic;
+  const { value, freshness } = usePolled(load, (latest) => (latest === undefined ? 30_000 : pauseMsFor(latest.replicas)), "sizes");
+  return freshness.isFresh ? value?.byTopic : undefined;
 }

@@ -10,6 +10,7 @@ import { sortRows } from "../sort-rows.ts";
 import { type Column, numberColumn, SortedTable } from "../sorted-table.tsx";
 import { useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
+import { Dated } from "../verdict.tsx";
 import { CreateTopic } from "./create-topic.tsx";
 import { internalTopics } from "./internal-topics.ts";
 import { partitionCount, pauseMsFor, type Topic, useReplicaSizes } from "./partition-facts.ts";
@@ -21,7 +22,7 @@ const RATE = "Offsets per second";
 /** The page that lists all topics. */
 export function TopicsView(): JSX.Element {
   const load = async (): Promise<Topic[]> => sortRows(await callAdmin("describeTopics"), ({ name }) => name);
-  const { value: topics, error, reload } = usePolled(load, (latest = []) => pauseMsFor(partitionCount(latest)), "topics");
+  const { value: topics, error, freshness, reload } = usePolled(load, (latest = []) => pauseMsFor(partitionCount(latest)), "topics");
   const [filter, setFilter] = useFilter();
   const [showsInternal, setShowsInternal] = useState(false);
   const [isCreating, setCreating] = useState(false);
@@ -40,14 +41,14 @@ export function TopicsView(): JSX.Element {
       </div>
       <ErrorMessage text={error} />
       <Loading when={topics === undefined && error === null} />
-      {topics?.length === 0 ? (
+      {topics?.length === 0 && freshness.isFresh ? (
         <EmptyList of="topic">
           <p>There is no topic yet. Create one, and write to it:</p>
           <FirstSteps task="write" />
         </EmptyList>
       ) : null}
       {topics === undefined || topics.length === 0 ? null : (
-        <>
+        <Dated freshness={freshness}>
           <div class="toolbar topic-count quiet">
             <span>
               {plural(listed.length, "topic")}, {plural(partitionCount(listed), "partition")}
@@ -60,7 +61,7 @@ export function TopicsView(): JSX.Element {
             )}
           </div>
           <TopicTable topics={listed} internal={internal} />
-        </>
+        </Dated>
       )}
       {isCreating ? <CreateTopic close={() => setCreating(false)} created={reload} /> : null}
     </>
@@ -89,7 +90,7 @@ function TopicTable({ topics, internal }: { topics: readonly Topic[]; internal: 
     { ...numberColumn<Topic>("Partitions", ({ partitions }) => partitions.length), hidesOnPhone: true },
     { ...numberColumn<Topic>("Replicas", ({ partitions }) => partitions[0]?.replicas.length), hidesOnPhone: true },
     numberColumn<Topic>(RECORDS, ({ name }) => counts.get(name)?.records, count),
-    { ...numberColumn<Topic>(RATE, ({ name }) => counts.get(name)?.perSecond, rateText), hidesOnPhone: true },
+    { ...numberColumn<Topic>(RATE, ({ name }) => (error === null ? counts.get(name)?.perSecond : null), rateText), hidesOnPhone: true },
     numberColumn<Topic>("Size on all disks", ({ name }) => sizes?.get(name)?.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0), bytes),
   ];
   return (
