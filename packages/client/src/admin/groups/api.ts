@@ -193,6 +193,10 @@ export interface ShareProgress extends TopicPartition {
   readonly repeated: number | null;
   /** The number of dead records, which have failed for good. It starts again at 0 with `repeated`. Null whenever `taken` is null. */
   readonly givenUp: number | null;
+  /** How long ago the last of the `givenUp` records became dead; null if there is none, or if that is unknown. */
+  readonly sinceDeadMs: number | null;
+  /** How many unfinished records have had a failed attempt; null if that is unknown, as whenever `taken` is null. */
+  readonly failing: number | null;
   /** Present while too many unfinished records, or a switch to key order, keep the group from later records: why, and the fix. */
   readonly blockedReason?: string;
 }

@@ -67,7 +67,15 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
         // The records left are the `stored.unfinished` ones below `stored.endOffset`, plus all from that offset to the end of the log.
         const left = end === null ? null : stored.unfinished + (hasNoRecord ? 0 : Math.max(0, end - stored.endOffset));
         // The numbers of records that members have locked, that wait for a later delivery, that were redelivered, and that are dead.
-        const { taken = null, waiting = null, repeated = null, givenUp = null, blockedReason } = activity ?? {};
+        const {
+          taken = null,
+          waiting = null,
+          repeated = null,
+          givenUp = null,
+          sinceDeadMs = null,
+          failing = null,
+          blockedReason,
+        } = activity ?? {};
         const oldestMs = left === 0 ? 0 : timestamp < 0 ? null : Math.max(0, nowMs - timestamp);
         const row = {
           group,
@@ -81,6 +89,8 @@ async function progressOf(cluster: Cluster, group: string, limits: CallLimits): 
           oldestMs,
           repeated,
           givenUp,
+          sinceDeadMs,
+          failing,
         };
         return blockedReason === undefined ? row : { ...row, blockedReason };
       })
