@@ -23,6 +23,8 @@ export function serverName(): string {
 /** The server gives up on a call of `Admin` after 30 s, and its error says more than the page's own would. */
 const SILENCE_MS = 35_000;
 
+const SESSION_ENDED = "This was refused because your session had ended.";
+
 /** Why a request has failed. After a timeout or a broken connection, the server may have carried it out all the same. */
 export class RequestError extends Error {
   readonly kind: "refused" | "timeout" | "unreachable";
@@ -99,6 +101,8 @@ async function refusalOf(response: Response): Promise<RequestError> {
   } catch {
     // Some errors are plain text.
   }
+  // The node's own text tells programs how to send credentials.
+  if (response.status === 401 && isServedByNode) return new RequestError("refused", SESSION_ENDED, response.status, body);
   const message = (typeof body["message"] === "string" ? body["message"] : text).trim();
   return new RequestError("refused", message || `The server answers with status ${response.status}`, response.status, body);
 }

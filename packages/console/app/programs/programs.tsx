@@ -69,7 +69,7 @@ export function ProgramsView(): JSX.Element {
       <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
       {value?.length === 0 ? (
-        <EmptyList of="group">
+        <EmptyList of="group" listed="programs">
           <p>No program of @ottla/streams has run here yet. This one counts the records of each key:</p>
           <CommandLine
             text={`await run(stream("orders", json()).group().count().to("counts"), { bootstrap: "${address}", id: "counting" })`}

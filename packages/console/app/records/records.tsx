@@ -93,7 +93,7 @@ export function RecordsView({ topic }: { topic: string }): JSX.Element {
         </p>
       )}
       <div class="toolbar record-actions">
-        <Progress result={result} search={query} stop={stop} />
+        {error !== null && matchCount === 0 ? null : <Progress result={result} search={query} stop={stop} />}
         {deadLetters.length === 0 ? null : (
           <button type="button" class="changes" onClick={() => setDialog("sendBack")}>
             Send {plural(deadLetters.length, "dead letter")} back…

@@ -12,7 +12,8 @@ export function judgeConsumerGroup(facts: GroupFacts, time: DurationText): Group
     return bad("Rebalancing", "Partitions are being reassigned among the members, and those are not read meanwhile.");
   const offline = lags.filter(({ end }) => end === null);
   if (offline.length > 0) return bad("No leader", `The leader of ${listed(offline)} does not respond, so the lag there is unknown.`);
-  if (lags.every(({ lag }) => lag === null)) return unknown("No offsets", "The group has committed no offset, so its lag is unknown.");
+  // The group may have offsets all the same, in topics that the user may not see.
+  if (lags.every(({ lag }) => lag === null)) return unknown("No offsets", "No committed offset was found, so the group's lag is unknown.");
   const behind = lags.filter(({ lag }) => (lag ?? 0) > 0);
   const lag = sum(behind);
   if (lag === 0) return good("Caught up", `The group has read every record${hasMembers ? "" : ", and has no members now"}.`);
