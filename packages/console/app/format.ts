@@ -70,7 +70,3 @@ export function readTime(text: string): { ms: number; problem: null } | { ms: nu
   const reason = time.kind === "impossible" ? time.problem : "write it like 9:05, 2026-01-31 or 2026-01-31 9:05 UTC+1";
   return { ms: null, problem: `Cannot use "${text.trim()}" as a time: ${reason}.` };
 }
-
-export function parseTime(text: string): number | null {
-  return readTime(text).ms;
-}

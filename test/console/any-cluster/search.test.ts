@@ -72,6 +72,15 @@ describeConsole("searching and saving records", (served) => {
     await expect.poll(() => page.locator(".column-picker .check span:not(code *)").allTextContents()).toEqual(["error"]);
   });
 
+  test("a group is found by a name that was pasted with spaces around it", async () => {
+    const [topic, group] = [await topicWith(2, failures), uniqueName("billing")];
+    await using consumer = served.ottla.consumer({ group, assign: [topic], offsetReset: "earliest", until: "end" });
+    await Array.fromAsync(consumer);
+    await consumer.close();
+    const page = await served.open(`groups?find=${encodeURIComponent(` ${group} `)}`);
+    await page.getByRole("link", { name: group }).waitFor();
+  });
+
   test("a time is read in the browser's zone, and none is guessed", async () => {
     const topic = await topicWith(6, (id) => ({ value: `at ${id}:30 UTC`, timestamp: Date.UTC(2026, 0, 6, id, 30) }));
     const context = await served.browsing.context.browser()?.newContext({ timezoneId: "Europe/Berlin" });

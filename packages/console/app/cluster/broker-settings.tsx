@@ -6,6 +6,7 @@ import { ErrorMessage, Loading } from "../components.tsx";
 import { readableSetting } from "../format.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { usePolled } from "../use-polled.ts";
+import { passesFilter } from "../use-filter.ts";
 
 const sources = { broker: "dynamic", static: "static", default: "default", topic: "topic", unknown: "" } as const;
 
@@ -41,7 +42,7 @@ export function BrokerSettings({ node: { nodeId, fenced } }: { node: ClusterNode
   const [filter, setFilter] = useState("");
   const [showsDefaults, setShowsDefaults] = useState(false);
   const isShown = ({ name, source }: ConfigEntry): boolean =>
-    filter === "" ? showsDefaults || source !== "default" : name.includes(filter.trim().toLowerCase());
+    filter === "" ? showsDefaults || source !== "default" : passesFilter(name, filter);
   return (
     <>
       <ErrorMessage text={error} />

@@ -9,6 +9,7 @@ import { useSight } from "../sight.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { usePolled } from "../use-polled.ts";
 import { Dated } from "../verdict.tsx";
+import { passesFilter } from "../use-filter.ts";
 import { BrokerSettings } from "./broker-settings.tsx";
 import { NodeState } from "./node-state.tsx";
 import { usePollInterval } from "./poll-interval.ts";
@@ -138,7 +139,7 @@ function Storage({ node: { nodeId, fenced }, interval }: { node: ClusterNode; in
           <SortedTable
             label="Partitions"
             columns={replicaColumns}
-            rows={replicas.filter(({ topic }) => topic.toLowerCase().includes(filter.toLowerCase()))}
+            rows={replicas.filter(({ topic }) => passesFilter(topic, filter))}
             keyOf={({ topic, state }) => `${topic}-${state.partition}`}
             order={{ by: "Size", descending: true }}
             pageSize={25}

@@ -9,7 +9,7 @@ import { count, plural, timeText } from "../format.ts";
 import { linkTo } from "../route.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { type Target, useTarget } from "../target.ts";
-import { useFilter } from "../use-filter.ts";
+import { passesFilter, useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
 import { stateText } from "./group-words.ts";
 import { LagNumber } from "./lag-display.tsx";
@@ -39,7 +39,7 @@ export function GroupsView(): JSX.Element {
   const { value, error } = usePolled(() => callAdmin("listGroups"), listEveryMs, "groups");
   const [filter, setFilter] = useFilter();
   const [shown, setShown] = useState<readonly Listed[] | "all">([]);
-  const found = (value ?? []).filter(({ group }) => group.toLowerCase().includes(filter.toLowerCase()));
+  const found = (value ?? []).filter(({ group }) => passesFilter(group, filter));
   const [showsUnused, setShowsUnused] = useState(false);
   const ordinary = withoutManyUnused(found);
   const rows = showsUnused ? found : ordinary;

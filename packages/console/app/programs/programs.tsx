@@ -8,6 +8,7 @@ import { EmptyList } from "../empty-list.tsx";
 import { Table } from "../table.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
+import { passesFilter } from "../use-filter.ts";
 
 const POLL_MS = 3000;
 /** Listing topics costs Kafka the metadata of all partitions. */
@@ -47,7 +48,7 @@ export function ProgramsView(): JSX.Element {
   const hasCommitTimes = kind === "ottla";
   const { value, error } = usePolled(load, isNode ? POLL_MS : REMOTE_POLL_MS, "programs");
   const [filter, setFilter] = useState("");
-  const found = (value ?? []).filter(({ id }) => id.toLowerCase().includes(filter.toLowerCase()));
+  const found = (value ?? []).filter(({ id }) => passesFilter(id, filter));
   const columns = [
     { title: "Program" },
     { title: "Processes", isNumber: true },

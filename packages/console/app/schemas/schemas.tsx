@@ -7,7 +7,7 @@ import { npxCommand } from "../shell.ts";
 import { useSight } from "../sight.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { useTarget } from "../target.ts";
-import { useFilter } from "../use-filter.ts";
+import { passesFilter, useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
 import { fetchCompatibility, fetchVersion, formatOf, listSubjects, topicOfSubject } from "./registry.ts";
 
@@ -48,7 +48,7 @@ function Subjects(): JSX.Element {
   const [filter, setFilter] = useFilter();
   const [shown, setShown] = useState<readonly string[]>([]);
   const details = useDetails(shown);
-  const found = (subjects ?? []).filter((subject) => subject.toLowerCase().includes(filter.trim().toLowerCase()));
+  const found = (subjects ?? []).filter((subject) => passesFilter(subject, filter));
   const topicOf = (subject: string): string | null => {
     const topic = topicOfSubject(subject);
     return topic !== null && topics?.has(topic) === true ? topic : null;

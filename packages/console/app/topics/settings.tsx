@@ -4,7 +4,7 @@ import { callAdmin } from "../api.ts";
 import { ErrorMessage, Filter, Loading } from "../components.tsx";
 import { readableSetting } from "../format.ts";
 import { Table } from "../table.tsx";
-import { useFilter } from "../use-filter.ts";
+import { passesFilter, useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
 import { ChangeSetting } from "./change-setting.tsx";
 import type { Setting } from "./cleanup.ts";
@@ -44,7 +44,7 @@ export function Settings({ topic, changed }: { topic: string; changed(): void })
           columns={[{ title: "Setting" }, { title: "Value" }, { title: "Set by" }, { title: "Action" }]}
         >
           {value
-            .filter(({ name, withoutEffect }) => !withoutEffect && name.includes(filter.trim().toLowerCase()))
+            .filter(({ name, withoutEffect }) => !withoutEffect && passesFilter(name, filter))
             .toSorted((a, b) => Number(b.source === "topic") - Number(a.source === "topic") || a.name.localeCompare(b.name))
             .map((setting) => (
               <tr key={setting.name}>

@@ -8,7 +8,7 @@ import { bytes, count, plural } from "../format.ts";
 import { linkTo } from "../route.ts";
 import { sortRows } from "../sort-rows.ts";
 import { type Column, numberColumn, SortedTable } from "../sorted-table.tsx";
-import { useFilter } from "../use-filter.ts";
+import { passesFilter, useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
 import { Dated } from "../verdict.tsx";
 import { CreateTopic } from "./create-topic.tsx";
@@ -27,7 +27,7 @@ export function TopicsView(): JSX.Element {
   const [showsInternal, setShowsInternal] = useState(false);
   const [isCreating, setCreating] = useState(false);
   const internal = useMemo(() => internalTopics((topics ?? []).map(({ name }) => name)), [topics]);
-  const found = (topics ?? []).filter(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase()));
+  const found = (topics ?? []).filter(({ name }) => passesFilter(name, filter));
   const ordinary = found.filter(({ name }) => !internal.has(name));
   const listed = showsInternal ? found : ordinary;
   return (
