@@ -1,10 +1,9 @@
 import { type Clock, delay } from "@ottla/host";
 import { commandLineWording, worded, type Wording } from "./advice.ts";
-import { InputError } from "./errors.ts";
 import { ImportTarget, type ImportTargetOptions } from "./import-target.ts";
 import { memoryOf } from "./in-flight.ts";
 import { type InputFormat, type InputRecord, inputRecords } from "./input.ts";
-import { isRereadable, type Source } from "./source.ts";
+import type { Source } from "./source.ts";
 
 /** How much of the input is checked before the first record is sent. The time limit keeps a live feed flowing. */
 const LOOKAHEAD = { records: 10_000, bytes: 8 << 20, ms: 2000 };
@@ -19,37 +18,25 @@ export interface ImportOptions extends ImportTargetOptions {
 }
 
 /**
- * Like {@link inputRecords}, but yields only records that the topic will store and keep: see {@link ImportTarget}. Files are checked whole
- * before their first record is yielded. Of input that can be read only once, that is true of the beginning.
+ * Like {@link inputRecords}, but yields only records that the topic will store and keep: see {@link ImportTarget}. The beginning of the
+ * input is checked before its first record is yielded.
  */
 export function importRecords(sources: readonly Source[], format: InputFormat, options: ImportOptions): AsyncIterable<InputRecord> {
   const { signal, onWarning, wording = commandLineWording } = options;
   const inputs = inputRecords(sources, format, signal, onWarning, wording);
   if (format.format !== "json" && format.format !== "json-records") return inputs;
   const target = new ImportTarget(options, format, (text) => onWarning(worded(text, wording)), signal);
-  const checkFiles = async (): Promise<void> => {
-    if (!target.mayReject || sources.length === 0 || !(await Promise.all(sources.map(isRereadable))).every(Boolean)) return;
-    for await (const input of untilMalformed(inputRecords(sources, format, signal, () => {})))
-      if (!target.fits(input)) await target.admit([input]);
-  };
-  return admitted(inputs[Symbol.asyncIterator](), target, checkFiles, options);
+  return admitted(inputs[Symbol.asyncIterator](), target, options);
 }
 
-/** @param checkRest called if the input is longer than the lookahead */
-async function* admitted(
-  inputs: AsyncIterator<InputRecord>,
-  target: ImportTarget,
-  checkRest: () => Promise<void>,
-  options: ImportOptions,
-): AsyncGenerator<InputRecord> {
+async function* admitted(inputs: AsyncIterator<InputRecord>, target: ImportTarget, options: ImportOptions): AsyncGenerator<InputRecord> {
   try {
-    const { held, next, isComplete } = await lookAhead(inputs, options);
+    const { held, next } = await lookAhead(inputs, options);
     await target.admit(held);
-    if (held.length > 0 && !isComplete) await checkRest();
-    yield* held.splice(0);
+    yield* held.splice(0).map((input) => target.placed(input));
     for (let result = await next; result.done !== true; result = await inputs.next()) {
       if (!target.fits(result.value)) await target.admit([result.value]);
-      yield result.value;
+      yield target.placed(result.value);
     }
   } finally {
     // Not awaited: it waits for the record that has been asked for, which may never come.
@@ -62,34 +49,23 @@ async function* admitted(
 async function lookAhead(
   inputs: AsyncIterator<InputRecord>,
   { clock, imports = 1 }: ImportOptions,
-): Promise<{ held: InputRecord[]; next: Promise<IteratorResult<InputRecord>>; isComplete: boolean }> {
+): Promise<{ held: InputRecord[]; next: Promise<IteratorResult<InputRecord>> }> {
   const held: InputRecord[] = [];
   let next = inputs.next();
   const first = await next;
-  if (first.done === true || (first.value.record.timestamp === undefined && first.value.isExported !== true))
-    return { held, next, isComplete: false };
+  if (first.done === true || (first.value.record.timestamp === undefined && first.value.isExported !== true)) return { held, next };
   const ended = new AbortController();
   const timeUp = delay(clock, LOOKAHEAD.ms, ended.signal).catch(() => {});
   try {
     for (let bytes = 0; ;) {
       const result = await Promise.race([next.catch(() => null), timeUp]);
-      if (result === null || result?.done === true) return { held, next, isComplete: true };
-      if (result === undefined || held.length >= LOOKAHEAD.records / imports || bytes >= LOOKAHEAD.bytes / imports)
-        return { held, next, isComplete: false };
+      if (result === null || result === undefined || result.done === true) return { held, next };
+      if (held.length >= LOOKAHEAD.records / imports || bytes >= LOOKAHEAD.bytes / imports) return { held, next };
       held.push(result.value);
       bytes += memoryOf(result.value.record);
       next = inputs.next();
     }
   } finally {
     ended.abort();
-  }
-}
-
-/** Yields the records before the first malformed line. The error is left to the import, which reads that line again. */
-async function* untilMalformed(inputs: AsyncIterable<InputRecord>): AsyncGenerator<InputRecord> {
-  try {
-    yield* inputs;
-  } catch (error) {
-    if (!(error instanceof InputError)) throw error;
   }
 }

@@ -24,7 +24,8 @@ export interface ImportTargetOptions {
 
 /**
  * The topic into which records with their own partitions and timestamps are imported. A missing topic is created so that it keeps them all.
- * A topic that exists is never changed: records that it has no partition for, or would delete at once, are rejected.
+ * A topic that exists is never changed: records that it has no partition for, or would delete at once, are rejected. But a topic with a
+ * single partition takes the exported records of any partition, because that keeps both their order and the records of a key together.
  */
 export class ImportTarget {
   readonly #options: ImportTargetOptions;
@@ -44,11 +45,6 @@ export class ImportTarget {
     this.#signal = signal;
   }
 
-  /** Whether {@link admit} may reject a record. */
-  get mayReject(): boolean {
-    return this.#state !== "created";
-  }
-
   /** Whether the record is known to fit, so that it needs no {@link admit}. */
   fits(input: InputRecord): boolean {
     return !this.#lacksPartition(input) && !this.#isTooOld(input) && !(input.isExported === true && this.#state === "unknown");
@@ -65,7 +61,18 @@ export class ImportTarget {
     }
   }
 
-  #lacksPartition({ record: { partition } }: InputRecord): boolean {
+  /** The record as it is sent, once it has been admitted. */
+  placed(input: InputRecord): InputRecord {
+    return this.#isMerged(input) ? { ...input, record: { ...input.record, partition: 0 } } : input;
+  }
+
+  #isMerged({ isExported }: InputRecord): boolean {
+    return isExported === true && this.#state === "existing" && this.#partitions === 1 && this.#format.partition === undefined;
+  }
+
+  #lacksPartition(input: InputRecord): boolean {
+    const { partition } = input.record;
+    if (this.#isMerged(input)) return false;
     return partition !== undefined && partition >= this.#partitions && this.#format.partition === undefined;
   }
 
@@ -108,7 +115,7 @@ export class ImportTarget {
     this.#partitions = this.#state === "created" ? partition + 1 : await this.#countPartitions();
     if (partition < this.#partitions) return;
     throw new InputError(
-      `Line ${line} has a record for partition ${partition}, but topic ${topic} has only 0 to ${this.#partitions - 1}. Import into a new topic, remove "partition" from the records, or add partitions: ${this.#alterCommand("--partitions", String(partition + 1))}`,
+      advice`Line ${line} has a record for partition ${partition}, but topic ${topic} has only 0 to ${this.#partitions - 1}. Let the keys choose the partitions with ${option("repartition")}, import into a new topic, or add partitions: ${this.#alterCommand("--partitions", String(partition + 1))}`,
     );
   }
 

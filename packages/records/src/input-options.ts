@@ -22,6 +22,7 @@ export interface InputOptions extends EncodingOptions {
   readonly numbers?: InputFormat["csv"]["numbers"];
   readonly decimal?: string | undefined;
   readonly timestamps?: string | undefined;
+  readonly repartition?: boolean | undefined;
   readonly encoding?: string | undefined;
   readonly lines?: string | undefined;
 }
@@ -45,7 +46,7 @@ export function inputFormatOf(
   encodes: boolean,
   spelled: (name: string) => string,
 ): Omit<InputFormat, "headers" | "partition"> {
-  const { keySeparator, keyColumn, columns, headerRow, delimiter, quotes, numbers, encoding, lines } = options;
+  const { keySeparator, keyColumn, columns, headerRow, delimiter, quotes, numbers, repartition, encoding, lines } = options;
   const format = choice("format", options.format, inputFormats);
   const decimal = options.decimal === undefined ? undefined : choice("decimal", options.decimal, ["point", "comma"]);
   const timestamps = options.timestamps === undefined ? undefined : choice("timestamps", options.timestamps, ["now", "keep"]);
@@ -54,7 +55,7 @@ export function inputFormatOf(
   if (format !== "csv")
     rejectWithoutEffect({ columns, "header-row": headerRow, "key-column": keyColumn, delimiter, quotes, numbers, decimal }, needs("csv"));
   if (format !== "line") rejectWithoutEffect({ "key-separator": keySeparator }, needs("line"));
-  if (!mayHaveRecords) rejectWithoutEffect({ timestamps }, needs("json"));
+  if (!mayHaveRecords) rejectWithoutEffect({ timestamps, repartition }, needs("json"));
   if (encodes) rejectWithoutEffect({ numbers: numbers || undefined }, "with a schema, which gives each cell the type of its field");
   else if (!numbers) rejectWithoutEffect({ decimal }, advice`without ${option("numbers")} or ${option("encode")}`);
   if (!mayHaveRecords && keySeparator === undefined && keyColumn === undefined)
@@ -77,6 +78,7 @@ export function inputFormatOf(
       decimal: decimal && (decimal === "point" ? "." : ","),
     },
     timestamps,
+    repartition,
     encoding: encoding === undefined ? undefined : checkedEncoding(spelled("encoding"), encoding),
     lines: lines === undefined ? new LineRanges() : LineRanges.parse(spelled("lines"), lines),
     encodes,

@@ -28,6 +28,8 @@ export interface InputFormat {
   readonly partition: number | undefined;
   /** `now` replaces the timestamps of the input; `keep` writes them even if retention would delete the records at once. */
   readonly timestamps?: "now" | "keep" | undefined;
+  /** Whether the partitions that the input names are ignored. */
+  readonly repartition?: boolean | undefined;
   /** The encoding of input that has no byte-order mark. If undefined, such input is not converted: it is UTF-8, or not text at all. */
   readonly encoding: string | undefined;
   /** The line ranges to send. Line numbers continue from one file to the next. */
@@ -238,10 +240,11 @@ function toOutgoingRecord(own: ParsedRecord, format: InputFormat, source: Source
     throw new InputError(
       `${nameOf(source)}, line ${line} has ${headers.length} headers, including those for all records; at most ${limits.recordHeaders} are allowed`,
     );
-  const partition = format.partition ?? own.partition;
-  if (own.partition !== undefined && own.partition !== partition)
+  const ownPartition = format.repartition === true ? undefined : own.partition;
+  const partition = format.partition ?? ownPartition;
+  if (ownPartition !== undefined && ownPartition !== partition)
     throw new InputError(
-      advice`${option("partition", partition)} has no effect on ${nameOf(source)}, line ${line}, which names partition ${own.partition}; leave out the option, or remove "partition" from the records`,
+      advice`${option("partition", partition)} has no effect on ${nameOf(source)}, line ${line}, which names partition ${ownPartition}; leave out the option, or add ${option("repartition")}`,
     );
   return {
     value: own.value,

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { partitionOfKey } from "@ottla/protocol";
@@ -25,6 +26,14 @@ async function produce(topic: string, input: string | Uint8Array, ...options: st
   const file = join(node.directory, "input");
   await writeFile(file, input);
   return await ottla("produce", topic, "--file", file, ...options);
+}
+
+/** Like `produce`, from input that can be read only once. */
+async function produceFromPipe(topic: string, input: string, ...options: string[]): Promise<Outcome> {
+  const pipe = join(node.directory, `pipe-${topic}`);
+  execFileSync("mkfifo", [pipe]);
+  const [outcome] = await Promise.all([ottla("produce", topic, "--file", pipe, ...options), writeFile(pipe, input)]);
+  return outcome;
 }
 
 test("consume --json piped into produce copies every field of each record to a new topic", async () => {
@@ -59,9 +68,30 @@ test(
   },
 );
 
-test("a line that is not a record can be left out afterwards", async () => {
+test.each([
+  ["line", "a=1\nb\n", ["-k", "="]],
+  ["csv", "id,tea\n1,assam\n2,sencha,green\n", []],
+  ["json", '{"id":1}\n{"id":\n', []],
+  ["json-values", '{"id":1}\n{"id":\n', []],
+])("a file in the format %s with a broken line writes nothing, and creates no topic", async (format, input, options) => {
+  const outcome = await produce(`broken-${format}`, input, "--format", format, ...options);
+  expect(outcome).toMatchObject({ code: 1, stderr: expect.stringMatching(/line \d.*\nNothing was written/) });
+  expect(await node.ottla.admin().listTopics()).not.toContain(`broken-${format}`);
+});
+
+test("a file with a record that the topic would reject writes nothing", async () => {
+  await node.ottla.admin().createTopic({ name: "strict", configs: { "cleanup.policy": "compact", "max.message.bytes": "1000" } });
+  const first = '{"key":"a","value":1}\n';
+  expect((await produce("strict", `${first}{"value":2}`, "--format", "json")).stderr).toContain("Line 2 has no key");
+  const large = JSON.stringify({ key: "b", value: "x".repeat(2000) });
+  expect((await produce("strict", first + large, "--format", "json")).stderr).toContain("takes at most 1000");
+  expect((await ottla("consume", "strict")).stdout).toBe("");
+  expect(await produce("strict", first + large, "--format", "json", "-z", "gzip")).toMatchObject({ code: 0 });
+});
+
+test.skipIf(process.platform === "win32")("a line of a pipe that is not a record can be left out afterwards", async () => {
   const input = "a=1\nb\nc=3\n";
-  expect(await produce("keyed", input, "-k", "=")).toMatchObject({
+  expect(await produceFromPipe("keyed", input, "-k", "=")).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/line 2 has no key.*\n.*--lines 2-\n$/),
   });
@@ -240,8 +270,20 @@ test("a copy gets the partitions that its keys need, although the last partition
   expect((await node.ottla.admin().describeTopics(["six"]))[0]?.partitions).toHaveLength(6);
 });
 
+test("a topic with one partition takes the exported records of all partitions, in order", async () => {
+  await node.ottla.admin().createTopic({ name: "single", partitions: 1 });
+  expect(await produce("single", exported(0, 2, "a") + exported(0, 0, "b"), "--format", "json")).toMatchObject({ code: 0 });
+  expect((await ottla("consume", "single", "--format", "%k")).stdout).toMatch(/^a\s?b\s?$/);
+});
+
+test("with --repartition, the keys of exported records choose their partitions", async () => {
+  await node.ottla.admin().createTopic({ name: "halves", partitions: 2 });
+  expect(await produce("halves", exported(0, 5, "a"), "--format", "json", "--repartition")).toMatchObject({ code: 0 });
+  expect((await ottla("consume", "halves", "--json")).stdout).toContain(`"partition":${partitionOfKey(Buffer.from("a"), 2)},`);
+});
+
 test("a copy into a topic with too few partitions writes nothing", async () => {
-  await node.ottla.admin().createTopic({ name: "narrow", partitions: 1 });
+  await node.ottla.admin().createTopic({ name: "narrow", partitions: 2 });
   const input = exported(0) + exported(0, 3);
   expect(await produce("narrow", input, "--format", "json")).toMatchObject({ code: 1, stderr: expect.stringContaining("--partitions 4") });
   expect((await ottla("consume", "narrow")).stdout).toBe("");

@@ -25,6 +25,8 @@ import {
   inputFormats,
   type InputOptions,
   type InputRecord,
+  isRereadable,
+  recordCheckOf,
   RecordEncoder,
   rejectWithoutEffect,
   throwIfStdinIsDirectory,
@@ -93,6 +95,7 @@ export function produceCommand(context: CommandContext): Command {
         "now: JSON records get the current time; keep: they keep theirs, even if retention deletes them at once (default: they keep theirs, and such records are rejected)",
       ).choices(["now", "keep"]),
     )
+    .option("--repartition", "ignore the partitions that JSON records name, so that their keys choose")
     .option("--encoding <name>", "encoding of the input, such as windows-1252 (default: UTF-8, or what its byte-order mark says)")
     .option(
       "--lines <numbers>",
@@ -140,19 +143,21 @@ export function produceCommand(context: CommandContext): Command {
       const lingerMs = parseAmount("--linger", options.linger, "milliseconds", 0, 60_000);
       if (options.file.length === 0 || options.file.includes(STANDARD_INPUT)) throwIfStdinIsDirectory();
       const encoder = encoding && (await RecordEncoder.open(await openRegistry(options, cluster), topic, encoding, context.signal));
-      const read = (ottla: Ottla, signal: AbortSignal): AsyncIterable<InputRecord> =>
+      const read = (ottla: Ottla, signal: AbortSignal, pass: Pass): AsyncIterable<InputRecord> =>
         importRecords(options.file, format, {
           admin: ottla.admin(),
           topic,
-          mayCreateTopic: !options.dryRun,
+          mayCreateTopic: pass === "writing",
           connectionFlags: repeatedFlags(options, cluster),
           clock: nodeClock,
           signal,
-          onWarning: (text) => context.terminal.error(text),
+          onWarning: (text) => (pass === "checking" ? undefined : context.terminal.error(text)),
         });
       // A dry run needs the cluster only for records with their own partitions or old timestamps.
       if (options.dryRun) return withClientUnchecked(cluster, (ottla) => validateAll({ ottla, topic, read, encoder, cluster }));
       await withClient(cluster, async (ottla) => {
+        const isRepeatable = options.file.length > 0 && (await Promise.all(options.file.map(isRereadable))).every(Boolean);
+        if (isRepeatable) await checkFiles({ ottla, topic, read, encoder, cluster }, { isCompressed: options.compression !== "none" });
         await using producer = ottla.producer({
           acks: options.acks === "all" ? "all" : options.acks === "1" ? 1 : 0,
           compression: options.compression,
@@ -168,6 +173,7 @@ export function produceCommand(context: CommandContext): Command {
           rateLimit,
           lingerMs,
           read,
+          isRepeatable,
           printOffsets: options.printOffsets,
           cluster,
           context,
@@ -175,6 +181,9 @@ export function produceCommand(context: CommandContext): Command {
       });
     });
 }
+
+/** `checking` comes before `writing`, which shows the warnings. */
+type Pass = "dry-run" | "checking" | "writing";
 
 interface ProduceJob {
   readonly ottla: Ottla;
@@ -184,17 +193,41 @@ interface ProduceJob {
   readonly encoder: RecordEncoder | null;
   readonly rateLimit: RateLimit;
   readonly lingerMs: number;
-  readonly read: (ottla: Ottla, signal: AbortSignal) => AsyncIterable<InputRecord>;
+  readonly read: (ottla: Ottla, signal: AbortSignal, pass: Pass) => AsyncIterable<InputRecord>;
+  /** Whether the input can be read again, as regular files can. */
+  readonly isRepeatable: boolean;
   readonly printOffsets: boolean;
   readonly cluster: ClusterOptions;
   readonly context: CommandContext;
 }
 
+type CheckJob = Pick<ProduceJob, "ottla" | "topic" | "read" | "encoder" | "cluster">;
+
+/** Reads files whole before any of their records is written, so that a corrected file can be loaded without duplicates.
+ * @throws InputError */
+async function checkFiles({ ottla, topic, read, encoder, cluster }: CheckJob, { isCompressed }: { isCompressed: boolean }): Promise<void> {
+  const { terminal, signal } = cluster.context;
+  using progress = new ProgressLine(terminal, "Checking the input");
+  try {
+    const check = await recordCheckOf(ottla.admin(), topic, { isCompressed, signal });
+    for await (const input of read(ottla, signal, "checking")) {
+      const record = encoder === null ? input.record : await encoder.encode(input);
+      check(input.line, record);
+      progress.add(1, sizeOf(record));
+    }
+  } catch (error) {
+    if (error instanceof InputError) throw new InputError(`${error.message}\nNothing was written`, { cause: error });
+    throw error;
+  } finally {
+    progress.end();
+  }
+}
+
 /** Reads and encodes the input until its end or the first failure. */
-async function validateAll(job: Pick<ProduceJob, "ottla" | "topic" | "read" | "encoder" | "cluster">): Promise<void> {
+async function validateAll(job: CheckJob): Promise<void> {
   const { terminal, signal } = job.cluster.context;
   let valid = 0;
-  for await (const input of job.read(job.ottla, signal)) {
+  for await (const input of job.read(job.ottla, signal, "dry-run")) {
     await job.encoder?.encode(input);
     valid++;
   }
@@ -238,7 +271,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
     if (printOffsets) await terminal.write(`${metadata.topic} ${metadata.partition} ${metadata.offset}\n`);
   };
   try {
-    for await (const input of job.read(ottla, AbortSignal.any([signal, failed.signal]))) {
+    for await (const input of job.read(ottla, AbortSignal.any([signal, failed.signal]), "writing")) {
       const { line } = input;
       const record = encoder === null ? input.record : await encoder.encode(input);
       stall.begin();
@@ -272,6 +305,7 @@ async function produceAll(job: ProduceJob): Promise<void> {
   if (!signal.aborted && failed.signal.aborted) throw acknowledged > 0 ? withAdvice(failed.signal.reason, unsent) : failed.signal.reason;
   if (signal.aborted && maybeStored > 0)
     terminal.error(`${formatCount(maybeStored)} more were sent and not acknowledged by then: it is unknown whether they are stored\n`);
+  if (signal.aborted && acknowledged > 0 && job.isRepeatable) terminal.error(`Interrupted. ${unsent.resumeAdvice()}\n`);
 }
 
 /**

@@ -73,7 +73,11 @@ test.each(["AVRO", "PROTOBUF", "JSON"])(
       "--encode",
       "--ids-in-headers",
     );
-    expect(wrong).toMatchObject({ code: 1, errors: expect.stringMatching(/line 2: the value does not fit.*\bid\b.*\n.*--lines 2-/) });
+    expect(wrong).toMatchObject({
+      code: 1,
+      errors: expect.stringMatching(/line 2: the value does not fit.*\bid\b.*\nNothing was written/),
+    });
+    await produce(topic, JSON.stringify(person), "--encode", "--ids-in-headers");
 
     const { output: decoded } = await run("consume", topic, "--decode", "--json");
     expect((await produce(`${topic}-copy`, decoded, "--format", "json")).errors).toContain("add --encode");
