@@ -24,6 +24,7 @@ import { isReadingCall, isReadingMethod } from "./admin/read-only.ts";
 import { answerRecordCall } from "./record-services.ts";
 import { fail, type Failure, failureOf, refuseMethod, reply, replyWithJson, unexpectedFailure } from "./http/reply.ts";
 import { abortStream, acceptsEvents, askToReconnect } from "./http/streamed-response.ts";
+import { Imports } from "./writing/imports.ts";
 import { sendBackRecords } from "./writing/send-back.ts";
 import { writeRecords } from "./writing/write-records.ts";
 
@@ -77,6 +78,7 @@ const LOGIN_PATH = /^\/api\/log(in|out)$/;
 const ADMIN_PATH = /^\/api\/admin\/([^/]+)$/;
 const RECORDS_PATH = /^\/api\/topics\/([^/]+)\/records$/;
 const PAGE_PATH = /^\/api\/topics\/([^/]+)\/page$/;
+const IMPORT_PATH = /^\/api\/imports\/([^/]+)$/;
 const SEND_BACK_PATH = /^\/api\/topics\/([^/]+)\/send-back$/;
 /** Enough for the cursor of 100,000 partitions. */
 const MAX_PAGE_BODY_BYTES = 1 << 20;
@@ -90,6 +92,7 @@ export class Gateway {
   readonly #thread: ReadingThread;
   readonly #answers: AnswerCache | null;
   readonly #target: Target;
+  readonly #imports = new Imports();
   readonly #closed = new AbortController();
   /** The HTTP requests and gRPC calls in flight, which `close` waits for. The gRPC listener limits the number of calls. */
   readonly #running = new Set<Promise<void>>();
@@ -185,6 +188,8 @@ export class Gateway {
     if (pagedTopic !== undefined) return this.#answerPage(decodePathSegment(pagedTopic), exchange);
     const deadLetterTopic = SEND_BACK_PATH.exec(url.pathname)?.[1];
     if (deadLetterTopic !== undefined) return this.#answerSendBack(decodePathSegment(deadLetterTopic), exchange);
+    const importId = IMPORT_PATH.exec(url.pathname)?.[1];
+    if (importId !== undefined) return this.#answerImport(importId, exchange);
     const method = ADMIN_PATH.exec(url.pathname)?.[1];
     if (method !== undefined) return this.#answerAdmin(method, exchange);
     const name = url.pathname.replace(/^\/api\/?/, "");
@@ -233,7 +238,7 @@ export class Gateway {
     if (request.method !== "POST") return refuseMethod(response, request.url ?? "", "GET, POST");
     this.#requireWritable("Writing records");
     const { written, failure } = await writeRecords(
-      { client, thread: this.#thread, clock: this.#options.host.clock },
+      { client, thread: this.#thread, clock, imports: this.#imports },
       topic,
       request,
       query,
@@ -242,6 +247,15 @@ export class Gateway {
     this.#answers?.clear();
     if (failure === null) reply(response, 200, written);
     else fail(response, failure, written);
+  }
+
+  /** GET tells the progress of an import, and POST stops it. */
+  async #answerImport(id: string, { request, response, url, client }: Exchange): Promise<void> {
+    if (request.method !== "GET" && request.method !== "POST") return refuseMethod(response, url.pathname, "GET, POST");
+    rejectParameters(url);
+    request.resume();
+    const status = request.method === "GET" ? this.#imports.statusOf(client.owner, id) : await this.#imports.stop(client.owner, id);
+    reply(response, 200, { status });
   }
 
   /** Takes the cursor in the body, because that of many partitions is longer than proxies allow a URL to be. */

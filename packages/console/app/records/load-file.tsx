@@ -1,54 +1,23 @@
-import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { request } from "../api.ts";
-import { produceResultMessage } from "./outgoing-record.ts";
-import { Dropdown, Dialog } from "../components.tsx";
+import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { callAdmin } from "../api.ts";
+import { Dialog, Dropdown, ErrorMessage } from "../components.tsx";
+import { plural } from "../format.ts";
 import { npxCommand } from "../shell.ts";
+import { ImportDialog } from "./import-dialog.tsx";
+import { type CheckedFile, checkFile, FileChangedError } from "./import-upload.ts";
+import { choices, labels, NUMBER_COLUMNS_LABEL } from "./import-wording.ts";
 import { SchemaLink } from "./schema-label.tsx";
 import { useRegistryFlags, useTopicSchemas } from "./topic-schemas.ts";
 import { isPending, useLoaded } from "./use-loaded.ts";
 
-const kinds = {
-  json: { title: "JSON: a value on each line, or a list", type: "application/json", flags: ["--format", "json"] },
-  "json-values": { title: "JSON: each object is stored whole (json-values)", type: "application/json", flags: [] },
-  "json-records": { title: "JSON: each object has a key and a value (json-records)", type: "application/json", flags: [] },
-  csv: { title: "CSV: each row becomes a JSON object", type: "text/csv", flags: ["--format", "csv"] },
-  text: { title: "Text: each line is a record", type: "text/plain", flags: [] },
-} as const;
-type Kind = keyof typeof kinds;
+type OptionName = keyof typeof labels;
+/** What the user has entered, by the name of the option. A checked box is true. */
+type Entries = Partial<Record<OptionName | "number-columns", string | boolean>>;
 
-/** The encodings to choose from. UTF-8, and UTF-16 with a byte-order mark, are detected. Older Windows programs use the other encodings. */
-const encodings = [
-  ["", "UTF-8 or UTF-16"],
-  ["windows-1252", "Windows, Western Europe"],
-  ["windows-1250", "Windows, Central Europe"],
-  ["windows-1251", "Windows, Cyrillic"],
-  ["windows-1254", "Windows, Turkish"],
-  ["shift_jis", "Japanese (Shift JIS)"],
-  ["gbk", "Chinese (GBK)"],
-  ["euc-kr", "Korean (EUC-KR)"],
-] as const;
-const delimiters = [
-  ["", "detect automatically"],
-  [",", "comma"],
-  [";", "semicolon"],
-  ["\\t", "tab"],
-] as const;
-
-const decimalMarks = [
-  ["", "detect automatically"],
-  ["point", "point: 1,200.50"],
-  ["comma", "comma: 1.200,50"],
-] as const;
-const timestampChoices = [
-  ["", "keep them, but stop if retention would delete a record"],
-  ["now", "now"],
-  ["keep", "keep them, even if retention deletes the records"],
-] as const;
-
-function kindOf(name: string): Kind {
-  if (/\.(json|jsonl|ndjson)$/i.test(name)) return "json";
-  return /\.(csv|tsv)$/i.test(name) ? "csv" : "text";
+function formatOf(name: string): string {
+  if (/\.(json|jsonl|ndjson)(\.gz)?$/i.test(name)) return "json";
+  return /\.(csv|tsv)(\.gz)?$/i.test(name) ? "csv" : "line";
 }
 
 /** Whether a file begins like records that the console or `ottla consume --json` has saved, and if so, whether they were decoded. */
@@ -58,122 +27,139 @@ async function savedFormOf(file: File | null): Promise<"stored" | "decoded" | nu
   return /^{"topic":.{1,350}?"timestamp":-?\d+,"(key|value)Schema":/m.test(start) ? "decoded" : "stored";
 }
 
+/** The options that have an effect, in the order of their fields. */
+function optionsFor({ format, numbers }: Entries, encodes: boolean): OptionName[] {
+  const ofNumbers: OptionName[] = encodes ? ["decimal"] : numbers === true ? ["numbers", "decimal"] : ["numbers"];
+  const ofCsv: OptionName[] = format === "csv" ? ["key-column", "delimiter", "columns", "header-row", "no-quotes", ...ofNumbers] : [];
+  const ofRecords: OptionName[] = format === "json" || format === "json-records" ? ["timestamps", "repartition"] : [];
+  return ["format", ...ofCsv, ...ofRecords, "encoding", "lines"];
+}
+
+/** Each option that is set, as a flag of `ottla produce` with its value. "" is a flag without a value. */
+function flagsOf(entries: Entries, encodes: boolean): (readonly [string, string])[] {
+  const given = optionsFor(entries, encodes).flatMap((name) => {
+    const entry = entries[name] ?? false;
+    if (entry === false || entry === "") return [];
+    return [[name, entry === true ? "" : name === "lines" ? `${entry}-` : entry.trim()] as const];
+  });
+  return encodes ? [...given, ["encode", ""]] : given;
+}
+
+function parameterOf([name, value]: readonly [string, string], entries: Entries): readonly [string, string] {
+  if (name === "no-quotes") return ["quotes", "false"];
+  return [name, name === "numbers" ? String(entries["number-columns"] ?? "") : value];
+}
+
 /**
- * The dialog that uploads a JSON, CSV or text file and produces its records to a topic. After the upload it calls `written` with a message
- * for the user, which says how many records were written.
+ * The dialog that uploads a JSON, CSV or text file and produces its records to a topic. The whole file is checked first. At the end it
+ * calls `written` with a message for the user, which says how many records were written.
  */
 export function LoadFileDialog({ topic, close, written }: { topic: string; close(): void; written(message: string): void }): JSX.Element {
   const [file, setFile] = useState<File | null>(null);
-  const [kind, setKind] = useState<Kind>("json");
-  const [keyColumn, setKeyColumn] = useState("");
-  const [encoding, setEncoding] = useState("");
-  const [delimiter, setDelimiter] = useState("");
-  const [parsesNumbers, setParsesNumbers] = useState(false);
-  const [columns, setColumns] = useState("");
-  const [hasHeaderRow, setHasHeaderRow] = useState(false);
-  const [decimal, setDecimal] = useState("");
-  const [timestamps, setTimestamps] = useState("");
+  const fileInput = useRef<HTMLInputElement>(null);
+  const [entries, setEntries] = useState<Entries>({ format: "json" });
+  const enter = (name: keyof Entries, entry: string | boolean): void => setEntries((before) => ({ ...before, [name]: entry }));
+  const described = useLoaded(async () => (await callAdmin("describeTopics", [topic]))[0], topic);
   const subjects = useTopicSchemas(topic);
   const schema = subjects.value?.value;
   const saved = useLoaded(() => savedFormOf(file), file);
   const savedForm = saved.value;
-  const [wantsEncoding, setWantsEncoding] = useState<boolean | null>(null);
   // Saved records go back as they were stored, so only decoded ones are encoded.
-  const encodes = wantsEncoding ?? (savedForm === "decoded" || (savedForm !== "stored" && schema !== undefined));
+  const encodes = (entries.encode ?? (savedForm === "decoded" || (savedForm !== "stored" && schema !== undefined))) === true;
   const registryFlags = useRegistryFlags();
-  const isCsv = kind === "csv";
-  const mayHaveRecords = kind === "json" || kind === "json-records";
-  const readsNumbers = isCsv && (parsesNumbers || encodes);
-  // Each [name, value] is both a query parameter of the upload and a flag of the equivalent command, which the dialog shows. "" is a flag
-  // without a value.
-  const options = [
-    ...(kind === "json-values" || kind === "json-records" ? [["format", kind] as const] : []),
-    ...(mayHaveRecords && timestamps !== "" ? [["timestamps", timestamps] as const] : []),
-    ...(isCsv && columns !== "" ? [["columns", columns] as const] : []),
-    ...(isCsv && hasHeaderRow ? [["header-row", ""] as const] : []),
-    ...(isCsv && keyColumn !== "" ? [["key-column", keyColumn] as const] : []),
-    ...(isCsv && delimiter !== "" ? [["delimiter", delimiter] as const] : []),
-    ...(isCsv && parsesNumbers && !encodes ? [["numbers", ""] as const] : []),
-    ...(readsNumbers && decimal !== "" ? [["decimal", decimal] as const] : []),
-    ...(encoding === "" ? [] : [["encoding", encoding] as const]),
-    ...(encodes ? [["encode", ""] as const] : []),
-  ];
+  /** How many records the running check has read; null while none runs. */
+  const [checkedRecords, setCheckedRecords] = useState<number | null>(null);
+  const checked = useRef<CheckedFile | null>(null);
+  const [importing, setImporting] = useState<CheckedFile | null>(null);
+  const [closed] = useState(() => new AbortController());
+  useEffect(() => () => closed.abort(), []);
+
+  const title = `Load a file into ${topic}`;
+  const ended = (message: string): void => {
+    written(message);
+    close();
+  };
+  if (importing !== null) return <ImportDialog title={title} checked={importing} ended={ended} />;
+
+  const flags = flagsOf(entries, encodes);
   const choose = (chosen: File | undefined): void => {
     setFile(chosen ?? null);
-    if (chosen !== undefined) setKind(kindOf(chosen.name));
+    if (chosen !== undefined) enter("format", formatOf(chosen.name));
   };
-  const run = async (): Promise<void> => {
-    const query = new URLSearchParams(options.map(([name, value]) => [name, value])).toString();
-    const path = `api/topics/${encodeURIComponent(topic)}/records?${query}`;
-    const upload = { method: "POST", headers: { "content-type": kinds[kind].type }, body: file };
-    // Otherwise the records before the first invalid or expired one would be written.
-    if (encodes || mayHaveRecords) await request(`${path}&dry-run`, upload);
-    written(await produceResultMessage(topic, await request(path, upload)));
+  const check = async (): Promise<void> => {
+    if (file === null || described.value === undefined) return;
+    const { id: topicId, partitions } = described.value;
+    const upload = { topic, topicId, partitions: partitions.length, file, options: flags.map((flag) => parameterOf(flag, entries)) };
+    setCheckedRecords(0);
+    try {
+      checked.current = await checkFile(upload, closed.signal, setCheckedRecords);
+    } catch (error) {
+      // Otherwise choosing the same file again would count as no change.
+      if (error instanceof FileChangedError && fileInput.current !== null) fileInput.current.value = "";
+      throw error;
+    } finally {
+      setCheckedRecords(null);
+    }
   };
-  const flags = [...kinds[kind].flags, ...options.flatMap(([name, value]) => (value === "" ? [`--${name}`] : [`--${name}`, value]))];
+
+  const text = (name: keyof Entries, label: string, placeholder = "", type: "text" | "number" = "text"): JSX.Element => (
+    <label key={name}>
+      {label}
+      <input
+        {...(type === "number" && { type, min: 1 })}
+        value={String(entries[name] ?? "")}
+        placeholder={placeholder}
+        onInput={(event) => enter(name, event.currentTarget.value)}
+        autocomplete="off"
+      />
+    </label>
+  );
+  const box = (name: OptionName, label: ComponentChildren, isChecked = entries[name] === true): JSX.Element => (
+    <label key={name} class="check">
+      <input type="checkbox" checked={isChecked} onChange={(event) => enter(name, event.currentTarget.checked)} />
+      <span>{label}</span>
+    </label>
+  );
+  const fieldOf = (name: OptionName): ComponentChildren => {
+    const label = labels[name];
+    if (name in choices) {
+      const of = choices[name as keyof typeof choices];
+      return <Dropdown key={name} title={label} of={of} value={String(entries[name] ?? "")} choose={(value) => enter(name, value)} />;
+    }
+    if (name === "key-column") return text(name, `${label}; may be empty`);
+    if (name === "columns") return text(name, `${label}, if there is no header row`, "id,name");
+    if (name === "lines") return text(name, label, "1", "number");
+    if (name === "header-row") return box(name, `${label}, even if it looks like data`);
+    if (name === "numbers" && entries.numbers === true) return [box(name, label), text("number-columns", NUMBER_COLUMNS_LABEL, "all")];
+    return box(name, label);
+  };
+  const commandFlags = flags.flatMap(([name, value]) => (value === "" ? [`--${name}`] : [`--${name}`, value]));
+  const schemaName = savedForm === "decoded" || schema === undefined ? "the schemas that the records name" : <SchemaLink schema={schema} />;
   return (
     <Dialog
-      title={`Load a file into ${topic}`}
+      title={title}
       action="Load file"
-      isBlocked={isPending(subjects) || isPending(saved)}
-      command={npxCommand("produce", [topic], [...flags, ...(encodes ? registryFlags : []), "-f", file?.name ?? "records.jsonl"])}
-      run={run}
-      close={close}
+      isBlocked={described.value === undefined || isPending(subjects) || isPending(saved)}
+      command={npxCommand("produce", [topic], [...commandFlags, ...(encodes ? registryFlags : []), "-f", file?.name ?? "records.jsonl"])}
+      run={check}
+      close={() => (checked.current === null ? close() : setImporting(checked.current))}
     >
       <label>
         File
-        <input type="file" required onChange={(event) => choose(event.currentTarget.files?.[0])} />
+        <input ref={fileInput} type="file" required onChange={(event) => choose(event.currentTarget.files?.[0])} />
       </label>
-      <label>
-        Format
-        <select value={kind} onChange={(event) => setKind(event.currentTarget.value as Kind)}>
-          {Object.entries(kinds).map(([name, { title }]) => (
-            <option key={name} value={name}>
-              {title}
-            </option>
-          ))}
-        </select>
-      </label>
-      {kind === "csv" ? (
-        <label>
-          Column with the keys; may be empty
-          <input value={keyColumn} onInput={(event) => setKeyColumn(event.currentTarget.value.trim())} autocomplete="off" />
-        </label>
-      ) : null}
-      {isCsv ? <Dropdown title="Delimiter" of={delimiters} value={delimiter} choose={setDelimiter} /> : null}
-      {isCsv ? (
-        <>
-          <label>
-            Names of the columns, if there is no header row
-            <input value={columns} placeholder="id,name" onInput={(event) => setColumns(event.currentTarget.value)} autocomplete="off" />
-          </label>
-          <label class="check">
-            <input type="checkbox" checked={hasHeaderRow} onChange={(event) => setHasHeaderRow(event.currentTarget.checked)} /> The first
-            row is a header row, even if it looks like data
-          </label>
-        </>
-      ) : null}
-      {isCsv && !encodes ? (
-        <label class="check">
-          <input type="checkbox" checked={parsesNumbers} onChange={(event) => setParsesNumbers(event.currentTarget.checked)} /> Store
-          columns of numbers as numbers
-        </label>
-      ) : null}
-      {readsNumbers ? <Dropdown title="Decimal mark" of={decimalMarks} value={decimal} choose={setDecimal} /> : null}
-      {mayHaveRecords ? <Dropdown title="Timestamps" of={timestampChoices} value={timestamps} choose={setTimestamps} /> : null}
-      {schema === undefined && savedForm !== "decoded" ? null : (
-        <label class="check">
-          <input type="checkbox" checked={encodes} onChange={(event) => setWantsEncoding(event.currentTarget.checked)} />
-          <span>
-            Validate and encode with{" "}
-            {savedForm === "decoded" || schema === undefined ? "the schemas that the records name" : <SchemaLink schema={schema} />}
-          </span>
-        </label>
-      )}
+      {optionsFor(entries, encodes).flatMap(fieldOf)}
+      {schema === undefined && savedForm !== "decoded" ? null : box("encode", [`${labels.encode} with `, schemaName], encodes)}
       {subjects.error === null ? null : (
         <p class="reason">The topic's schema is unknown, because the registry cannot be read: {subjects.error}</p>
       )}
-      <Dropdown title="Encoding" of={encodings} value={encoding} choose={setEncoding} />
+      <ErrorMessage text={described.error} />
+      {checkedRecords === null ? null : (
+        <p role="status">
+          <progress />
+          Checking before anything is written: {plural(checkedRecords, "record")}…
+        </p>
+      )}
     </Dialog>
   );
 }

@@ -4,8 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { deserialize, serialize } from "node:v8";
 import type { OutgoingRecord } from "@ottla/client";
 import type { Session } from "@ottla/host";
-import type { InputRecord, RecordEncoder } from "@ottla/records";
-import { sizeOf } from "./record-size.ts";
+import { type InputRecord, type RecordEncoder, sizeOf } from "@ottla/records";
 
 const RECORDS_PER_FRAME = 500;
 /** In either direction: the defaults of a schema can make a small record large. */

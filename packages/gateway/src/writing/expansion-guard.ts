@@ -1,9 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { OutgoingRecord } from "@ottla/client";
-import { InputError, type InputGuard, type InputRecord } from "@ottla/records";
+import { InputError, type InputGuard, type InputRecord, sizeOf } from "@ottla/records";
 import type { ConnectedClient } from "../callers.ts";
 import type { BodyMemory } from "../http/body-budget.ts";
-import { sizeOf } from "./record-size.ts";
 
 /**
  * A body may expand to this size, plus MAX_EXPANSION times its own. One pass of gzip never expands that much; Brotli, and gzip within gzip,

@@ -1,6 +1,7 @@
 import { limits } from "@ottla/protocol";
 import { type Encoding, encodingOf, type InputFormat, inputFormatOf, UsageError } from "@ottla/records";
 import { Parameters } from "../http/parameters.ts";
+import { importParameters } from "./import-file.ts";
 
 const parameterNames = [
   "format",
@@ -16,6 +17,7 @@ const parameterNames = [
   "numbers",
   "decimal",
   "timestamps",
+  "repartition",
   "encode",
   "key-schema",
   "value-schema",
@@ -38,7 +40,7 @@ export function writeOptionsOf(
     throw new UsageError(
       `The content type ${type} belongs to Kafka's REST Proxy, whose encodings this API does not have; send the records as application/json, with bytes as {"base64":"…"}: [{"key":"7","value":{"id":1}}]`,
     );
-  const given = new Parameters(query, parameterNames, ["header"]);
+  const given = new Parameters(query, query.has("import") ? [...parameterNames, ...importParameters] : parameterNames, ["header"]);
   const byType = /^text\/(?:csv|tab-separated-values)/.test(type) ? "csv" : type.startsWith("text/plain") ? "line" : "json";
   // The charset of a text/* type serves as the encoding, unless it is UTF-8. With no encoding set, the body may also contain bytes that are
   // not valid text.
@@ -53,6 +55,7 @@ export function writeOptionsOf(
     quotes: given.flag("quotes"),
     numbers: numbersOf(given.text("numbers")),
     decimal: given.text("decimal"),
+    repartition: given.flag("repartition"),
     timestamps: given.text("timestamps"),
     encoding: given.text("encoding") ?? charset,
     lines: given.text("lines"),

@@ -18,6 +18,9 @@ import type { ConnectedClient } from "../callers.ts";
 import type { ReadingThread } from "../thread/reading-thread.ts";
 import { type Failure, failureOf, urlWording } from "../http/reply.ts";
 import { ExpansionGuard } from "./expansion-guard.ts";
+import { beginImport, markedFailureOf, markedWording } from "./import-file.ts";
+import type { ImportProgress } from "./import-progress.ts";
+import type { Imports } from "./imports.ts";
 import { producerForTopic } from "./same-topic.ts";
 import { writeOptionsOf } from "./write-format.ts";
 
@@ -52,6 +55,21 @@ interface WriteResult {
   readonly hints?: readonly string[];
 }
 
+interface Services {
+  readonly client: ConnectedClient;
+  readonly thread: ReadingThread;
+  readonly clock: Clock;
+  readonly imports: Imports;
+}
+
+interface Upload {
+  readonly topic: string;
+  readonly request: IncomingMessage;
+  readonly query: URLSearchParams;
+  /** Null unless the console imports a file. */
+  readonly progress: ImportProgress | null;
+}
+
 export interface WriteOutcome {
   readonly written: WriteResult;
   /** Why the remaining records were not written; null if all were written. */
@@ -63,10 +81,27 @@ export interface WriteOutcome {
  * may write to the topic.
  */
 export async function writeRecords(
-  { client, thread, clock }: { readonly client: ConnectedClient; readonly thread: ReadingThread; readonly clock: Clock },
+  services: Services,
   topic: string,
   request: IncomingMessage,
   query: URLSearchParams,
+  signal: AbortSignal,
+): Promise<WriteOutcome> {
+  const id = query.get("import");
+  if (id === null) return await write(services, { topic, request, query, progress: null }, signal);
+  using running = services.imports.begin(services.client.owner, id);
+  try {
+    return await write(services, { topic, request, query, progress: running.progress }, AbortSignal.any([signal, running.signal]));
+  } catch (error) {
+    const failure = markedFailureOf(error);
+    if (failure === null) throw error;
+    return { written: { written: 0, offsets: [] }, failure };
+  }
+}
+
+async function write(
+  { client, thread, clock }: Services,
+  { topic, request, query, progress }: Upload,
   signal: AbortSignal,
 ): Promise<WriteOutcome> {
   const { bodyMemory } = client;
@@ -81,11 +116,12 @@ export async function writeRecords(
   const { format: chosen, encoding, isDryRun, topicId } = writeOptionsOf(query, type);
   await using ownProducer = topicId === undefined ? null : await producerForTopic(client, topic, topicId, signal);
   const producer = ownProducer ?? client.producer;
+  const isWanted = progress && (await beginImport(client, { topic, query, isDryRun }, progress, signal));
   using encoder = encoding && (await thread.encoder({ topic, encoding }, { ...client, signal }));
   const body = bodyOf(request, signal);
   const guard = new ExpansionGuard(request, client);
   const format = { ...chosen, guard };
-  const source = { name: "the request", ...(await sourceBytesOf(body, format, bodyMemory)) };
+  const source = { name: progress === null ? "the request" : "the file", ...(await sourceBytesOf(body, format, bodyMemory)) };
   const hints: string[] = [];
   const addHint = (text: string): void => {
     if (hints.length < MAX_HINTS) hints.push(text.trim());
@@ -107,25 +143,32 @@ export async function writeRecords(
       clock,
       signal: AbortSignal.any([signal, failed.signal]),
       onWarning: addHint,
-      wording: urlWording,
+      wording: progress === null ? urlWording : markedWording,
       imports: bodyMemory.parts,
     });
     const countRecord = guard.recordCounter();
     for await (const input of encoder?.encodeAll(guard.counted(inputs)) ?? inputs) {
       const { line, record } = input;
       countRecord(record);
+      if (isWanted?.(input) === false) continue;
       valid++;
       if (isDryRun) continue;
       await inFlight.waitForRoom(bodyMemory.parts);
       if (failed.signal.aborted || signal.aborted) break;
       const transfer = inFlight.add(record);
       unsent.sent(input);
+      const sent = progress?.add(line);
       void producer
         .send(topic, record, { signal, alwaysWaits: true })
         .then(
-          (metadata) => written.add(metadata),
+          (metadata) => {
+            written.add(metadata);
+            if (sent !== undefined) progress?.settle(sent, metadata);
+          },
           (error: Error | ProduceError) => {
-            unsent.failed(line, "outcome" in error ? error.outcome : "not-appended");
+            const outcome = "outcome" in error ? error.outcome : "not-appended";
+            unsent.failed(line, outcome);
+            if (sent !== undefined) progress?.settle(sent, outcome);
             failed.abort(error);
           },
         )
@@ -138,15 +181,18 @@ export async function writeRecords(
   }
   await inFlight.waitUntilEmpty();
   // A table that yields only a hint is most likely one line: curl has joined the rows, or has sent the file's name.
-  if (format.format === "csv" && !failed.signal.aborted && valid === 0 && hints.length > 0) hints.push(SEND_TABLE_ADVICE);
+  if (progress === null && format.format === "csv" && !failed.signal.aborted && valid === 0 && hints.length > 0)
+    hints.push(SEND_TABLE_ADVICE);
   const result = { ...written.result, ...(isDryRun ? { valid } : {}), ...(hints.length === 0 ? {} : { hints }) };
   if (!failed.signal.aborted) return { written: result, failure: null };
-  const failure = failureOf(failed.signal.reason);
+  const failure = (progress === null ? failureOf : markedFailureOf)(failed.signal.reason);
   // An unexpected error has no `Failure`, and is rethrown.
   if (failure === null) throw failed.signal.reason;
   return { written: result, failure: { ...failure, message: `${failure.message}${adviceOn(failed.signal.reason)}` } };
 
   function adviceOn(reason: unknown): string {
+    // The console gives its own advice.
+    if (progress !== null) return "";
     // Some records are stored, and retrying the whole request would duplicate them.
     if (result.written > 0) return `. ${unsent.resumeAdvice(urlWording)}`;
     if (!(reason instanceof JsonSyntaxError) || reason.kind === "depth") return "";
@@ -169,7 +215,8 @@ async function sourceBytesOf(
   for await (const chunk of body as AsyncIterable<Buffer>) {
     if (table.length + chunk.length > MAX_WHOLE_BYTES)
       throw new InputError(
-        `The parameter numbers reads the whole table first to find the numeric columns, so the table may have at most ${MAX_WHOLE_BYTES} bytes; name the columns instead, such as numbers=price,count`,
+        (wording) =>
+          `With ${wording.option("numbers", undefined)}, the whole table is read first to find the numeric columns, so it may have at most ${MAX_WHOLE_BYTES} bytes; name the columns instead, such as ${wording.option("numbers", "price,count")}`,
       );
     memory.reserve(table.length + chunk.length);
     table.append(chunk);

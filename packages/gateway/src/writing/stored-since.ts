@@ -1,0 +1,92 @@
+import { createHash } from "node:crypto";
+import type { OutgoingRecord } from "@ottla/client";
+import { DELIVER_AT } from "@ottla/protocol";
+import { InputError } from "@ottla/records";
+import type { ConnectedClient } from "../callers.ts";
+import { decodeInParts, PREFETCH_BYTES } from "../reading/reading.ts";
+
+const MAX_RECORDS = 1_000_000;
+/** About how much memory the fingerprint of a record takes. */
+const FINGERPRINT_BYTES = 100;
+
+type Content = string | Uint8Array | null | undefined;
+type Headers = readonly (readonly [string, Content])[];
+
+/**
+ * The records that a topic has gained since the checkpoint of an import. After a crash, or a write without a response, only the topic can
+ * tell which records of the file it has. Records are compared by key, value and headers.
+ */
+export class StoredSince {
+  /** How many records have each fingerprint. */
+  readonly #counts = new Map<string, number>();
+  #size = 0;
+
+  /** @param offsets by partition; a partition that was added later is read from its beginning
+   * @param ends by partition, the offset at which reading stops
+   * @throws InputError, ProtocolError */
+  static async read(
+    client: ConnectedClient,
+    topic: string,
+    { offsets, ends }: { readonly offsets: readonly number[]; readonly ends: readonly number[] },
+    signal: AbortSignal,
+  ): Promise<StoredSince> {
+    const stored = new StoredSince();
+    const assign = ends.flatMap((end, partition) => {
+      const offset = offsets[partition] ?? 0;
+      return offset < end ? { topic, partition, offset } : [];
+    });
+    if (assign.length === 0) return stored;
+    client.requirePermission("read", topic);
+    await using consumer = client.ottla.consumer({
+      assign,
+      until: "end",
+      offsetReset: "earliest",
+      // The open transaction of another producer must not hide the records after it.
+      isolation: "read_uncommitted",
+      includesSentBack: true,
+      prefetchBytes: PREFETCH_BYTES,
+      signal,
+    });
+    for await (const { partition, records } of decodeInParts(consumer.unread(), client.owner)) {
+      for (const { offset, key, value, headers } of records) {
+        const pairs = Array.from(headers, (header) => [header.key, header.value] as const);
+        if (offset < (ends[partition] ?? 0)) stored.#add(fingerprintOf(key, value, pairs));
+      }
+      if (stored.size > MAX_RECORDS)
+        throw new InputError(
+          `The topic has gained more than ${MAX_RECORDS} records since the import was interrupted, which are too many to compare with the file`,
+        );
+      client.bodyMemory.reserve(stored.size * FINGERPRINT_BYTES);
+    }
+    signal.throwIfAborted();
+    return stored;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Whether the topic has this record. Each stored record stands for only one record of the file, which may have equal ones. */
+  take({ key, value, headers = [] }: OutgoingRecord): boolean {
+    if (this.#size === 0) return false;
+    const fingerprint = fingerprintOf(key, value, headers as Headers);
+    const count = this.#counts.get(fingerprint) ?? 0;
+    if (count === 0) return false;
+    this.#counts.set(fingerprint, count - 1);
+    this.#size--;
+    return true;
+  }
+
+  #add(fingerprint: string): void {
+    this.#counts.set(fingerprint, (this.#counts.get(fingerprint) ?? 0) + 1);
+    this.#size++;
+  }
+}
+
+function fingerprintOf(key: Content, value: Content, headers: Headers): string {
+  const hash = createHash("sha256");
+  // The producer adds this header to a record that has `deliverAt`.
+  for (const part of [key, value, ...headers.filter(([name]) => name !== DELIVER_AT).flat()])
+    hash.update(part === null || part === undefined ? "-" : `${Buffer.byteLength(part)}:`).update(part ?? "");
+  return hash.digest().toString("latin1", 0, 12);
+}
