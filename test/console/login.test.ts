@@ -59,6 +59,19 @@ describe.skipIf(browserPath === null)("the console of a secured cluster (needs C
     expect(await secured.asAdmin.admin().listTopics()).toContain("orders-eu");
   });
 
+  test("a dialog that is confirmed before the page has noticed the end of the session says why it was refused", async () => {
+    await using secured = await startSecured(withAcls);
+    const page = await browsing.open(`${secured.url}/#/topics`);
+    await logIn(page, "ann", "pencil");
+    await page.getByRole("button", { name: "Create topic" }).click();
+    const dialog = page.getByRole("dialog", { name: /^Create/ });
+    await dialog.getByLabel("Name").fill("orders-eu");
+    await page.route("**/api/", (route) => route.abort());
+    await page.request.post(`${secured.url}/api/logout`, { data: {} });
+    await dialog.getByRole("button", { name: "Create topic" }).click();
+    expect(await dialog.getByRole("alert").textContent()).toBe("This was refused because your session had ended.");
+  });
+
   test("a visitor may go on without a login to what is open to everybody, and log in from there", async () => {
     await using secured = await startSecured(admitsAnonymous, [
       { principal: "User:*", operation: "read", resourceType: "topic", resource: "orders" },
@@ -106,6 +119,11 @@ describe.skipIf(browserPath === null)("the console of a secured cluster (needs C
     await expectOnlyAnnsOwn(page);
     await page.getByRole("link", { name: "Schemas" }).click();
     await page.getByRole("note").getByText("only the schemas of topics that you may see").waitFor();
+    await page.getByRole("link", { name: "Programs" }).click();
+    await page.getByText("There are no programs that this user may see").waitFor();
+    await page.goto(`${secured.url}/#/topics/salaries`);
+    await page.getByText('User:ann may not read topic "salaries"').waitFor();
+    expect(await page.getByText("0 records").count()).toBe(0);
   });
 
   test.each(["gRPC", "Kafka's protocol"])("so does such a user of ottla console, over %s", async (protocol) => {
