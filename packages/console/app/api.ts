@@ -55,6 +55,13 @@ export function callAdmin<M extends AdminMethod>(method: M, ...args: Parameters<
   return callAdminWithin(SILENCE_MS, method, ...args);
 }
 
+/** Like {@link callAdmin}, for a check before a change. It bypasses the results that `ottla console` keeps for a few seconds. */
+export async function callAdminUncached<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<AdminResult<M>> {
+  const headers = { "content-type": "application/json", "cache-control": "no-cache" };
+  const response = await post(`api/admin/${method}`, JSON.stringify(args), { headers });
+  return (JSON.parse(await textOf(response)) as { result: AdminResult<M> }).result;
+}
+
 /** Like {@link callAdmin}, with a deadline of the caller's choice. */
 export async function callAdminWithin<M extends AdminMethod>(
   silenceMs: number,

@@ -295,7 +295,8 @@ export class Gateway {
     if (callNames.includes(method)) caller.requireCallPermission(method);
     const args = await readJsonBody(request, signal, client.bodyMemory);
     const call = async (): Promise<string> => JSON.stringify({ result: await callAdminMethod(client.ottla.admin(), method, args) });
-    replyWithJson(response, 200, await (this.#answers === null ? call() : this.#answers.answer(method, args, call)));
+    const answers = isReadingMethod(method) && request.headers["cache-control"] === "no-cache" ? null : this.#answers;
+    replyWithJson(response, 200, await (answers === null ? call() : answers.answer(method, args, call)));
   }
 
   async #answerCall(name: string, { request, response, url, caller, client, signal }: Exchange): Promise<void> {
