@@ -1,7 +1,7 @@
 // A name does not identify a topic: somebody may delete it, and create another one with its name, while its page is open.
 import { createContext } from "preact";
 import { useMemo } from "preact/hooks";
-import { callAdmin, RequestError } from "../api.ts";
+import { callAdminUncached, RequestError } from "../api.ts";
 
 /** Resolves with the id of the topic that the page shows, once the cluster has confirmed that it still exists.
  * @throws Error with a message for the user */
@@ -27,7 +27,7 @@ export function useShownTopic(topic: string, view: string): RequireShownTopic {
 /** @returns null if there is no such topic */
 export async function findTopicId(topic: string): Promise<string | null> {
   try {
-    return (await callAdmin("describeTopics", [topic]))[0]?.id ?? null;
+    return (await callAdminUncached("describeTopics", [topic]))[0]?.id ?? null;
   } catch (error) {
     if (error instanceof RequestError && error.error === "UNKNOWN_TOPIC_OR_PARTITION") return null;
     throw error;
