@@ -11,6 +11,20 @@ export type AdminResult<M extends AdminMethod> = Awaited<ReturnType<Admin[M]>>;
 
 let isServedByNode = true;
 
+/** How far the server's clock is ahead of the browser's. */
+let clockOffsetMs = 0;
+
+/** The time on the server's clock, which is the one to compare the cluster's times with. */
+export function serverNowMs(): number {
+  return Date.now() + clockOffsetMs;
+}
+
+function noteServerTime({ headers }: Response): void {
+  const offsetMs = Date.parse(headers.get("date") ?? "") - Date.now();
+  // The header has whole seconds, so a small difference is no evidence against the browser's clock.
+  if (!Number.isNaN(offsetMs)) clockOffsetMs = Math.abs(offsetMs) < 2000 ? 0 : offsetMs;
+}
+
 export function setServedByNode(isNode: boolean): void {
   isServedByNode = isNode;
 }
@@ -88,6 +102,7 @@ export async function request(path: string, { silenceMs = SILENCE_MS, ...options
     silent: () => new RequestError("timeout", `${serverName()} has not answered within ${durationText(silenceMs)}.`),
     broken: () => new RequestError("unreachable", `${serverName()} does not answer. Is it running?`),
   });
+  noteServerTime(response);
   if (response.ok) return response;
   throw await refusalOf(response);
 }
@@ -117,6 +132,12 @@ async function refusalOf(response: Response): Promise<RequestError> {
 /** The message in a response with an error status. */
 export async function errorMessageOf(response: Response): Promise<string> {
   return (await refusalOf(response)).message;
+}
+
+/** For a list that a page can do without. A server that does not answer still fails the load, because the rest of it has grown old. */
+export function noneIfRefused(error: unknown): [] {
+  if (error instanceof RequestError && error.kind === "refused") return [];
+  throw error;
 }
 
 export function messageOf(error: unknown): string {

@@ -17,5 +17,6 @@ test("group describe leads to the default dead-letter topic of a share group", {
   const { code, printed } = command(node, "group", "describe", "senders");
   expect(await code).toBe(0);
   expect(printed.output).toContain("ottla topic send-back ottla-dead-letters-senders");
+  expect(printed.output).toMatch(/\nDead jobs\. At least 1 job has failed for good, the last one .* ago\.\n/);
   expect(printed.output).toContain("REPEATED and DEAD start again at 0");
 });

@@ -1,7 +1,8 @@
 import type { GroupDescription, GroupMember, PartitionLag, ShareProgress, TopicPartition } from "@ottla/client";
-import { defaultDeadLetterTopic, escapeControlCharacters, ottlaCommand } from "@ottla/protocol";
+import { defaultDeadLetterTopic, escapeControlCharacters, type GroupVerdict, ottlaCommand } from "@ottla/protocol";
 import { Command } from "commander";
 import { throwIfListIsHidden } from "../acls/missing-right.ts";
+import { judgeGroups } from "../groups/group-verdicts.ts";
 import { withoutClutter, withoutUnknownGroups } from "../groups/listed-groups.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { printItems, showJson } from "../output/show.ts";
@@ -30,7 +31,7 @@ ${RECENT_COUNTS}`;
 
 export function describeCommand(context: CommandContext): Command {
   return new Command("describe")
-    .description("the state of groups and, for each partition, the lag in offsets and in time, and who reads it")
+    .description("the state of groups, whether they keep up, and, for each partition, the lag in offsets and in time, and who reads it")
     .argument("[groups...]", "default: all")
     .addHelpText("after", `\n${describeColumns}`)
     .action(async (named: string[], options: ClusterFlags) => {
@@ -62,16 +63,26 @@ export function describeCommand(context: CommandContext): Command {
           ...(group.type === "share" &&
             topics.has(defaultDeadLetterTopic(group.group)) && { deadLetterTopic: defaultDeadLetterTopic(group.group) }),
         }));
+        const snapshots = rows.map((row) => ({
+          described: row,
+          lags: row.partitions,
+          jobs: row.progress ?? [],
+          hasDeadLetterTopic: row.deadLetterTopic !== undefined,
+          hasExtensions: hasProgress,
+        }));
+        const verdicts = await judgeGroups(admin, snapshots, context.signal);
         if (cluster.json)
           return showJson(
             context.terminal,
-            rows.map((row) => ({ ...withKnownGeneration(row), members: row.members.map(withKnownGeneration) })),
+            rows.map((row, at) => ({ ...withKnownGeneration(row), members: row.members.map(withKnownGeneration), verdict: verdicts[at] })),
           );
         if (rows.length + listed.length === 0) context.terminal.error("There are no groups\n");
-        for (const [at, group] of rows.entries())
+        for (const [at, group] of rows.entries()) {
+          const facts = group.progress === undefined ? describe(group) : describeShareGroup(group, group.progress);
           await context.terminal.write(
-            `${at === 0 ? "" : "\n"}${group.progress !== undefined ? describeShareGroup(group, group.progress) + deadLetterNote(group.deadLetterTopic) : describe(group)}`,
+            `${at === 0 ? "" : "\n"}${facts}${verdictLine(verdicts[at])}${deadLetterNote(group.deadLetterTopic)}`,
           );
+        }
       });
     });
 }
@@ -150,6 +161,10 @@ function describeShareGroup({ group, state, members }: GroupDescription, progres
   ]);
   const blocked = progress.map(({ blockedReason }) => (blockedReason ? `Blocked: ${escapeControlCharacters(blockedReason)}\n` : ""));
   return `${escapeControlCharacters(group)}  ${facts.join(", ")}\n${rows.length === 0 ? "It has not begun yet\n" : `${table(columns, rows)}${RECENT_COUNTS}\n`}${blocked.join("")}`;
+}
+
+function verdictLine(verdict: GroupVerdict | undefined): string {
+  return verdict === undefined ? "" : `${escapeControlCharacters(`${verdict.title}. ${verdict.text}`)}\n`;
 }
 
 function deadLetterNote(topic: string | undefined): string {

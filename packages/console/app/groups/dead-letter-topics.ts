@@ -29,9 +29,7 @@ export async function findDeadLetterTopics(group: string, isShare: boolean, topi
 
 async function hasDeadLetterOf(group: string, topic: string): Promise<boolean> {
   const query = new URLSearchParams({ from: "-20", contains: group, limit: "10" });
-  const response = await request(`api/topics/${encodeURIComponent(topic)}/records?${query.toString()}`, {
-    signal: AbortSignal.timeout(10_000),
-  });
+  const response = await request(`api/topics/${encodeURIComponent(topic)}/records?${query.toString()}`, { silenceMs: 10_000 });
   return (await response.text())
     .split("\n")
     .filter((line) => line.trim() !== "")

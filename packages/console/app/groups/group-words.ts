@@ -1,23 +1,7 @@
-import type { AdminResult } from "../api.ts";
+import { isRebalancing } from "@ottla/protocol";
 
-type Described = AdminResult<"describeGroups">[number];
+export { memberName, partitionName } from "@ottla/protocol";
 
-export function isRebalancing(state: Described["state"]): boolean {
-  return state === "PreparingRebalance" || state === "CompletingRebalance" || state === "Reconciling";
-}
-
-export function stateText(state: Described["state"]): string {
+export function stateText(state: string): string {
   return isRebalancing(state) ? "Rebalancing" : state;
-}
-
-export function memberName({
-  instanceId,
-  clientId,
-  clientHost,
-}: Pick<Described["members"][number], "instanceId" | "clientId" | "clientHost">): string {
-  return `${instanceId ?? clientId} at ${clientHost}`;
-}
-
-export function partitionName({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
-  return `${topic}/${partition}`;
 }

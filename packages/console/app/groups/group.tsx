@@ -1,13 +1,16 @@
+import { jobCounts } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { callAdmin } from "../api.ts";
 import { CommandLine, ErrorMessage, Loading } from "../components.tsx";
 import { count, timeText } from "../format.ts";
+import type { Freshness } from "../freshness.ts";
 import { linkTo } from "../route.ts";
 import { npxCommand } from "../shell.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
+import { Dated, Verdict } from "../verdict.tsx";
 import { findDeadLetterTopics } from "./dead-letter-topics.ts";
 import { DeleteGroupDialog } from "./delete-group.tsx";
 import { describeGroupEvent } from "./group-history.ts";
@@ -18,18 +21,19 @@ import { HOUR_MS, isGrowing, loadSamples, pointsOf } from "./lag-points.ts";
 import { lagEveryMs, totalLag } from "./lags.ts";
 import { type GroupData, loadGroup } from "./load-group.ts";
 import { ageColumn, countColumn, partitionColumn } from "./partition-columns.tsx";
-import { jobCounts, JobStates, SharePartitions } from "./share-group.tsx";
-import { whyBehind, whyUnfinished } from "./why-behind.ts";
+import { JobStates, SharePartitions } from "./share-group.tsx";
 
 const SLOW_EVERY_MS = 300_000;
 const SHOWN_TOPICS_MAX = 20;
+/** A verdict ends with at most this many hints. Each is about one topic. */
+const HINTS_MAX = 2;
 
 /** The page of one consumer group or share group: its lag and the reason for it, its members and rebalance history. */
 export function GroupView({ group }: { group: string }): JSX.Element {
   const { kind } = useTarget();
   const latest = useRef<GroupData | undefined>(undefined);
   const everyMs = (data: GroupData | undefined): number => lagEveryMs(1, (data?.lags.length ?? 0) + (data?.jobs.length ?? 0));
-  const { value, error, reload } = usePolled(() => loadGroup(group, kind, latest.current), everyMs, `group ${group}`);
+  const { value, error, freshness, reload } = usePolled(() => loadGroup(group, kind, latest.current), everyMs, `group ${group}`);
   latest.current = value;
   const [dialog, setDialog] = useState<"reset" | "delete" | null>(null);
   const isShare = value?.described.type === "share";
@@ -53,13 +57,10 @@ export function GroupView({ group }: { group: string }): JSX.Element {
       </div>
       <ErrorMessage text={error} />
       <Loading when={value === undefined && error === null} />
+      {value === undefined ? null : <GroupVerdict data={value} freshness={freshness} />}
       {value === undefined ? null : (
-        <>
-          {isShare && kind === "kafka" ? (
-            <p class="quiet">The console cannot show the jobs of a share group on Kafka.</p>
-          ) : (
-            <Summary data={value} />
-          )}
+        <Dated freshness={freshness} isBelowVerdict>
+          {isShare && kind === "kafka" ? null : <Lag data={value} />}
           <Facts data={value} />
           {partitions.length === 0 ? null : <h2>Partitions</h2>}
           {value.jobs.length === 0 ? null : <SharePartitions jobs={value.jobs} />}
@@ -78,7 +79,7 @@ export function GroupView({ group }: { group: string }): JSX.Element {
             <Rebalances group={group} generation={value.described.generation} state={value.described.state} />
           )}
           <CommandLine text={npxCommand("group describe", [group])} />
-        </>
+        </Dated>
       )}
       {dialog === "delete" ? <DeleteGroupDialog group={group} close={() => setDialog(null)} /> : null}
       {dialog === "reset" && value !== undefined ? (
@@ -87,52 +88,46 @@ export function GroupView({ group }: { group: string }): JSX.Element {
           members={value.described.members.length}
           partitions={partitions}
           close={() => setDialog(null)}
-          done={() => {
-            // The jump of the offsets must not count as records consumed.
-            latest.current = undefined;
-            reload();
-          }}
+          done={reload}
         />
       ) : null}
     </>
   );
 }
 
-/** The lag, its reason and its chart. */
-function Summary({ data }: { data: GroupData }): JSX.Element {
+function GroupVerdict({ data: { verdict, lags }, freshness }: { data: GroupData; freshness: Freshness }): JSX.Element {
+  const hints = verdict.tone === "good" ? [] : [...new Set(lags.flatMap(({ hint }) => hint ?? []))];
+  return (
+    <Verdict freshness={freshness} tone={verdict.tone} title={`${verdict.title}.`}>
+      {[verdict.text, ...hints.slice(0, HINTS_MAX)].join(" ")}{" "}
+      {verdict.isAboutTransaction ? <a href="#/transactions">Show transactions</a> : null}
+    </Verdict>
+  );
+}
+
+/** The lag and its chart. */
+function Lag({ data }: { data: GroupData }): JSX.Element | null {
   const { group, type } = data.described;
   const { kind } = useTarget();
   const samples = usePolled(() => loadSamples(kind === "kafka" ? [] : [group], HOUR_MS), SLOW_EVERY_MS, `samples of ${group}`);
   const points = pointsOf(group, samples.value?.get(group));
-  const growing = isGrowing(points);
+  const growing = data.verdict.tone !== "good" && isGrowing(points);
   const isShare = type === "share";
   const jobs = jobCounts(data.jobs);
   const lag = isShare ? jobs.unfinished : totalLag(data.lags);
-  const verdict = isShare ? whyUnfinished(data.described, jobs, growing) : whyBehind({ ...data, isGrowing: growing });
+  if (lag === null) return null;
   return (
-    <>
-      <div class={`verdict ${verdict.tone}`}>
-        <b>{verdict.title}.</b> {verdict.text} {verdict.isAboutTransaction === true ? <a href="#/transactions">Show transactions</a> : null}
+    <div class="group-lag">
+      <div>
+        <p>
+          <b class={growing ? "growing" : ""}>{count(lag)}</b>{" "}
+          {isShare ? `unfinished ${lag === 1 ? "job" : "jobs"}${lag > 0 ? " at most" : ""}` : `${lag === 1 ? "offset" : "offsets"} of lag`}
+          {growing ? <span class="badge growing">growing</span> : null}
+        </p>
+        {isShare ? <JobStates jobs={data.jobs} /> : null}
       </div>
-      {lag === null ? null : (
-        <div class="group-lag">
-          <div>
-            <p>
-              <b class={growing ? "growing" : ""}>{count(lag)}</b>{" "}
-              {isShare
-                ? `unfinished ${lag === 1 ? "job" : "jobs"}${lag > 0 ? " at most" : ""}`
-                : `${lag === 1 ? "offset" : "offsets"} of lag`}
-              {growing ? <span class="badge growing">growing</span> : null}
-            </p>
-            {isShare ? <JobStates jobs={data.jobs} /> : null}
-          </div>
-          <LagChart
-            label={`${isShare ? "Unfinished jobs" : "Lag"}${kind === "kafka" ? " since this tab was opened" : ""}`}
-            points={points}
-          />
-        </div>
-      )}
-    </>
+      <LagChart label={`${isShare ? "Unfinished jobs" : "Lag"}${kind === "kafka" ? " since this tab was opened" : ""}`} points={points} />
+    </div>
   );
 }
 
@@ -140,10 +135,12 @@ function Facts({ data: { described, lags, jobs } }: { data: GroupData }): JSX.El
   const { group, type, state, members } = described;
   const assigned = members.flatMap((member) => member.assigned);
   const topics = [...new Set([...lags, ...jobs, ...assigned].map(({ topic }) => topic))].sort();
+  const { kind } = useTarget();
+  // Listing topics costs Kafka the metadata of all partitions. The first dead job is a reason to look again at once.
   const { value: deadLetters = [] } = usePolled(
     () => findDeadLetterTopics(group, type === "share", topics),
-    SLOW_EVERY_MS,
-    `dead letters of ${group}`,
+    (found = []) => (kind === "ottla" && found.length === 0 ? 30_000 : SLOW_EVERY_MS),
+    `dead letters of ${group} ${jobCounts(jobs).givenUp > 0}`,
   );
   const links = (names: readonly string[]): JSX.Element => (
     <dd>

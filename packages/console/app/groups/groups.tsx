@@ -11,6 +11,7 @@ import { type Column, SortedTable } from "../sorted-table.tsx";
 import { type Target, useTarget } from "../target.ts";
 import { passesFilter, useFilter } from "../use-filter.ts";
 import { usePolled } from "../use-polled.ts";
+import { Dated } from "../verdict.tsx";
 import { stateText } from "./group-words.ts";
 import { LagNumber } from "./lag-display.tsx";
 import { isGrowing, loadSamples, pointsOf, rememberLag, TREND_MS } from "./lag-points.ts";
@@ -36,7 +37,7 @@ export function GroupsView(): JSX.Element {
   const { kind } = useTarget();
   // On Kafka, listing the groups describes each one that has members.
   const listEveryMs = (listed: readonly Listed[] = []): number => Math.min(60_000, Math.max(5000, listed.length * 60));
-  const { value, error } = usePolled(() => callAdmin("listGroups"), listEveryMs, "groups");
+  const { value, error, freshness } = usePolled(() => callAdmin("listGroups"), listEveryMs, "groups");
   const [filter, setFilter] = useFilter();
   const [shown, setShown] = useState<readonly Listed[] | "all">([]);
   const found = (value ?? []).filter(({ group }) => passesFilter(group, filter));
@@ -129,18 +130,20 @@ export function GroupsView(): JSX.Element {
         </p>
       ) : null}
       {value !== undefined && value.length > 0 ? (
-        <div class="group-list">
-          <SortedTable
-            label="Groups"
-            columns={columns}
-            rows={rows}
-            keyOf={({ group }) => group}
-            order={{ by: "Group", descending: false }}
-            pageSize={PAGE_SIZE}
-            empty={found.length > 0 ? "All these groups are unused." : "No group has this in its name."}
-            onShown={(page, order) => setShown(order?.by === "Lag" ? "all" : page)}
-          />
-        </div>
+        <Dated freshness={freshness.isFresh ? lags.freshness : freshness}>
+          <div class="group-list">
+            <SortedTable
+              label="Groups"
+              columns={columns}
+              rows={rows}
+              keyOf={({ group }) => group}
+              order={{ by: "Group", descending: false }}
+              pageSize={PAGE_SIZE}
+              empty={found.length > 0 ? "All these groups are unused." : "No group has this in its name."}
+              onShown={(page, order) => setShown(order?.by === "Lag" ? "all" : page)}
+            />
+          </div>
+        </Dated>
       ) : null}
     </>
   );

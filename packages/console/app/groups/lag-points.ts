@@ -1,4 +1,4 @@
-import { type AdminResult, callAdmin } from "../api.ts";
+import { type AdminResult, callAdmin, noneIfRefused, serverNowMs } from "../api.ts";
 
 export const HOUR_MS = 3_600_000;
 /** The period that decides whether a lag is growing. */
@@ -16,7 +16,7 @@ const seen = new Map<string, Points>();
 
 export function rememberLag(group: string, lag: number | null): void {
   if (lag === null) return;
-  const timeMs = Date.now();
+  const timeMs = serverNowMs();
   const kept = (seen.get(group) ?? []).filter((point) => point.timeMs > timeMs - HOUR_MS && point.timeMs < timeMs - 1000);
   seen.delete(group);
   seen.set(group, [...kept, { timeMs, lag }]);
@@ -29,7 +29,7 @@ export async function loadSamples(groups: readonly string[], lastMs: number): Pr
   const samples = new Map<string, Points>();
   for (let from = 0; from < groups.length; from += HISTORIES_AT_ONCE) {
     const some = groups.slice(from, from + HISTORIES_AT_ONCE);
-    for (const { group, points } of await callAdmin("groupLagHistory", some, { sinceMs: Date.now() - lastMs }).catch(() => []))
+    for (const { group, points } of await callAdmin("groupLagHistory", some, { sinceMs: serverNowMs() - lastMs }).catch(noneIfRefused))
       samples.set(group, points);
   }
   return samples;
@@ -38,7 +38,7 @@ export async function loadSamples(groups: readonly string[], lastMs: number): Pr
 /** The page's own points, and the brokers' samples for the times without any. Oldest first. */
 export function pointsOf(group: string, samples: Points = []): Points {
   const own = seen.get(group) ?? [];
-  const nowMs = Date.now();
+  const nowMs = serverNowMs();
   const others = samples.filter(({ timeMs }) => timeMs < nowMs && !own.some((point) => Math.abs(point.timeMs - timeMs) < CLOSE_MS));
   return [...others, ...own].sort((one, other) => one.timeMs - other.timeMs);
 }
@@ -54,6 +54,8 @@ export function isGrowing(points: Points): boolean {
   const [first = last] = recent;
   const middle = recent[Math.floor(recent.length / 2)] ?? last;
   if (recent.length < 5 || last.lag - first.lag < 10 || last.lag <= middle.lag) return false;
+  // It has begun to fall.
+  if (recent.some(({ lag }) => lag * 0.9 > last.lag)) return false;
   const mean = (of: (point: Points[number]) => number): number => recent.reduce((sum, point) => sum + of(point), 0) / recent.length;
   const [meanMs, meanLag] = [mean(({ timeMs }) => timeMs), mean(({ lag }) => lag)];
   const covariance = mean(({ timeMs, lag }) => (timeMs - meanMs) * (lag - meanLag));

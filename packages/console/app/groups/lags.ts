@@ -1,4 +1,4 @@
-import { type AdminResult, callAdmin } from "../api.ts";
+import { type AdminResult, callAdmin, RequestError } from "../api.ts";
 import type { Target } from "../target.ts";
 
 /** How many groups one request names. */
@@ -37,6 +37,7 @@ async function inBatches<Row>(groups: readonly string[], load: (groups: string[]
     try {
       rows.push(await load(batch));
     } catch (error) {
+      if (error instanceof RequestError && error.kind !== "refused") throw error;
       // One group fails the whole request.
       const results = await Promise.allSettled(batch.map((group) => load([group])));
       if (results.every(({ status }) => status === "rejected")) throw error;

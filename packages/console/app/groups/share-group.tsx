@@ -1,3 +1,4 @@
+import { jobCounts } from "@ottla/protocol";
 import type { JSX } from "preact";
 import type { AdminResult } from "../api.ts";
 import { count, plural } from "../format.ts";
@@ -6,13 +7,6 @@ import { partitionName } from "./group-words.ts";
 import { ageColumn, countColumn, partitionColumn } from "./partition-columns.tsx";
 
 type Jobs = AdminResult<"shareProgress">;
-
-/** A share group's jobs by state. A leader knows which are delayed only once a worker has fetched; until then they count as ready. */
-export function jobCounts(jobs: Jobs): Record<"unfinished" | "ready" | "taken" | "delayed" | "givenUp", number> {
-  const total = (of: "left" | "taken" | "waiting" | "givenUp"): number => jobs.reduce((sum, each) => sum + (each[of] ?? 0), 0);
-  const [unfinished, taken, delayed] = [total("left"), total("taken"), total("waiting")];
-  return { unfinished, ready: Math.max(0, unfinished - taken - delayed), taken, delayed, givenUp: total("givenUp") };
-}
 
 export function JobStates({ jobs }: { jobs: Jobs }): JSX.Element {
   const { ready, taken, delayed, givenUp } = jobCounts(jobs);
@@ -38,6 +32,7 @@ const columns: Column<Jobs[number]>[] = [
   countColumn("In progress", ({ taken }) => taken),
   countColumn("Delayed", ({ waiting }) => waiting),
   ageColumn("Oldest", ({ oldestMs }) => oldestMs),
+  countColumn("Failing", ({ failing }) => failing),
   countColumn("Redelivered", ({ repeated }) => repeated),
   countColumn("Dead", ({ givenUp }) => givenUp),
 ];

@@ -1,4 +1,4 @@
-import { request } from "../api.ts";
+import { request, textOf } from "../api.ts";
 
 /** A JSON record that a process of `@ottla/streams` writes about itself to an internal topic (docs/internals/formats/streams.md). */
 export interface StatusRecord<T> {
@@ -24,8 +24,8 @@ export class StatusRecords<T> {
   /** Fetches the new records of the topic and updates `latest`.
    * @throws Error when the node refuses the request */
   async read(): Promise<void> {
-    const response = await request(`${this.#path}?from=${this.#nextOffset}&only-looks&contains=${encodeURIComponent(this.#prefix)}`, {});
-    for (const line of (await response.text()).split("\n")) if (line !== "") this.#apply(JSON.parse(line) as NoteRecord<T>);
+    const response = await request(`${this.#path}?from=${this.#nextOffset}&only-looks&contains=${encodeURIComponent(this.#prefix)}`);
+    for (const line of (await textOf(response)).split("\n")) if (line !== "") this.#apply(JSON.parse(line) as NoteRecord<T>);
   }
 
   #apply({ offset, timestamp, key, value }: NoteRecord<T>): void {

@@ -1,7 +1,7 @@
 import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { streamTopic } from "@ottla/protocol";
+import { type GroupVerdict, streamTopic } from "@ottla/protocol";
 import { callAdmin } from "../api.ts";
 import { bytes, count, durationText, plural } from "../format.ts";
 import { CommandLine, Loading, ErrorMessage } from "../components.tsx";
@@ -13,10 +13,16 @@ import { type StageStats, stagesOf } from "./program-stages.ts";
 import { droppedText, stepLabel, formatRate } from "./program-words.ts";
 import { usePolled } from "../use-polled.ts";
 import { npxCommand } from "../shell.ts";
+import type { Freshness } from "../freshness.ts";
+import { loadVerdict } from "../groups/load-verdict.ts";
+import { useTarget } from "../target.ts";
+import { Dated, Verdict } from "../verdict.tsx";
 
 interface PageData {
   readonly facts: ProgramStats | null;
   readonly lags: readonly PartitionLag[];
+  /** The verdict on the program's group. */
+  readonly verdict: GroupVerdict;
 }
 
 /** The page of one `@ottla/streams` program: its steps with their throughput, lag and dropped records. */
@@ -25,6 +31,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
   // `StatusRecords` follows one topic, and keeps the latest record of each key that has the given prefix.
   const [processNotes] = useState(() => new StatusRecords<ProcessDescription>(streamTopic(id, "program"), "@process/"));
   const [workNotes] = useState(() => new StatusRecords<ProcessStats>(streamTopic(id, "times"), "@work/"));
+  const hasExtensions = useTarget().kind === "ottla";
   const load = async (): Promise<PageData> => {
     const [[group], lags] = await Promise.all([
       callAdmin("describeGroups", [id]),
@@ -32,9 +39,11 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
       processNotes.read(),
       workNotes.read().catch(() => {}), // the page is useful without statistics
     ]);
-    return { facts: mergeProcessNotes(group?.members ?? [], processNotes.latest, workNotes.latest), lags };
+    if (group === undefined) throw new Error(`There is no program ${id}`);
+    const verdict = await loadVerdict({ described: group, lags, jobs: [], hasDeadLetterTopic: false, hasExtensions });
+    return { facts: mergeProcessNotes(group.members, processNotes.latest, workNotes.latest), lags, verdict };
   };
-  const { value, error } = usePolled(load, 2000, `program ${id}`);
+  const { value, error, freshness } = usePolled(load, 2000, `program ${id}`);
   const facts = value?.facts ?? null;
   return (
     <>
@@ -47,31 +56,36 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
       {value !== undefined && facts === null ? <p class="empty">No process has reported the steps of this program yet.</p> : null}
       {value === undefined || facts === null ? null : (
         <>
-          <State {...facts} />
-          <ProgramDiagram id={id} steps={facts.steps} lags={value.lags} />
-          <h2>Partition assignment</h2>
-          <Stages id={id} stages={stagesOf(facts.steps, facts.members, value.lags)} />
-          <h2>Steps</h2>
-          <Steps steps={facts.steps} />
-          <CommandLine text={npxCommand("group describe", [id])} />
+          <State facts={facts} verdict={value.verdict} freshness={freshness} />
+          <Dated freshness={freshness} isBelowVerdict>
+            <ProgramDiagram id={id} steps={facts.steps} lags={value.lags} />
+            <h2>Partition assignment</h2>
+            <Stages id={id} stages={stagesOf(facts.steps, facts.members, value.lags)} />
+            <h2>Steps</h2>
+            <Steps steps={facts.steps} />
+            <CommandLine text={npxCommand("group describe", [id])} />
+          </Dated>
         </>
       )}
     </>
   );
 }
 
-function State({ members, otherVersionCount }: ProgramStats): JSX.Element {
+/** A program whose processes are members may still be stuck, so it is green only if its group is. */
+function State({ facts, verdict, freshness }: { facts: ProgramStats; verdict: GroupVerdict; freshness: Freshness }): JSX.Element {
+  const { members, otherVersionCount } = facts;
   if (members.length === 0)
     return (
-      <p class="health bad">
-        <b>Stopped</b> No process is running. After a restart, the program resumes where it left off.
-      </p>
+      <Verdict freshness={freshness} tone="bad" title="Stopped">
+        No process is running. After a restart, the program resumes where it left off.
+      </Verdict>
     );
   return (
-    <p class="health good">
-      <b>Running</b> in {plural(members.length, "process", "processes")}
-      {otherVersionCount === 0 ? null : `, ${count(otherVersionCount)} with another version of the program`}
-    </p>
+    <Verdict freshness={freshness} tone={verdict.tone} title="Running">
+      in {plural(members.length, "process", "processes")}
+      {otherVersionCount === 0 ? null : `, ${count(otherVersionCount)} with another version of the program`}. {verdict.title}:{" "}
+      {verdict.text}
+    </Verdict>
   );
 }
 

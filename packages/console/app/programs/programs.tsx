@@ -9,6 +9,7 @@ import { Table } from "../table.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
 import { passesFilter } from "../use-filter.ts";
+import { Dated } from "../verdict.tsx";
 
 const POLL_MS = 3000;
 /** Listing topics costs Kafka the metadata of all partitions. */
@@ -46,7 +47,7 @@ export function ProgramsView(): JSX.Element {
   const { address } = useContext(ConnectionContext);
   // Kafka does not say when a group has committed.
   const hasCommitTimes = kind === "ottla";
-  const { value, error } = usePolled(load, isNode ? POLL_MS : REMOTE_POLL_MS, "programs");
+  const { value, error, freshness } = usePolled(load, isNode ? POLL_MS : REMOTE_POLL_MS, "programs");
   const [filter, setFilter] = useState("");
   const found = (value ?? []).filter(({ id }) => passesFilter(id, filter));
   const columns = [
@@ -78,18 +79,20 @@ export function ProgramsView(): JSX.Element {
         </EmptyList>
       ) : null}
       {value !== undefined && value.length > 0 ? (
-        <Table label="Programs" columns={columns}>
-          {found.map(({ id, processes, lag, lastCommitMs }) => (
-            <tr key={id}>
-              <th scope="row">
-                <a href={`#/programs/${encodeURIComponent(id)}`}>{id}</a>
-              </th>
-              <td class="number">{processes === 0 ? "stopped" : count(processes)}</td>
-              <td class="number">{lag === null ? "unknown" : count(lag)}</td>
-              {hasCommitTimes ? <td>{lastCommitMs < 0 ? "" : timeText(lastCommitMs)}</td> : null}
-            </tr>
-          ))}
-        </Table>
+        <Dated freshness={freshness}>
+          <Table label="Programs" columns={columns}>
+            {found.map(({ id, processes, lag, lastCommitMs }) => (
+              <tr key={id}>
+                <th scope="row">
+                  <a href={`#/programs/${encodeURIComponent(id)}`}>{id}</a>
+                </th>
+                <td class="number">{processes === 0 ? "stopped" : count(processes)}</td>
+                <td class="number">{lag === null ? "unknown" : count(lag)}</td>
+                {hasCommitTimes ? <td>{lastCommitMs < 0 ? "" : timeText(lastCommitMs)}</td> : null}
+              </tr>
+            ))}
+          </Table>
+        </Dated>
       ) : null}
     </>
   );

@@ -9,6 +9,7 @@ import { linkTo } from "../route.ts";
 import { type Column, numberColumn, SortedTable } from "../sorted-table.tsx";
 import { useTarget } from "../target.ts";
 import { usePolled } from "../use-polled.ts";
+import { Dated } from "../verdict.tsx";
 
 /** After this time, a group that does not read the topic is checked again even if it looks the same. */
 const RECHECK_MS = 600_000;
@@ -47,7 +48,7 @@ export function TopicGroups({ topic }: { topic: string }): JSX.Element {
     const lacksShareGroups = kind === "kafka" && groups.some(({ type }) => type === "share");
     return { readers, everyMs, lacksShareGroups, lacksUnused: groups.length < listedGroups.length };
   };
-  const { value, error } = usePolled(load, (latest) => latest?.everyMs ?? 15_000, topic);
+  const { value, error, freshness } = usePolled(load, (latest) => latest?.everyMs ?? 15_000, topic);
   return (
     <>
       <ErrorMessage text={error} />
@@ -59,13 +60,15 @@ export function TopicGroups({ topic }: { topic: string }): JSX.Element {
         </div>
       ) : null}
       {value === undefined || value.readers.length === 0 ? null : (
-        <SortedTable
-          label="Groups that read the topic"
-          columns={columns}
-          rows={value.readers}
-          keyOf={({ listed }) => listed.group}
-          order={{ by: "Lag", descending: true }}
-        />
+        <Dated freshness={freshness}>
+          <SortedTable
+            label="Groups that read the topic"
+            columns={columns}
+            rows={value.readers}
+            keyOf={({ listed }) => listed.group}
+            order={{ by: "Lag", descending: true }}
+          />
+        </Dated>
       )}
       {value?.lacksUnused === true ? (
         <p class="explains footnote">Groups that have been unused for offsets.retention.minutes are left out.</p>
