@@ -117,7 +117,7 @@ function AccessCheckForm(): JSX.Element {
     }
   };
   return (
-    <form class="search" onSubmit={(event) => void submit(event)}>
+    <form class="search" onSubmit={(event) => void submit(event)} onInput={() => setAnswer(null)}>
       <label>
         May the user
         <input name="user" required placeholder="ann" />
