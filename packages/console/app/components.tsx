@@ -138,7 +138,7 @@ export function Dialog({ title, action, command, confirm, isBlocked = false, chi
         {confirm === undefined ? null : (
           <label>
             Type <b>{confirm}</b> to confirm
-            <input value={typed} onInput={(event) => setTyped(event.currentTarget.value)} autocomplete="off" />
+            <input value={typed} onInput={(event) => setTyped(event.currentTarget.value)} autocomplete="off" autofocus />
           </label>
         )}
         {command === undefined ? null : <CommandLine text={command} />}
