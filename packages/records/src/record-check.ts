@@ -9,7 +9,7 @@ const BATCH_OVERHEAD_BYTES = 68;
 
 /**
  * Returns a function that throws InputError for a record which the brokers would reject, so that a file is refused before a part of it is
- * written. It passes everything if the topic does not exist yet, or the user may not read its settings.
+ * written. A topic that does not exist yet will get the brokers' defaults. Everything passes if the user may not read the settings.
  * @param options.isCompressed whether the producer compresses, which may make a record of any size fit
  */
 export async function recordCheckOf(
@@ -17,10 +17,7 @@ export async function recordCheckOf(
   topic: string,
   { isCompressed, signal }: { readonly isCompressed: boolean; readonly signal: AbortSignal },
 ): Promise<(line: number, record: OutgoingRecord) => void> {
-  const names = ["max.message.bytes", "cleanup.policy"];
-  const exists = (await findTopic(admin, topic, signal).catch(nullIfDenied)) !== null;
-  const described = exists ? await admin.describeConfigs([{ topic }], { names, signal }).catch(nullIfDenied) : null;
-  const [limit, policy] = names.map((wanted) => described?.[0]?.configs.find(({ name }) => name === wanted)?.value);
+  const [limit, policy] = (await limitAndPolicyOf(admin, topic, signal).catch(nullIfDenied)) ?? [];
   const maxBytes = isCompressed ? Infinity : Number(limit ?? Infinity);
   const needsKeys = policy?.includes("compact") === true;
   return (line, record) => {
@@ -32,4 +29,12 @@ export async function recordCheckOf(
         `Line ${line} has a record of ${bytes} bytes, but topic ${topic} takes at most ${maxBytes}; shorten the record, or raise the topic's max.message.bytes`,
       );
   };
+}
+
+async function limitAndPolicyOf(admin: Admin, topic: string, signal: AbortSignal): Promise<(string | null | undefined)[]> {
+  const exists = (await findTopic(admin, topic, signal)) !== null;
+  const resource = exists ? { topic } : { broker: (await admin.describeCluster({ signal })).nodes[0]?.nodeId ?? ("default" as const) };
+  const names = exists ? ["max.message.bytes", "cleanup.policy"] : ["message.max.bytes", "log.cleanup.policy"];
+  const [described] = await admin.describeConfigs([resource], { names, signal });
+  return names.map((wanted) => described?.configs.find(({ name }) => name === wanted)?.value);
 }

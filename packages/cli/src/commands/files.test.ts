@@ -32,7 +32,9 @@ async function produce(topic: string, input: string | Uint8Array, ...options: st
 async function produceFromPipe(topic: string, input: string, ...options: string[]): Promise<Outcome> {
   const pipe = join(node.directory, `pipe-${topic}`);
   execFileSync("mkfifo", [pipe]);
-  const [outcome] = await Promise.all([ottla("produce", topic, "--file", pipe, ...options), writeFile(pipe, input)]);
+  // A command that fails closes the pipe before its end.
+  const fed = writeFile(pipe, input).catch(() => {});
+  const [outcome] = await Promise.all([ottla("produce", topic, "--file", pipe, ...options), fed]);
   return outcome;
 }
 
@@ -49,13 +51,13 @@ test("consume --json piped into produce copies every field of each record to a n
   expect(stdout.split(/(?<=\n)/).toSorted()).toEqual(printed("copy"));
 });
 
-test(
+test.skipIf(process.platform === "win32")(
   "produce names a line that the topic rejects, and resuming with the suggested --lines loses and duplicates nothing",
   { tags: "slow" },
   async () => {
     const lines = Array.from({ length: 5_000 }, (_, at) => `line ${at + 1}`);
     lines[1000] = "x".repeat(1_200_000);
-    const failed = await produce("long", lines.join("\n"));
+    const failed = await produceFromPipe("long", lines.join("\n"));
     expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("Earlier lines that were not stored: 1001;") });
     const rest = /repeat the command with --lines (\d+-)\./.exec(failed.stderr)?.[1] ?? "";
     expect(await produce("long", lines.join("\n"), "--lines", rest)).toMatchObject({ code: 0 });
@@ -77,6 +79,11 @@ test.each([
   const outcome = await produce(`broken-${format}`, input, "--format", format, ...options);
   expect(outcome).toMatchObject({ code: 1, stderr: expect.stringMatching(/line \d.*\nNothing was written/) });
   expect(await node.ottla.admin().listTopics()).not.toContain(`broken-${format}`);
+});
+
+test("a file with a record that is too large for a new topic writes nothing", async () => {
+  const outcome = await produce("too-large", `short\n${"x".repeat(1_200_000)}\n`);
+  expect(outcome).toMatchObject({ code: 1, stderr: expect.stringMatching(/Line 2 .*\nNothing was written/) });
 });
 
 test("a file with a record that the topic would reject writes nothing", async () => {
