@@ -115,7 +115,9 @@ export function produceCommand(topic: string, drafts: readonly OutgoingRecord[],
  * @returns a message for the user
  * @throws Error with the message of the node */
 export async function produceRecords(topic: string, topicId: string, drafts: readonly OutgoingRecord[]): Promise<string> {
-  return produceResultMessage(topic, await postRecords(topic, drafts, `&topic-id=${encodeURIComponent(topicId)}`, null));
+  const response = await postRecords(topic, drafts, `&topic-id=${encodeURIComponent(topicId)}`, null);
+  const { written, hints = [] } = (await response.json()) as { written: number; hints?: readonly string[] };
+  return [`Written to ${topic}: ${count(written)}`, ...hints].join(". ");
 }
 
 /** Checks a record against its schemas, and writes nothing.
@@ -128,10 +130,4 @@ function postRecords(topic: string, drafts: readonly OutgoingRecord[], more: str
   const path = `api/topics/${encodeURIComponent(topic)}/records?format=json${drafts.some(needsEncoding) ? "&encode" : ""}${more}`;
   const body = drafts.map((draft) => `${lineOf(draft)}\n`).join("");
   return request(path, { method: "POST", headers: { "content-type": "application/json" }, body, signal });
-}
-
-/** Turns the response to a produce request into a message: the number of records written, and the node's hints about the input. */
-export async function produceResultMessage(topic: string, response: Response): Promise<string> {
-  const { written, hints = [] } = (await response.json()) as { written: number; hints?: readonly string[] };
-  return [`Written to ${topic}: ${count(written)}`, ...hints].join(". ");
 }
