@@ -71,6 +71,14 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("changing settings at th
       expect(await ottla(`topic alter kept ${flags}`)).toEqual({ code: 0, text: expect.not.stringContaining("This change") });
   });
 
+  test("raising the default retention asks only if a share group may have older jobs", async () => {
+    for (const topic of ["log", "jobs"]) await create(topic, {}, [12, 0]);
+    const raise = (topic: string): ReturnType<typeof ottla> => ottla(`config alter --topic ${topic} --set retention.ms=10d`);
+    expect(await raise("log")).toEqual({ code: 0, text: expect.not.stringContaining("This change") });
+    await node.ottla.admin().resetShareGroup("workers", [{ topic: "jobs", partition: 0, offset: 0 }]);
+    expect(await raise("jobs")).toEqual({ code: 1, text: expect.stringContaining("deletes up to 1 of") });
+  });
+
   test("a yes counts only for the topic that was shown", async () => {
     await create("asked");
     const admin = node.ottla.admin();

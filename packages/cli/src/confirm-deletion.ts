@@ -1,5 +1,5 @@
 import type { Admin, ConfigChanges } from "@ottla/client";
-import { deletesMore, describeDeletion } from "@ottla/protocol";
+import { deletesMore, describeDeletion, ProtocolError } from "@ottla/protocol";
 import type { CommandContext } from "./invocation.ts";
 import { isYes } from "./terminal.ts";
 
@@ -26,7 +26,7 @@ export async function confirmDeletion(
   if (terminal.ask === undefined) throw new Error("Nothing was changed. To make the change and delete these records, add --execute");
   const identity = async (): Promise<string> => {
     if (!("topic" in changes.resource)) return "";
-    const [described] = await admin.describeTopics([changes.resource.topic], { signal });
+    const [described] = await admin.describeTopics([changes.resource.topic], { signal }).catch(noneIfDenied);
     return JSON.stringify([described?.id, await admin.describeConfigs([changes.resource], { signal })]);
   };
   const before = await identity();
@@ -36,4 +36,10 @@ export async function confirmDeletion(
     throw new Error("Nothing was changed, because the topic or its settings have changed since the question. Run the command again");
   if (deletesMore(await admin.estimateDeletion([changes], { signal }), shown))
     throw new Error("Nothing was changed, because the change would now delete more records than it said. Run the command again");
+}
+
+/** The permission to change the settings of a topic does not include the one to describe it. */
+function noneIfDenied(error: unknown): [] {
+  if (error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED") return [];
+  throw error;
 }

@@ -2,6 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { run } from "../program.ts";
 import { command } from "./command.test.kit.ts";
 
 let node: TestNode;
@@ -98,4 +99,16 @@ test("a user who may only read a topic gets its partitions and offsets, and is t
   expect(errors).toContain("Describe on the cluster");
   const [described] = JSON.parse((await as("dora", "topic", "describe", "orders", "--json")).output);
   expect(described).toMatchObject({ configs: null, partitions: [{ start: 0, end: 0, size: null }] });
+});
+
+test("a user who may only change the settings of a topic can confirm a lower retention", { tags: "slow" }, async () => {
+  await as("admin", "topic", "create", "tuned");
+  await as("admin", "acl", "allow", "dora", "alter-configs", "topic:tuned");
+  let errors = "";
+  const terminal = { interactive: false, write: async () => {}, error: (text: string) => void (errors += text), ask: async () => "y" };
+  const line = ["config", "alter", "--topic", "tuned", "--set", "retention.ms=1d"];
+  const login = ["--user", "dora", "--password-file", join(node.directory, "password")];
+  const env = { OTTLA_BOOTSTRAP: node.bootstrap.join() };
+  const code = await run([...line, ...login], { terminal, env, signal: new AbortController().signal });
+  expect({ code, errors }).toEqual({ code: 0, errors: expect.stringContaining("may delete all records") });
 });

@@ -58,6 +58,7 @@ async function affectedBy(admin: Admin, cluster: Cluster, change: ConfigChanges,
   const broker = "broker" in resource && resource.broker !== "default" ? resource.broker : null;
   const needsDefaults = "topic" in resource && keepingSettings.some((name) => set[name] === null);
   const defaults = needsDefaults ? await topicDefaults(admin, options) : {};
+  const mayHaveJobs = cluster.isOttla ? await findJobTopics(admin, options) : () => false;
   const names = [...keepingSettings, "mirror.source", "remote.storage.enable"];
   const affected: Affected[] = [];
   for (const some of splitBySize(topics, TOPICS_PER_REQUEST, () => 1)) {
@@ -67,9 +68,10 @@ async function affectedBy(admin: Admin, cluster: Cluster, change: ConfigChanges,
     const described = await ("topic" in resource ? describing : describing.catch(nullIfRejected));
     if (described === null) affected.push(...some.map((topic) => ({ ...UNKNOWN, topic })));
     const tightened = (described ?? []).flatMap(({ resource: each, configs }) => {
-      const tightening = tighteningOf(configs, newValuesOf(change, configs, defaults), cluster.isOttla);
+      if (!("topic" in each)) return [];
+      const tightening = tighteningOf(configs, newValuesOf(change, configs, defaults), mayHaveJobs(each.topic));
       const isTiered = valueOf(configs, "remote.storage.enable") === "true";
-      return tightening !== null && "topic" in each ? { ...tightening, topic: each.topic, isTiered } : [];
+      return tightening === null ? [] : { ...tightening, topic: each.topic, isTiered };
     });
     if (tightened.length === 0) continue;
     const tightenedNames = tightened.map(({ topic }) => topic);
@@ -81,6 +83,19 @@ async function affectedBy(admin: Admin, cluster: Cluster, change: ConfigChanges,
     }
   }
   return affected;
+}
+
+/** Finds out which topics a share group may read. That is every topic, if the cluster does not tell this user. */
+async function findJobTopics(admin: Admin, options: CallOptions): Promise<(topic: string) => boolean> {
+  const impatient = withMaxSilence(options, SILENCE_MS);
+  const find = async (): Promise<Set<string>> => {
+    // The list of groups is whole only for a user who may describe the cluster, and `describeQuorum` refuses the others.
+    const [groups] = await Promise.all([admin.listGroups(impatient), admin.describeQuorum(impatient)]);
+    const shareGroups = groups.filter(({ type }) => type === "share").map(({ group }) => group);
+    return new Set(shareGroups.length === 0 ? [] : (await admin.shareProgress(shareGroups, impatient)).map(({ topic }) => topic));
+  };
+  const topics = await find().catch(nullIfRejected);
+  return (topic) => topics?.has(topic) ?? true;
 }
 
 /** Each broker applies its own defaults, so a default on which they differ counts as unknown. */

@@ -68,7 +68,7 @@ export function defaultsOf(broker: Entries): NewValues {
   };
 }
 
-/** @param defaultKeepsJobs whether the default retention spares unfinished jobs, which a retention that is set does not
+/** @param defaultKeepsJobs whether the default retention may spare unfinished jobs of this topic, which a retention that is set does not
  * @returns null if the topic keeps all that it keeps now */
 export function tighteningOf(current: Entries, values: NewValues, defaultKeepsJobs: boolean): Tightening | null {
   // A mirror deletes only what its source has deleted.
