@@ -1,4 +1,4 @@
-import { type pb, uuidFromBytes, uuidToText } from "@ottla/protocol";
+import { pb, requireSameTransaction, uuidFromBytes, uuidToText } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { throwFailures } from "../results.ts";
 import { topicNames } from "../topics/resolve.ts";
@@ -45,6 +45,11 @@ export async function abortTransaction(
   limits: CallLimits,
 ): Promise<void> {
   const only = meant && { ...meant, number: meant.number, startedMs: meant.startedMs ?? 0 };
+  // A node that tells no number ignores `only`, and would abort whichever transaction is open.
+  if (only !== undefined && only.number === undefined) {
+    const [latest] = await describe(cluster, { transactionalIds: [transactionalId], onlyUnfinished: false }, limits);
+    if (latest !== undefined) requireSameTransaction(transactionalId, only, latest.state === pb.TransactionState.ONGOING ? latest : null);
+  }
   await cluster.call("abortTransaction", { case: "abortTransaction", value: { transactionalId, only } }, limits);
 }
 
