@@ -15,6 +15,10 @@ test.each(["", "yesterday", "12x", "2001-13-01", "2027-02-31"])("%j is rejected,
   expect(() => parsePosition("--from", text)).toThrow(`--from is "${text}"; expected beginning, end`);
 });
 
+test("seconds since 1970 are not taken for milliseconds", () => {
+  expect(() => parsePosition("--from", "@1800000000")).toThrow("For 2027-01-15T08:00:00.000Z write @1800000000000");
+});
+
 test("a date before 1970 lies before all records", () => {
   expect(parsePosition("--from", "1969-12-31T23:59:59.999Z")).toEqual({ kind: "time", timestamp: 0 });
 });

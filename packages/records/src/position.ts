@@ -19,6 +19,13 @@ export function parsePosition(option: string, given: string, nowMs: number = Dat
   if (/^-\d+$/.test(given)) return { kind: "last", count: -Number(given) };
   const agoMs = given.startsWith("-") ? parseDurationMs(given.slice(1)) : null;
   if (agoMs !== null) return { kind: "time", timestamp: Math.max(0, nowMs - agoMs) };
+  // `date +%s` prints ten digits. As milliseconds they are in 1970, so a read would silently begin or end before all records.
+  if (/^@\d{10}$/.test(given)) {
+    const [asSeconds, asMs] = [1000, 1].map((unitMs) => new Date(Number(given.slice(1)) * unitMs).toISOString());
+    throw new UsageError(
+      `${option} is "${given}", which looks like seconds, but @ takes milliseconds. For ${asSeconds} write ${given}000, and for the time in 1970 write ${asMs}`,
+    );
+  }
   if (/^@\d+$/.test(given)) return { kind: "time", timestamp: Number(given.slice(1)) };
   const time = parseTypedTime(given);
   if (time.kind !== "time")

@@ -33,5 +33,7 @@ const WITHOUT_ZONE = /^(?:|beginning|end|@?\d+|-\d.*)$/;
 export function startOf(typed: string): Pick<SearchRequest, "from" | "problem"> {
   if (WITHOUT_ZONE.test(typed)) return { from: typed, problem: null };
   const { ms, problem } = readTime(typed);
-  return { from: ms === null ? typed : `@${ms}`, problem };
+  if (ms === null) return { from: typed, problem };
+  // The node refuses ten digits after @, because they look like seconds.
+  return { from: String(ms).length === 10 ? new Date(ms).toISOString() : `@${ms}`, problem };
 }
