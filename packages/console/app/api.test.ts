@@ -32,6 +32,17 @@ test("a refusal keeps Kafka's name for it", async () => {
   await expect(callAdmin("listGroups")).rejects.toMatchObject({ status: 403, error: "GROUP_AUTHORIZATION_FAILED" });
 });
 
+test.each([
+  ["without a dialog may share cached results", null, null],
+  ["with a dialog gets no cached results", {}, "no-cache"],
+])("a page %s", async (_, dialog, header) => {
+  vi.stubGlobal("document", { querySelector: () => dialog });
+  vi.stubGlobal("fetch", async (_path: string, { headers }: RequestInit) =>
+    Response.json({ result: [new Headers(headers).get("cache-control")] }),
+  );
+  expect(await callAdmin("listTopics")).toEqual([header]);
+});
+
 test("a request that gets no answer times out", async () => {
   vi.useFakeTimers();
   vi.stubGlobal(

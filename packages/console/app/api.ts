@@ -69,20 +69,29 @@ export function callAdmin<M extends AdminMethod>(method: M, ...args: Parameters<
   return callAdminWithin(SILENCE_MS, method, ...args);
 }
 
-/** Like {@link callAdmin}, for a check before a change. It bypasses the results that `ottla console` keeps for a few seconds. */
-export async function callAdminUncached<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<AdminResult<M>> {
-  const headers = { "content-type": "application/json", "cache-control": "no-cache" };
-  const response = await post(`api/admin/${method}`, JSON.stringify(args), { headers });
-  return (JSON.parse(await textOf(response)) as { result: AdminResult<M> }).result;
+/** Like {@link callAdmin}, but bypasses the results that `ottla console` keeps for a few seconds, also while no dialog is open. */
+export function callAdminUncached<M extends AdminMethod>(method: M, ...args: Parameters<Admin[M]>): Promise<AdminResult<M>> {
+  return postAdminCall(method, args, SILENCE_MS, false);
 }
 
 /** Like {@link callAdmin}, with a deadline of the caller's choice. */
-export async function callAdminWithin<M extends AdminMethod>(
+export function callAdminWithin<M extends AdminMethod>(
   silenceMs: number,
   method: M,
   ...args: Parameters<Admin[M]>
 ): Promise<AdminResult<M>> {
-  const response = await post(`api/admin/${method}`, JSON.stringify(args), { silenceMs });
+  // What a dialog shows or checks decides about a change, so it must not be a result that `ottla console` has kept.
+  return postAdminCall(method, args, silenceMs, !globalThis.document?.querySelector("dialog"));
+}
+
+async function postAdminCall<M extends AdminMethod>(
+  method: M,
+  args: unknown,
+  silenceMs: number,
+  mayBeCached: boolean,
+): Promise<AdminResult<M>> {
+  const headers = { "content-type": "application/json", ...(!mayBeCached && { "cache-control": "no-cache" }) };
+  const response = await post(`api/admin/${method}`, JSON.stringify(args), { headers, silenceMs });
   return (JSON.parse(await textOf(response)) as { result: AdminResult<M> }).result;
 }
 

@@ -1,6 +1,6 @@
 // Each dialog is confirmed after the thing that it shows has changed behind it.
 import { Kafka, logLevel } from "kafkajs";
-import type { Locator, Page } from "playwright-core";
+import type { Locator } from "playwright-core";
 import { expect, test } from "vitest";
 import { describeConsole, isKafka, uniqueName } from "./served.test.kit.ts";
 
@@ -62,13 +62,6 @@ describeConsole("what is confirmed is what happens", (served) => {
     await dialog.getByRole("button", { name: "Show what would change" }).click();
     await dialog.getByText(preview).waitFor();
     return dialog;
-  }
-
-  /** `ottla console` keeps answers for two seconds, which is less than a person needs to type a name. */
-  async function untilConsoleSees(page: Page, method: string, args: unknown[], offset: number): Promise<void> {
-    const init = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(args) };
-    const ask = () => page.evaluate(`fetch("api/admin/${method}", ${JSON.stringify(init)}).then((response) => response.json())`);
-    await expect.poll(ask, { timeout: 60_000 }).toMatchObject({ result: [{ offset }] });
   }
 
   /** Begins a transaction with one record, and returns the function that commits it. */
@@ -199,7 +192,6 @@ describeConsole("what is confirmed is what happens", (served) => {
     const dialog = await openDialog(`groups/${group}`, "Delete group…");
     await dialog.getByText("The members have to be stopped first").waitFor();
     await commit(group, topic, 2);
-    await untilConsoleSees(dialog.page(), "fetchGroupOffsets", [group], 2);
     await confirm(dialog, "Delete group", group);
     expect([await refusalOf(dialog), await committed(group)]).toEqual([expect.stringContaining("offsets have changed"), 2]);
     await confirm(dialog, "Delete group");
@@ -220,7 +212,6 @@ describeConsole("what is confirmed is what happens", (served) => {
     const dialog = await openDialog(`topics/${topic}/settings`, "Delete topic…");
     await dialog.getByText("This deletes up to 3 records").waitFor();
     await write(topic, 2);
-    await untilConsoleSees(dialog.page(), "listOffsets", [[{ topic, partition: 0, at: "latest" }], { timeoutMs: 5000 }], 5);
     await confirm(dialog, "Delete topic", topic);
     expect(await refusalOf(dialog)).toContain("2 more records arrived");
     await confirm(dialog, "Delete topic");

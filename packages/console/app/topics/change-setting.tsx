@@ -1,7 +1,7 @@
 import { acceptedForms, deletesMore, describeDeletion, plainSettingValue, unitOfSetting } from "@ottla/protocol";
 import type { ComponentChildren, JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
-import { callAdmin, callAdminUncached } from "../api.ts";
+import { callAdmin } from "../api.ts";
 import { Dialog } from "../components.tsx";
 import { bytes, durationText, readableSetting } from "../format.ts";
 import { isPending, useLoaded } from "../records/use-loaded.ts";
@@ -39,14 +39,14 @@ export function ChangeSetting({ topic, setting, children, reload, close }: Props
     await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
     signal.throwIfAborted();
     await requireShownTopic();
-    return await callAdminUncached("estimateDeletion", changes);
+    return await callAdmin("estimateDeletion", changes);
   }, `${round} ${text}`);
   const [deletion] = deletions.value ?? [];
   const run = async (): Promise<void> => {
     try {
       await requireShownTopic();
       await requireSameSetting(topic, setting);
-      if (deletesMore(await callAdminUncached("estimateDeletion", changes), deletions.value ?? [])) {
+      if (deletesMore(await callAdmin("estimateDeletion", changes), deletions.value ?? [])) {
         setRound(round + 1);
         throw new Error("Nothing was changed, because the change would now delete more records than this dialog said");
       }
@@ -91,7 +91,7 @@ function meaningOf(name: string, value: string | null): string {
 }
 
 async function requireSameSetting(topic: string, { name, value, source }: Setting): Promise<void> {
-  const [described] = await callAdminUncached("describeConfigs", [{ topic }], { names: [name] });
+  const [described] = await callAdmin("describeConfigs", [{ topic }], { names: [name] });
   const current = described?.configs.find((each) => each.name === name);
   if (current?.value !== value || current.source !== source)
     throw new Error(`Nothing was changed, because somebody has set ${name} to ${current?.value} meanwhile. Close this dialog to see it`);
