@@ -53,6 +53,7 @@ describe.skipIf(browserPath === null)("topics and schemas in the console (needs 
     await page.getByRole("button", { name: "Empty topic…" }).click();
     await dialog.getByRole("heading", { name: "prices is compacted, and cannot be emptied" }).waitFor();
     expect(await dialog.getByRole("button", { name: "Empty topic" }).isDisabled()).toBe(true);
+    expect(await dialog.textContent()).toMatch(/cleanup.policy=compact,delete\S* --execute/);
   });
 
   test("a mirror is marked in the list and on its page", async () => {

@@ -60,7 +60,8 @@ export function EmptyTopic({ topic, settings, close }: { topic: string; settings
   };
   const trim = npxCommand("topic trim", [topic], ["--before", "end"]);
   if (hasPolicy(settings, "compact") && !hasPolicy(settings, "delete")) {
-    const setPolicy = (policy: string): string => npxCommand("topic alter", [topic], ["--set", `cleanup.policy=${policy}`]);
+    // A question would take the next of the pasted lines for its answer.
+    const setPolicy = (policy: string): string => npxCommand("topic alter", [topic], ["--set", `cleanup.policy=${policy}`, "--execute"]);
     const command = [setPolicy("compact,delete"), trim, setPolicy("compact")].join("\n");
     return (
       <Dialog
