@@ -84,6 +84,8 @@ export interface UnparsedRecord {
   /** Returns null for a blank entry.
    * @throws InputError naming the line and what is wrong with it */
   parse(): ParsedRecord | null;
+  /** Called instead of `parse` outside `--lines`, for an entry that may decide how later ones are read. */
+  skip?(): void;
 }
 
 /** Finds the records of one file. */
@@ -135,7 +137,9 @@ export async function* inputRecords(
       if (signal.aborted) return;
       line = linesBefore + entry.line;
       if (format.lines.isPast(line)) break reading;
-      const parsed = format.lines.has(line) ? entry.parse() : null;
+      const isWanted = format.lines.has(line);
+      if (!isWanted) entry.skip?.();
+      const parsed = isWanted ? entry.parse() : null;
       if (parsed === null) continue;
       const input = {
         line,

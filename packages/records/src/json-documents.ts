@@ -3,7 +3,7 @@ import { JsonSyntaxError } from "./errors.ts";
 import { GrowingBuffer } from "./growing-buffer.ts";
 import { skipSpace } from "./json-parts.ts";
 import { JsonChecker, type JsonFault, OPEN_LIST } from "./json-syntax.ts";
-import { type Line, lineLocation, MAX_LINE_BYTES, splitLines, tooLongError } from "./lines.ts";
+import { CARRIAGE_RETURN, type Line, lineLocation, MAX_LINE_BYTES, splitLines, tooLongError } from "./lines.ts";
 import { Pacer } from "./pacer.ts";
 
 /** A JSON value at the top level of the input, with the line where it begins; or a line that is blank or malformed. */
@@ -138,6 +138,11 @@ function documentOf(kind: "value" | "blank", { source, number, bytes }: Line): J
 function syntaxError({ fault }: JsonChecker, named: Line, faulty: Line): JsonSyntaxError {
   assert(fault !== null, "valid JSON is reported as malformed");
   const place = `${faulty === named ? "" : `line ${faulty.number}, `}byte ${fault.at + 1}`;
+  if (fault.kind === "syntax" && faulty.bytes[fault.at - 1] === CARRIAGE_RETURN)
+    return new JsonSyntaxError(
+      `${lineLocation(named)} is not valid JSON: a carriage return alone does not end a line (${place}); save the file with LF or CRLF line ends`,
+      fault.kind,
+    );
   const message =
     fault.kind === "depth"
       ? `is too deep: ${fault.description} (${place}); flatten the JSON, or write it as a string`

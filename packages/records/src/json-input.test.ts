@@ -121,3 +121,14 @@ test("however a list is laid out, the lines after any item are exactly the remai
     }),
   );
 });
+
+test("a resumed input is read as its first value decides", async () => {
+  const rows = ['{"id":1}', '{"key":"k","value":2}'];
+  for (const text of [rows.join("\n"), `[${rows.join()}]`])
+    expect(await readInput(onlyLines("2-"), text)).toMatchObject({ values: [rows[1]], hints: [expect.stringContaining("stored whole")] });
+  await expect(readInput(onlyLines("2-"), rows.toReversed().join("\n"))).rejects.toThrow("line 2");
+});
+
+test("lines that end with a carriage return alone are named as the cause", async () => {
+  await expect(readInput(json, '{"id":1}\r{"id":2}\r')).rejects.toThrow("save the file with LF or CRLF line ends");
+});

@@ -14,12 +14,20 @@ type Reading = "values" | "records" | "guessed-records";
 /**
  * Reads JSON values that each begin on a line of their own, or a single list of them. Accepts everything that `ottla consume --format json`
  * prints. A value is either a whole record, such as `{"key": …, "value": …}`, or only the value of a record.
- * @param format with "json", the first value decides for all of them
+ * @param format with "json", the first value decides for all of them, even if it is skipped, so that a resumed input is read as before
  */
 export function jsonReader(format: "json" | "json-records" | "json-values", options: ReaderOptions): Reader {
   const { maxRecordBytes } = options;
   let decided: Reading | undefined = format === "json" ? undefined : format === "json-values" ? "values" : "records";
   const parseRecord = jsonRecordParser(options);
+  /** The place of a skipped value that has decided, until the next value is parsed. */
+  let skippedPlace: string | null = null;
+  const skip = (json: Buffer, place: () => string): void => {
+    // A value that would have been rejected decides nothing.
+    if (decided !== undefined || json.length > maxRecordBytes || !isUtf8(json) || shapeOf(json).kind === "ambiguous") return;
+    skippedPlace = place();
+    decided = readingOf(json, skippedPlace, { ...options, warnOnce: () => {} });
+  };
   const parse = (json: Buffer, place: string): ParsedRecord | null => {
     if (json.length > maxRecordBytes) throw tooLongError(place, maxRecordBytes);
     if (!isUtf8(json))
@@ -27,6 +35,12 @@ export function jsonReader(format: "json" | "json-records" | "json-values", opti
         advice`${place} is not UTF-8, which JSON requires; name the encoding of the text, such as ${option("encoding", "windows-1252")}, or write bytes as {"base64": …}`,
       );
     decided ??= readingOf(json, place, options);
+    if (skippedPlace !== null && decided === "values" && shapeOf(json).kind !== "value")
+      options.warnOnce(
+        "shape",
+        advice`Hint: each object is stored whole, because ${skippedPlace} is no record; if the later ones are records, use ${option("format", "json-records")}\n`,
+      );
+    skippedPlace = null;
     return decided === "values" ? { value: inOneLine(json.toString().trim()) } : parseRecord(json, place, decided === "guessed-records");
   };
   const parseDocument = (document: JsonDocument): ParsedRecord | null => {
@@ -49,7 +63,8 @@ export function jsonReader(format: "json" | "json-records" | "json-values", opti
       }
       if (list === null) {
         counted = document.number + extraLines;
-        yield { line: counted, parse: () => parseDocument(document) };
+        const skipDocument = (): void => (document.kind === "value" ? skip(document.bytes, () => lineLocation(document)) : undefined);
+        yield { line: counted, parse: () => parseDocument(document), skip: skipDocument };
         continue;
       }
       const extraLinesBefore = extraLines;
@@ -58,7 +73,7 @@ export function jsonReader(format: "json" | "json-records" | "json-values", opti
         counted = sharesLine ? counted + 1 : number + extraLinesBefore;
         extraLines = counted - number;
         const place = (): string => `${lineLocation({ source, number })}${sharesLine ? `, item ${item}` : ""}`;
-        yield { line: counted, sharesLine, place, parse: () => parse(json, place()) };
+        yield { line: counted, sharesLine, place, parse: () => parse(json, place()), skip: () => skip(json, place) };
       }
     }
   };

@@ -5,7 +5,7 @@ import { nameOf } from "./source.ts";
 /** Far above the largest message that a broker accepts, so longer lines cannot be records. */
 export const MAX_LINE_BYTES = 128 * 1024 * 1024;
 const LINE_FEED = 10;
-const CARRIAGE_RETURN = 13;
+export const CARRIAGE_RETURN = 13;
 
 export interface Line {
   /** A path, or - for standard input. */
