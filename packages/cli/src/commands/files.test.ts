@@ -295,3 +295,9 @@ test("a copy into a topic with too few partitions writes nothing", async () => {
   expect(await produce("narrow", input, "--format", "json")).toMatchObject({ code: 1, stderr: expect.stringContaining("--partitions 4") });
   expect((await ottla("consume", "narrow")).stdout).toBe("");
 });
+
+test("--dry-run rejects a record that is too large or lacks a key", async () => {
+  await node.ottla.admin().createTopic({ name: "dry-strict", configs: { "cleanup.policy": "compact", "max.message.bytes": "1000" } });
+  expect(await produce("dry-strict", "a", "--dry-run")).toMatchObject({ code: 1, stderr: expect.stringContaining("Line 1 has no key") });
+  expect((await produce("dry-strict", `a=${"x".repeat(2000)}`, "-k", "=", "--dry-run")).stderr).toContain("takes at most 1000");
+});

@@ -153,11 +153,11 @@ export function produceCommand(context: CommandContext): Command {
           signal,
           onWarning: (text) => (pass === "checking" ? undefined : context.terminal.error(text)),
         });
-      // A dry run needs the cluster only for records with their own partitions or old timestamps.
-      if (options.dryRun) return withClientUnchecked(cluster, (ottla) => validateAll({ ottla, topic, read, encoder, cluster }));
+      const isCompressed = options.compression !== "none";
+      if (options.dryRun) return dryRun({ topic, read, encoder, cluster, isCompressed });
       await withClient(cluster, async (ottla) => {
         const isRepeatable = options.file.length > 0 && (await Promise.all(options.file.map(isRereadable))).every(Boolean);
-        if (isRepeatable) await checkFiles({ ottla, topic, read, encoder, cluster }, { isCompressed: options.compression !== "none" });
+        if (isRepeatable) await checkFiles(ottla, { topic, read, encoder, cluster, isCompressed });
         await using producer = ottla.producer({
           acks: options.acks === "all" ? "all" : options.acks === "1" ? 1 : 0,
           compression: options.compression,
@@ -201,11 +201,11 @@ interface ProduceJob {
   readonly context: CommandContext;
 }
 
-type CheckJob = Pick<ProduceJob, "ottla" | "topic" | "read" | "encoder" | "cluster">;
+type CheckJob = Pick<ProduceJob, "topic" | "read" | "encoder" | "cluster"> & { readonly isCompressed: boolean };
 
 /** Reads files whole before any of their records is written, so that a corrected file can be loaded without duplicates.
  * @throws InputError */
-async function checkFiles({ ottla, topic, read, encoder, cluster }: CheckJob, { isCompressed }: { isCompressed: boolean }): Promise<void> {
+async function checkFiles(ottla: Ottla, { topic, read, encoder, cluster, isCompressed }: CheckJob): Promise<void> {
   const { terminal, signal } = cluster.context;
   using progress = new ProgressLine(terminal, "Checking the input");
   try {
@@ -223,12 +223,27 @@ async function checkFiles({ ottla, topic, read, encoder, cluster }: CheckJob, { 
   }
 }
 
+/** Validates the input, also against the topic's settings if the cluster can be reached. */
+async function dryRun(job: CheckJob): Promise<void> {
+  const { topic, cluster, isCompressed } = job;
+  const { terminal, signal } = cluster.context;
+  const check = await withClient(cluster, (ottla) => recordCheckOf(ottla.admin(), topic, { isCompressed, signal })).catch(
+    (error: Error) => {
+      signal.throwIfAborted();
+      terminal.error(`Sizes and keys are not checked against the settings of ${topic}: ${error.message}\n`);
+      return null;
+    },
+  );
+  await withClientUnchecked(cluster, (ottla) => validateAll(ottla, job, check));
+}
+
 /** Reads and encodes the input until its end or the first failure. */
-async function validateAll(job: CheckJob): Promise<void> {
+async function validateAll(ottla: Ottla, job: CheckJob, check: ((line: number, record: OutgoingRecord) => void) | null): Promise<void> {
   const { terminal, signal } = job.cluster.context;
   let valid = 0;
-  for await (const input of job.read(job.ottla, signal, "dry-run")) {
-    await job.encoder?.encode(input);
+  for await (const input of job.read(ottla, signal, "dry-run")) {
+    const record = job.encoder === null ? input.record : await job.encoder.encode(input);
+    check?.(input.line, record);
     valid++;
   }
   if (job.cluster.json) return showJson(terminal, { topic: job.topic, acknowledged: 0, valid });
