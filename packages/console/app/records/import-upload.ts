@@ -21,6 +21,8 @@ export interface Upload {
 
 /** A file that was checked, and its import so far. */
 export interface CheckedFile extends Upload {
+  /** The id of the upload that has checked it. */
+  readonly checkId: string;
   readonly total: number;
   readonly hints: readonly string[];
   readonly position: ImportPosition;
@@ -42,14 +44,15 @@ type Ending =
 /** Has the server read the whole file, and write nothing.
  * @throws Error with a message for the user */
 export async function checkFile(upload: Upload, signal: AbortSignal, onChecked: (records: number) => void): Promise<CheckedFile> {
-  const ending = await send(upload, newId(), [["dry-run", ""]], signal, ({ records }) => onChecked(records));
+  const checkId = newId();
+  const ending = await send(upload, checkId, [["dry-run", ""]], signal, ({ records }) => onChecked(records));
   if (ending.answer === null) throw refusal(ending.error ?? "The import was cancelled");
   const { valid: total = 0, hints = [] } = ending.answer;
   const queries = Array.from({ length: upload.partitions }, (_, partition) => ({ topic: upload.topic, partition, at: "latest" as const }));
   const ends = await callAdmin("listOffsets", queries).catch((error: unknown) => Promise.reject(refusal(error)));
   if (signal.aborted) throw refusal("The import was cancelled");
   const position = { line: 1, records: 0, stored: 0, offsets: ends.map(({ offset }) => offset), isExact: true };
-  return { ...upload, total, position, hints: hints.map((hint) => asSentence(inDialogWords(hint))) };
+  return { ...upload, checkId, total, position, hints: hints.map((hint) => asSentence(inDialogWords(hint))) };
 }
 
 function refusal(error: unknown): Error {
@@ -67,8 +70,10 @@ export interface Interruption {
   readonly position: ImportPosition;
   /** `topic`: the topic is gone, with all its records. */
   readonly lost: "topic" | "file" | null;
-  /** The id of an upload that the server may still be writing. */
-  readonly unconfirmedId: string | null;
+  /** The id of the last upload that wrote. */
+  readonly id: string;
+  /** False if the server may still be writing it. */
+  readonly isFinal: boolean;
 }
 
 /** Writes the records of the file that are not stored yet.
@@ -80,25 +85,32 @@ export async function writeFile(
   onStored: (records: number) => void,
 ): Promise<Interruption | null> {
   try {
-    if (earlier !== null && earlier.unconfirmedId !== null) await stop(earlier.unconfirmedId);
+    if (earlier !== null && !earlier.isFinal) await stop(earlier.id);
   } catch (error) {
     return earlier && { ...earlier, reason: reasonOf(error) };
   }
   const before = earlier?.position ?? checked.position;
   const from = [
     ["continue-at", String(before.line)],
-    ...(before.isExact ? [] : [["stored-since", before.offsets.join()] as const]),
+    before.isExact ? (["after", earlier?.id ?? checked.checkId] as const) : (["stored-since", before.offsets.join()] as const),
   ] as const;
+  if (earlier !== null && !before.isExact) {
+    // Only at the end of the file does the server know whether it can rely on the comparison.
+    const compared = await send(checked, newId(), [...from, ["dry-run", ""]], signal, () => {});
+    if (compared.answer === null) return { ...earlier, ...causeOf(compared.error) };
+  }
   const id = newId();
   const ending = await send(checked, id, from, signal, (status) => onStored(advanced(before, status, { isFinal: false }).stored));
   if (ending.answer !== null) return null;
   const { error, status, isFinal } = ending;
+  return { ...causeOf(error), position: advanced(before, status, { isFinal }), id, isFinal };
+}
+
+function causeOf(error: unknown): Pick<Interruption, "reason" | "lost"> {
   const isTopicGone = error instanceof RequestError && error.error === "UNKNOWN_TOPIC_OR_PARTITION";
   return {
     reason: error === null ? "The import was cancelled." : reasonOf(error),
-    position: advanced(before, status, { isFinal }),
     lost: isTopicGone ? "topic" : error instanceof FileChangedError ? "file" : null,
-    unconfirmedId: isFinal ? null : id,
   };
 }
 

@@ -1,13 +1,12 @@
 // What the console's import of a file adds to a request that writes records.
-import type { OutgoingRecord } from "@ottla/client";
-import { findTopic, InputError, type InputRecord, recordCheckOf, UsageError, worded, type Wording } from "@ottla/records";
+import { findTopic, InputError, type InputRecord, UsageError, worded, type Wording } from "@ottla/records";
 import type { ConnectedClient } from "../callers.ts";
 import { Parameters } from "../http/parameters.ts";
 import { type Failure, failureOf } from "../http/reply.ts";
 import type { ImportProgress } from "./import-progress.ts";
 import { StoredSince } from "./stored-since.ts";
 
-export const importParameters = ["import", "continue-at", "stored-since"];
+export const importParameters = ["import", "after", "continue-at", "stored-since"];
 
 /** Marks each option that a message names. The console replaces the mark with the label of its field. */
 export const markedWording: Wording = {
@@ -22,9 +21,13 @@ export function markedFailureOf(error: unknown): Failure | null {
   return failure !== null && hasAdvice ? { ...failure, message: worded(error.advice, markedWording) } : failure;
 }
 
-/** Decides for each record of the file, as it would be stored, whether to go on with it.
- * @throws InputError in a dry run, for a record that the topic would reject */
-export type ImportFilter = (input: InputRecord) => boolean;
+export interface ImportFilter {
+  /** Decides for each record of the file, as it would be stored, whether to go on with it. */
+  isWanted(input: InputRecord): boolean;
+  /** Call it at the end of the file.
+   * @throws InputError in a dry run, if the comparison with the topic is not reliable */
+  finish(): void;
+}
 
 /** Sets the first checkpoint of an import, and returns the filter that leaves out what an earlier request has stored.
  * @throws UsageError, InputError, ProtocolError */
@@ -35,28 +38,38 @@ export async function beginImport(
   signal: AbortSignal,
 ): Promise<ImportFilter> {
   const given = new Parameters(new URLSearchParams([...query].filter(([name]) => importParameters.includes(name))), importParameters);
-  // Unlike with `lines`, the earlier lines are parsed, because the first value of a JSON file decides how all are read.
   const firstLine = given.integer("continue-at", 1) ?? 1;
   const offsets = offsetsOf(given.text("stored-since"));
   const admin = client.ottla.admin();
   const partitions = (await findTopic(admin, topic, signal))?.partitions ?? [];
   const queries = partitions.map(({ partition }) => ({ topic, partition, at: "latest" as const }));
   const ends = (await admin.listOffsets(queries, { signal, isolation: "read_uncommitted" })).map(({ offset }) => offset);
-  const stored = offsets === null || isDryRun ? null : await StoredSince.read(client, topic, { offsets, ends }, signal);
-  progress.begin(firstLine, ends, stored?.size ?? 0);
-  const check = isDryRun ? await recordCheckOf(admin, topic, { isCompressed: false, signal }) : null;
-  const isStored = (line: number, record: OutgoingRecord): boolean => {
-    if (stored?.take(record) !== true) return false;
-    progress.settle(progress.add(line), "found");
-    return true;
+  const stored = offsets === null ? null : await StoredSince.read(client, topic, { offsets, ends }, signal);
+  if (stored?.hasGaps === true)
+    throw unsureError(firstLine, "the topic has lost records to compaction or retention, or has had transactions");
+  const gained = stored?.size ?? 0;
+  progress.begin(firstLine, ends, gained);
+  return {
+    isWanted: ({ line, record }) => {
+      if (line < firstLine) return false;
+      const isStored = stored?.take(record) === true;
+      if (isDryRun) progress.countValid();
+      else if (isStored) progress.settle(progress.add(line), "found");
+      return !isStored;
+    },
+    finish: () => {
+      // Records that the file lacks are another producer's, and so may be those that it has. The console asks with a dry run.
+      if (isDryRun && stored !== null && stored.size > 0 && stored.size < gained)
+        throw unsureError(firstLine, "another producer has written to the topic too, and its records may equal those of the file");
+    },
   };
-  return ({ line, record }) => {
-    if (line < firstLine) return false;
-    if (check === null) return !isStored(line, record);
-    check(line, record);
-    progress.countValid();
-    return true;
-  };
+}
+
+function unsureError(line: number, reason: string): InputError {
+  return new InputError(
+    (wording) =>
+      `It is not certain which records from line ${line} on are stored, because ${reason}. To miss none, load the file again with ${wording.option("lines", `${line}-`)}, which may store some twice`,
+  );
 }
 
 function offsetsOf(text: string | undefined): number[] | null {

@@ -27,11 +27,15 @@ export class Imports {
   readonly #running = new Map<string, Entry>();
   readonly #ended = new Map<string, ImportStatus | null>();
 
-  /** @throws UsageError */
-  begin(owner: string, id: string): RunningImport {
+  /** @param after the id of the request that has checked the file or written its beginning; null for an upload that is safe to repeat
+   * @throws UsageError */
+  begin(owner: string, id: string, after: string | null): RunningImport {
     const key = keyOf(owner, id);
     // A browser may repeat a request by itself when its connection breaks.
     if (this.#running.has(key) || this.#ended.has(key)) throw new UsageError("The upload was interrupted");
+    // Behind a load balancer, the repetition may reach a node that has not seen the first attempt.
+    if (after !== null && (this.#ended.get(keyOf(owner, after)) ?? null) === null)
+      throw new UsageError("The upload has reached another node than the check of the file, or the node has restarted");
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     const [progress, stopped] = [new ImportProgress(), new AbortController()];
     this.#running.set(key, { progress, stopped, ended });

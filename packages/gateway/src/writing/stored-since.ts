@@ -7,19 +7,21 @@ import { decodeInParts, PREFETCH_BYTES } from "../reading/reading.ts";
 
 const MAX_RECORDS = 1_000_000;
 /** About how much memory the fingerprint of a record takes. */
-const FINGERPRINT_BYTES = 100;
+const FINGERPRINT_BYTES = 200;
 
 type Content = string | Uint8Array | null | undefined;
 type Headers = readonly (readonly [string, Content])[];
 
 /**
  * The records that a topic has gained since the checkpoint of an import. After a crash, or a write without a response, only the topic can
- * tell which records of the file it has. Records are compared by key, value and headers.
+ * tell which records of the file it has. Records are compared by key, value and headers, and by partition if the file names it.
  */
 export class StoredSince {
-  /** How many records have each fingerprint. */
+  /** How many records have each fingerprint: in the whole topic, and with a partition appended in that partition. */
   readonly #counts = new Map<string, number>();
   #size = 0;
+  /** Whether some offsets have no record to compare. */
+  hasGaps = false;
 
   /** @param offsets by partition; a partition that was added later is read from its beginning
    * @param ends by partition, the offset at which reading stops
@@ -50,7 +52,7 @@ export class StoredSince {
     for await (const { partition, records } of decodeInParts(consumer.unread(), client.owner)) {
       for (const { offset, key, value, headers } of records) {
         const pairs = Array.from(headers, (header) => [header.key, header.value] as const);
-        if (offset < (ends[partition] ?? 0)) stored.#add(fingerprintOf(key, value, pairs));
+        if (offset < (ends[partition] ?? 0)) stored.#count(fingerprintOf(key, value, pairs), partition, 1);
       }
       if (stored.size > MAX_RECORDS)
         throw new InputError(
@@ -59,6 +61,7 @@ export class StoredSince {
       client.bodyMemory.reserve(stored.size * FINGERPRINT_BYTES);
     }
     signal.throwIfAborted();
+    stored.hasGaps = stored.size < assign.reduce((sum, { partition, offset }) => sum + (ends[partition] ?? 0) - offset, 0);
     return stored;
   }
 
@@ -67,20 +70,22 @@ export class StoredSince {
   }
 
   /** Whether the topic has this record. Each stored record stands for only one record of the file, which may have equal ones. */
-  take({ key, value, headers = [] }: OutgoingRecord): boolean {
+  take({ key, value, headers = [], partition }: OutgoingRecord): boolean {
     if (this.#size === 0) return false;
     const fingerprint = fingerprintOf(key, value, headers as Headers);
-    const count = this.#counts.get(fingerprint) ?? 0;
-    if (count === 0) return false;
-    this.#counts.set(fingerprint, count - 1);
-    this.#size--;
+    if (namesOf(fingerprint, partition).some((name) => (this.#counts.get(name) ?? 0) === 0)) return false;
+    this.#count(fingerprint, partition, -1);
     return true;
   }
 
-  #add(fingerprint: string): void {
-    this.#counts.set(fingerprint, (this.#counts.get(fingerprint) ?? 0) + 1);
-    this.#size++;
+  #count(fingerprint: string, partition: number | undefined, change: 1 | -1): void {
+    for (const name of namesOf(fingerprint, partition)) this.#counts.set(name, (this.#counts.get(name) ?? 0) + change);
+    this.#size += change;
   }
+}
+
+function namesOf(fingerprint: string, partition: number | undefined): string[] {
+  return partition === undefined ? [fingerprint] : [fingerprint, `${fingerprint}${partition}`];
 }
 
 function fingerprintOf(key: Content, value: Content, headers: Headers): string {

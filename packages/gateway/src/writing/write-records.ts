@@ -9,6 +9,7 @@ import {
   InputError,
   type InputFormat,
   JsonSyntaxError,
+  recordCheckOf,
   type SourceBytes,
   UnsentLines,
 } from "@ottla/records";
@@ -89,7 +90,8 @@ export async function writeRecords(
 ): Promise<WriteOutcome> {
   const id = query.get("import");
   if (id === null) return await write(services, { topic, request, query, progress: null }, signal);
-  using running = services.imports.begin(services.client.owner, id);
+  const isRepeatable = query.has("dry-run") || query.has("stored-since");
+  using running = services.imports.begin(services.client.owner, id, isRepeatable ? null : (query.get("after") ?? id));
   try {
     return await write(services, { topic, request, query, progress: running.progress }, AbortSignal.any([signal, running.signal]));
   } catch (error) {
@@ -116,7 +118,8 @@ async function write(
   const { format: chosen, encoding, isDryRun, topicId } = writeOptionsOf(query, type);
   await using ownProducer = topicId === undefined ? null : await producerForTopic(client, topic, topicId, signal);
   const producer = ownProducer ?? client.producer;
-  const isWanted = progress && (await beginImport(client, { topic, query, isDryRun }, progress, signal));
+  const filter = progress && (await beginImport(client, { topic, query, isDryRun }, progress, signal));
+  const check = isDryRun ? await recordCheckOf(client.ottla.admin(), topic, { isCompressed: false, signal }) : null;
   using encoder = encoding && (await thread.encoder({ topic, encoding }, { ...client, signal }));
   const body = bodyOf(request, signal);
   const guard = new ExpansionGuard(request, client);
@@ -150,7 +153,8 @@ async function write(
     for await (const input of encoder?.encodeAll(guard.counted(inputs)) ?? inputs) {
       const { line, record } = input;
       countRecord(record);
-      if (isWanted?.(input) === false) continue;
+      if (filter?.isWanted(input) === false) continue;
+      check?.(line, record);
       valid++;
       if (isDryRun) continue;
       await inFlight.waitForRoom(bodyMemory.parts);
@@ -176,6 +180,7 @@ async function write(
     }
     // The loop also ends without an error when the request is aborted, which must not count as success.
     signal.throwIfAborted();
+    filter?.finish();
   } catch (error) {
     failed.abort(error);
   }
