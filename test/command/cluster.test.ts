@@ -160,7 +160,7 @@ test("a wrong value of a setting is reported once, before any node is started", 
   const dataDir = join(directory.path, "cluster");
   const { code, stderr } = await ottla(["cluster", "start", "--data-dir", dataDir, "--log-segment-bytes", "x"]);
   expect(code).toBe(2);
-  expect(stderr).toMatch(/^ottla: .*log\.segment\.bytes=x .* must be a whole number from .*\n$/);
+  expect(stderr).toMatch(/^ottla: .*log\.segment\.bytes=x .* must be a whole number of bytes, or a size .*\n$/);
   expect(existsSync(dataDir)).toBe(false);
 });
 
