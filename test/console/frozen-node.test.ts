@@ -14,13 +14,17 @@ test.skipIf(browserPath === null)("no page stays green while its node is frozen,
     await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
     await ottla.admin().createTopic({ name: "orders", partitions: 1 });
     await ottla.admin().commitGroupOffsets("billing", [{ topic: "orders", partition: 0, offset: 0 }]);
+    await ottla.admin().createTopic({ name: "news", partitions: 1 });
+    await ottla.producer().send("news", { value: "before the freeze" });
   }
   const node = cluster.node(1);
   await using browsing = await Browsing.start();
   const group = await browsing.open(`http://${node.http}/#/groups/billing`);
   const overview = await browsing.open(`http://${node.http}/#/`);
   const list = await browsing.open(`http://${node.http}/#/groups`);
+  const live = await browsing.open(`http://${node.http}/#/topics/news/records?live=true`);
   const expectGreen = async (): Promise<void> => {
+    await live.getByText("1 record, waiting for more").waitFor();
     for (const page of [group, overview]) await page.locator(".verdict.good").waitFor();
     await list.locator("main:not(:has(.stale))").getByRole("link", { name: "billing" }).waitFor();
   };
@@ -37,10 +41,17 @@ test.skipIf(browserPath === null)("no page stays green while its node is frozen,
   try {
     await expectUnknown();
     await group.getByText("This node has not answered within 35 s").first().waitFor();
+    await live.getByText("1 record. This node does not answer; trying again").waitFor();
   } finally {
     node.thaw();
   }
   await expectGreen();
+
+  {
+    await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
+    await ottla.producer().send("news", { value: "after the freeze" });
+  }
+  await live.getByText("2 records, waiting for more").waitFor();
 
   await cluster.killNode(1);
   await group.getByText("This node does not answer").first().waitFor();

@@ -138,11 +138,6 @@ async function refusalOf(response: Response): Promise<RequestError> {
   return new RequestError("refused", message || `The server answers with status ${response.status}`, response.status, body);
 }
 
-/** The message in a response with an error status. */
-export async function errorMessageOf(response: Response): Promise<string> {
-  return (await refusalOf(response)).message;
-}
-
 /** For a list that a page can do without. A server that does not answer still fails the load, because the rest of it has grown old. */
 export function noneIfRefused(error: unknown): [] {
   if (error instanceof RequestError && error.kind === "refused") return [];

@@ -1,9 +1,11 @@
-import { errorMessageOf } from "../api.ts";
+import { request, RequestError } from "../api.ts";
 import { parseEventId, withOffsets } from "./event-id.ts";
 import { type Sample, samplesOf } from "./record-samples.ts";
 import { parseLine, type DisplayRecord } from "./record-store.ts";
 
 const RECONNECT_MS = 3000;
+/** A node sends an event at least every 15 s. A frozen one leaves its connections open, so only its silence tells. */
+const SILENCE_MS = 35_000;
 /** What a proxy, or the node, responds while the node is down or busy. */
 const TEMPORARY_STATUSES: readonly number[] = [502, 503, 504];
 
@@ -14,7 +16,7 @@ interface LiveView {
   receive(record: DisplayRecord): void;
   /** Called instead of `receive` while records arrive too fast and the topic is only sampled. */
   sampled(sample: Sample): void;
-  /** Called with true when the connection breaks, and with false when it is open again. */
+  /** Called with true when the connection breaks or falls silent, and with false when it is open again. */
   disconnected(isDisconnected: boolean): void;
   /** Called when the node refuses the request. No more records arrive then. */
   refused(reason: string): void;
@@ -33,10 +35,25 @@ export function followTopic(path: string, from: string, selection: URLSearchPara
   let isSampling = false;
   /** The id of the last event. It encodes the next offset of each partition, so the stream can resume from it. */
   let lastId = "";
+  let silenceTimer: number | undefined;
+  const close = (): void => {
+    window.clearTimeout(silenceTimer);
+    source?.close();
+  };
+  const restartSilenceTimer = (): void => {
+    window.clearTimeout(silenceTimer);
+    silenceTimer = window.setTimeout(() => {
+      view.disconnected(true);
+      open();
+    }, SILENCE_MS);
+  };
   const open = (): void => {
+    close();
     const address = `${path}?${query}${lastId === "" ? "" : `&after=${encodeURIComponent(lastId)}`}`;
     const opened = new EventSource(address);
     source = opened;
+    restartSilenceTimer();
+    for (const type of ["position", "progress", "message"]) opened.addEventListener(type, restartSilenceTimer);
     opened.addEventListener("error", () => {
       view.disconnected(true);
       // An EventSource reconnects by itself after a network error, but closes for good at an error status.
@@ -54,6 +71,7 @@ export function followTopic(path: string, from: string, selection: URLSearchPara
     });
   };
   const reopenUnlessRejected = async (closed: EventSource, address: string): Promise<void> => {
+    close();
     const reason = await fetchRejection(address, signal);
     if (reason !== null) return view.refused(reason);
     await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
@@ -61,13 +79,14 @@ export function followTopic(path: string, from: string, selection: URLSearchPara
   };
   const sample = async (): Promise<void> => {
     isSampling = true;
-    source?.close();
+    close();
     const positions = parseEventId(lastId);
     try {
       // `samplesOf` advances `positions`, the next offset of each partition.
       for await (const each of samplesOf(path, selection, positions, signal)) view.sampled(each);
     } catch {
-      // The EventSource, which is opened again below, detects whether the node is down, and retries.
+      // The EventSource, which is opened again below, retries and reports when the node is back.
+      if (!signal.aborted) view.disconnected(true);
     }
     if (signal.aborted) return;
     lastId = withOffsets(lastId, positions);
@@ -75,11 +94,11 @@ export function followTopic(path: string, from: string, selection: URLSearchPara
     if (!document.hidden) open();
   };
   const visibilityChanged = (): void => {
-    source?.close();
+    close();
     if (!document.hidden && !isSampling) open();
   };
   document.addEventListener("visibilitychange", visibilityChanged, { signal });
-  signal.addEventListener("abort", () => source?.close());
+  signal.addEventListener("abort", close);
   open();
   return () => void (isSampling || sample());
 }
@@ -88,12 +107,10 @@ export function followTopic(path: string, from: string, selection: URLSearchPara
  * @returns null if the failure is temporary */
 async function fetchRejection(address: string, signal: AbortSignal): Promise<string | null> {
   try {
-    const response = await fetch(`${address}&follow`, { signal });
-    if (!response.ok && !TEMPORARY_STATUSES.includes(response.status)) return await errorMessageOf(response);
+    const response = await request(`${address}&follow`, { signal });
     await response.body?.cancel();
     return null;
-  } catch {
-    // The node cannot be reached.
-    return null;
+  } catch (error) {
+    return error instanceof RequestError && error.status !== null && !TEMPORARY_STATUSES.includes(error.status) ? error.message : null;
   }
 }
