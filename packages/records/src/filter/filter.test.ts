@@ -21,3 +21,13 @@ test("a text is found in small and capital letters, while conditions tell them a
   expect(isFound("tea", { value: Buffer.from([0xff, 0xc3, ...Buffer.from("Tea"), 0x80]) })).toBe(true);
   expect(compileFilter({ where: ["value~tea"] })({ ...record, value: Buffer.from("Tea") })).toBe(false);
 });
+
+test.each([
+  ['said "no"', String.raw`{"error":"said \"no\""}`, true],
+  [String.raw`C:\tmp`, String.raw`{"path":"C:\\tmp"}`, true],
+  ["https://x.io/a", String.raw`{"url":"https:\/\/x.io\/a"}`, true],
+  ["ö", String.raw`{"text":"\\u00f6"}`, false],
+])("the text %s, as a parsed value shows it, is found in %s: %s", (contains, json, isFound) => {
+  const record = { topic: "t", partition: 0, offset: 0, timestamp: 0, leaderEpoch: 0, key: null, value: Buffer.from(json), headers: [] };
+  expect(compileFilter({ contains, where: [] })(record)).toBe(isFound);
+});

@@ -41,7 +41,7 @@ function containing(text: string): RecordPredicate {
     if (bytes === null) return false;
     const found = asBuffer(bytes).toString();
     // JSON may spell characters as escapes such as \u00f6, so the text is also searched with its escapes decoded.
-    return found.toUpperCase().includes(wanted) || (found.includes("\\u") && unescaped(found).toUpperCase().includes(wanted));
+    return found.toUpperCase().includes(wanted) || (found.includes("\\") && unescaped(found).toUpperCase().includes(wanted));
   };
   return ({ key, value, headers }) => {
     if (has(value) || has(key)) return true;

@@ -7,7 +7,10 @@ export function escapeVariants(text: string): readonly string[] {
   return escaped === text ? [text] : [text, escaped];
 }
 
-/** Replaces escapes of JSON such as \u00f6 with their characters. */
+/** Replaces escapes of JSON, such as \u00f6, \" and \\, with their characters. */
 export function unescaped(text: string): string {
-  return text.replaceAll(/\\u([0-9a-fA-F]{4})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+  return text.replaceAll(
+    /\\(?:u([0-9a-fA-F]{4})|(["\\/]))/g,
+    (_, hex: string, literal: string | undefined) => literal ?? String.fromCharCode(Number.parseInt(hex, 16)),
+  );
 }
