@@ -35,6 +35,7 @@ function placeText(partition: string): string {
 function startText(typed: string): string {
   const { from } = startOf(typed);
   if (from.startsWith("@")) return timeText(Number(from.slice(1)));
+  if (from === "-1") return "the last record of each partition";
   if (/^-\d+$/.test(from)) return `the last ${from.slice(1)} records of each partition`;
   if (from.startsWith("-")) return `${from.slice(1)} ago`;
   return /^\d+$/.test(from) ? `offset ${from}` : `the ${from}`;

@@ -1,3 +1,4 @@
+import { inUnit } from "@ottla/protocol";
 import { readTime } from "../format.ts";
 import type { Search } from "./record-query.ts";
 import { termsOf } from "./search-terms.ts";
@@ -26,14 +27,27 @@ export function requestOf(topic: string, search: Search): SearchRequest {
   };
 }
 
-/** Starts that mean the same in every time zone, such as 42, -10m and @1000. */
-const WITHOUT_ZONE = /^(?:|beginning|end|@?\d+|-\d.*)$/;
+/** Starts that mean the same in every time zone, such as 42, -10 and @1000. */
+const WITHOUT_ZONE = /^(?:|beginning|end|[@-]?\d+)$/;
 
 /** Converts a typed offset or time to the parameter `from`. A time becomes milliseconds here, because only the page knows its zone. */
 export function startOf(typed: string): Pick<SearchRequest, "from" | "problem"> {
   if (WITHOUT_ZONE.test(typed)) return { from: typed, problem: null };
+  const refused = (advice: string): ReturnType<typeof startOf> => ({
+    from: typed,
+    problem: `Cannot use "${typed}" as a start: ${advice}.`,
+  });
+  if (typed.startsWith("-"))
+    return isDuration(typed.slice(1))
+      ? { from: typed, problem: null }
+      : refused("write -10m for ten minutes ago, or -10 for the last ten records of each partition");
+  if (isDuration(typed)) return refused(`for that long ago, write -${typed}`);
   const { ms, problem } = readTime(typed);
   if (ms === null) return { from: typed, problem };
   // The node refuses ten digits after @, because they look like seconds.
   return { from: String(ms).length === 10 ? new Date(ms).toISOString() : `@${ms}`, problem };
+}
+
+function isDuration(text: string): boolean {
+  return Number.isNaN(Number(text)) && inUnit("milliseconds", text) !== null;
 }

@@ -6,7 +6,7 @@ import type { SearchResult } from "./record-search.ts";
 import { readRecords } from "./record-store.ts";
 import { rangeText, remainderText } from "./search-range.ts";
 import { requestOf } from "./search-request.ts";
-import { asCondition, asText, termsOf, withColumns } from "./search-terms.ts";
+import { asCondition, asText, termsOf, withColumns, withTextFirst } from "./search-terms.ts";
 import { useLoaded } from "./use-loaded.ts";
 
 /** How many of the newest records show which columns a topic has. */
@@ -24,7 +24,12 @@ export function SearchSummary({ topic, query, result }: { topic: string; query: 
   const verb =
     find === "" ? "Showing" : hasRange ? "Searched" : isUnfinished && result.isRunning ? "Searching" : "Did not finish searching";
   const link = (input: string): string => searchLink(topic, { ...query, find: input });
-  const meant = forColumns ?? asCondition(find);
+  const [advice, meant = null] =
+    [
+      ["These records also have a column of that name. To compare it, search for", forColumns] as const,
+      ["As a condition, it is written", asCondition(find)] as const,
+      ["The words after “and” count as part of the compared value. To find them as a text, search for", withTextFirst(find)] as const,
+    ].find(([, input]) => input !== null) ?? [];
   const literal = condition === "" ? null : asText(find);
   return (
     <p class="quiet search-summary">
@@ -44,10 +49,7 @@ export function SearchSummary({ topic, query, result }: { topic: string; query: 
       . {hasRange ? remainderText(result.cursors, isLive) : null}{" "}
       {meant === null ? null : (
         <>
-          {forColumns === null
-            ? "As a condition, it is written"
-            : "These records also have a column of that name. To compare it, search for"}{" "}
-          <a href={link(meant)}>{meant}</a>.{" "}
+          {advice} <a href={link(meant)}>{meant}</a>.{" "}
         </>
       )}
       {literal === null || meant !== null ? null : <a href={link(literal)}>Search for it as text</a>}

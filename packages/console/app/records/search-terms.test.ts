@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { asCondition, asText, termsOf, withColumns } from "./search-terms.ts";
+import { asCondition, asText, termsOf, withColumns, withTextFirst } from "./search-terms.ts";
 
 test.each([
   ["tea", "tea", ""],
@@ -37,6 +37,8 @@ test.each([
   ["total>100", "value.total>100"],
   ["item = tea", "value.item = tea"],
   ["Value.total>100", "value.total>100"],
+  ["Value.error", "value.error"],
+  ["example.com", null],
   ["tea", null],
   ['"total>100"', null],
   ["value.total>100", null],
@@ -50,3 +52,11 @@ test.each([
 ])("with columns named key and value, %j may mean %j", (input, meant) => {
   expect(withColumns(input, (name) => name === "key" || name === "value")).toBe(meant);
 });
+
+test.each([
+  ["value.ok=true and disk full", "disk full and value.ok=true"],
+  ["key=a and value.city=Köln AND tea", "tea and key=a and value.city=Köln"],
+  ['value~"salt and pepper"', null],
+  ["key=a and value.ok=true", null],
+  ["tea and value~salt and pepper", null],
+])("%j may mean the text and the condition %j", (input, meant) => expect(withTextFirst(input)).toBe(meant));

@@ -59,9 +59,22 @@ export function asText(input: string): string | null {
 
 /** For a text that was probably meant as a condition, such as `total>100`, that condition; otherwise null. */
 export function asCondition(input: string): string | null {
-  if (termsOf(input).condition !== "" || !/^[\p{L}\d_.[\]-]+\s*(?:!=|[=<>~])\s*\S/u.test(input)) return null;
-  const corrected = /^(?:value|key|headers)[.[]/i.test(input) ? input.replace(/^\w+/, (field) => field.toLowerCase()) : `value.${input}`;
-  return termsOf(corrected).problem === null ? corrected : null;
+  const hasField = /^(?:value|key|headers)[.[]/i.test(input);
+  if (termsOf(input).condition !== "" || !(hasField || /^[\p{L}\d_.[\]-]+\s*(?:!=|[=<>~])\s*\S/u.test(input))) return null;
+  const corrected = hasField ? input.replace(/^\w+/, (field) => field.toLowerCase()) : `value.${input}`;
+  const { condition, problem } = termsOf(corrected);
+  return condition !== "" && problem === null ? corrected : null;
+}
+
+/** `key=a and tea` compares the key with "a and tea". This returns the input that searches for the text instead; null if there is none. */
+export function withTextFirst(input: string): string | null {
+  const { text, condition, problem } = termsOf(input);
+  const last = text === "" && problem === null ? conditionsOf(condition).at(-1)?.comparison : null;
+  if (!last || last.wanted !== last.unquoted || !condition.endsWith(last.wanted)) return null;
+  const [joiner] = last.wanted.matchAll(AND);
+  if (joiner === undefined) return null;
+  const at = condition.length - last.wanted.length + joiner.index;
+  return `${condition.slice(at + joiner[0].length).trim()} and ${condition.slice(0, at).trim()}`;
 }
 
 /**
