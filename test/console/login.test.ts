@@ -1,5 +1,6 @@
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { run } from "../../packages/cli/src/program.ts";
 import { browserPath } from "./browser.ts";
 import { Browsing } from "./browsing.test.kit.ts";
 import { runConsole } from "./console-command.test.kit.ts";
@@ -124,6 +125,35 @@ describe.skipIf(browserPath === null)("the console of a secured cluster (needs C
     await page.goto(`${secured.url}/#/topics/salaries`);
     await page.getByText('User:ann may not read topic "salaries"').waitFor();
     expect(await page.getByText("0 records").count()).toBe(0);
+  });
+
+  test("a group's green verdict says that it covers only the topics that the user may see", async () => {
+    await using secured = await startSecured(withAcls);
+    await secured.asAdmin.admin().commitGroupOffsets(
+      "billing",
+      [0, 1].map((partition) => ({ topic: "salaries", partition, offset: 0 })),
+    );
+    const page = await browsing.open(`${secured.url}/#/groups/billing`);
+    await logIn(page, "ann", "pencil");
+    await page.locator(".verdict.good", { hasText: "This covers only the topics that you may see" }).waitFor();
+
+    const describeAs = async (user: string, password: string): Promise<string> => {
+      let printed = "";
+      const terminal = { interactive: false, write: async (text: unknown) => void (printed += String(text)), error: () => {} };
+      const args = ["group", "describe", "billing", "-b", secured.bootstrap, "--user", user];
+      expect(await run(args, { terminal, env: { OTTLA_PASSWORD: password }, signal: new AbortController().signal })).toBe(0);
+      return printed;
+    };
+    expect(await describeAs("ann", "pencil")).toMatch(/^Caught up\. .* This covers only the topics that you may see/m);
+    expect(await describeAs("admin", "secret")).not.toMatch(/Caught up|you may see/);
+  });
+
+  test("a broker's settings name the permission that the user lacks", async () => {
+    await using secured = await startSecured(withAcls);
+    const page = await browsing.open(`${secured.url}/#/brokers/1/settings`);
+    await logIn(page, "ann", "pencil");
+    await page.getByText("You may not see the settings of brokers. That needs the permission DescribeConfigs on the cluster.").waitFor();
+    expect(await page.getByRole("alert").count()).toBe(0);
   });
 
   test.each(["gRPC", "Kafka's protocol"])("so does such a user of ottla console, over %s", async (protocol) => {

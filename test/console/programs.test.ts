@@ -75,6 +75,13 @@ describe.skipIf(browserPath === null)("programs in the console (skipped without 
     await page.getByRole("heading", { name: "orders" }).waitFor();
   });
 
+  test("a group that is no program is not advised to create a topic", async () => {
+    await ottla.admin().commitGroupOffsets("plain", [{ topic: "orders", partition: 0, offset: 0 }]);
+    await visit("#/programs/plain");
+    await page.locator(".empty, [role=alert]").waitFor();
+    expect(await page.locator(".empty, [role=alert]").textContent()).toBe("No process has reported the steps of this program yet.");
+  });
+
   test("a step shows what it remembers, and how many records came too late or failed there", async () => {
     const perMinute = stream("payments", json<Order>(), { time: ({ total }) => total })
       .filter((order) => order.customer.length > 0)

@@ -5,7 +5,7 @@ export { deletesMore, type DeletionEstimate, describeDeletion } from "./deletion
 export { acceptedForms, inUnit, plainSettingValue, type Unit, unitOfSetting } from "./units.ts";
 export { describeHold, holdNeedsAttention } from "./share-holds.ts";
 export { gatherGroupFacts, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
-export { judgeGroup } from "./group-verdict/judge-group.ts";
+export { judgeGroup, limitToVisibleTopics } from "./group-verdict/judge-group.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 export {

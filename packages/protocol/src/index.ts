@@ -111,7 +111,7 @@ export {
 } from "./share-blocks.ts";
 export { needsLevel16Forms } from "./level-16.ts";
 export { gatherGroupFacts, type GroupSnapshot, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
-export { judgeGroup } from "./group-verdict/judge-group.ts";
+export { judgeGroup, limitToVisibleTopics } from "./group-verdict/judge-group.ts";
 export type { GroupVerdict } from "./group-verdict/verdict.ts";
 export { describeHold, distinctHolds, holdLine, holdNeedsAttention, type ShareHold, shareHoldReasons } from "./share-holds.ts";
 export { describeUnreplicated } from "./unreplicated.ts";

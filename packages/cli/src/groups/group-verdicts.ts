@@ -1,5 +1,6 @@
 import type { Admin } from "@ottla/client";
-import { gatherGroupFacts, type GroupSnapshot, type GroupVerdict, judgeGroup, ProtocolError } from "@ottla/protocol";
+import { missingRight } from "@ottla/client/internal";
+import { gatherGroupFacts, type GroupSnapshot, type GroupVerdict, judgeGroup, limitToVisibleTopics, ProtocolError } from "@ottla/protocol";
 import { formatAge } from "../output/size.ts";
 
 const GROUPS_AT_ONCE = 16;
@@ -13,14 +14,15 @@ export async function judgeGroups(admin: Admin, groups: readonly GroupSnapshot[]
       fetchGroupOffsets: (group) => admin.fetchGroupOffsets(group, [], { signal }).catch(noneIfRefused),
       groupHistory: (group) => admin.groupHistory(group, { signal }).catch(noneIfRefused),
       groupLagHistory: (group, sinceMs) => admin.groupLagHistory(group, { sinceMs, signal }).catch(noneIfRefused),
-      lastStableOffsets: (queries) => admin.listOffsets(queries, { isolation: "read_committed", signal }).catch(noneIfRefused),
+      listStableOffsets: (queries) => admin.listOffsets(queries, { isolation: "read_committed", signal }).catch(noneIfRefused),
     });
     return judgeGroup(facts, formatAge);
   };
   const verdicts: GroupVerdict[] = [];
   for (let from = 0; from < groups.length; from += GROUPS_AT_ONCE)
     verdicts.push(...(await Promise.all(groups.slice(from, from + GROUPS_AT_ONCE).map(judge))));
-  return verdicts;
+  const mayHideTopics = (await missingRight(admin, { resourceType: "topic", resource: "*" }, signal)) !== null;
+  return mayHideTopics ? verdicts.map(limitToVisibleTopics) : verdicts;
 }
 
 function noneIfRefused(error: unknown): [] {

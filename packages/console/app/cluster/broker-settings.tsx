@@ -1,7 +1,7 @@
 import type { ClusterNode, ConfigEntry } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { callAdmin } from "../api.ts";
+import { callAdmin, RequestError } from "../api.ts";
 import { ErrorMessage, Loading } from "../components.tsx";
 import { readableSetting } from "../format.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
@@ -38,11 +38,13 @@ export function BrokerSettings({ node: { nodeId, fenced } }: { node: ClusterNode
     const [described] = await callAdmin("describeConfigs", [{ broker: nodeId }], { timeoutMs: 10_000 });
     return described?.configs.toSorted((one, other) => one.name.localeCompare(other.name)) ?? [];
   };
-  const { value, error } = usePolled(load, 60_000, `settings ${fenced}`);
+  const { value, error, failure } = usePolled(load, 60_000, `settings ${fenced}`);
   const [filter, setFilter] = useState("");
   const [showsDefaults, setShowsDefaults] = useState(false);
   const isShown = ({ name, source }: ConfigEntry): boolean =>
     filter === "" ? showsDefaults || source !== "default" : passesFilter(name, filter);
+  if (failure instanceof RequestError && failure.error === "CLUSTER_AUTHORIZATION_FAILED")
+    return <p class="empty">You may not see the settings of brokers. That needs the permission DescribeConfigs on the cluster.</p>;
   return (
     <>
       <ErrorMessage text={error} />

@@ -22,6 +22,7 @@ import { lagEveryMs, totalLag } from "./lags.ts";
 import { type GroupData, loadGroup } from "./load-group.ts";
 import { ageColumn, countColumn, partitionColumn } from "./partition-columns.tsx";
 import { JobStates, SharePartitions } from "./share-group.tsx";
+import { useSeenVerdict } from "./use-seen-verdict.ts";
 
 const SLOW_EVERY_MS = 300_000;
 const SHOWN_TOPICS_MAX = 20;
@@ -95,8 +96,9 @@ export function GroupView({ group }: { group: string }): JSX.Element {
   );
 }
 
-function GroupVerdict({ data: { verdict, lags }, freshness }: { data: GroupData; freshness: Freshness }): JSX.Element {
-  const hints = verdict.tone === "good" ? [] : [...new Set(lags.flatMap(({ hint }) => hint ?? []))];
+function GroupVerdict({ data, freshness }: { data: GroupData; freshness: Freshness }): JSX.Element {
+  const verdict = useSeenVerdict(data.verdict);
+  const hints = verdict.tone === "good" ? [] : [...new Set(data.lags.flatMap(({ hint }) => hint ?? []))];
   return (
     <Verdict freshness={freshness} tone={verdict.tone} title={`${verdict.title}.`}>
       {[verdict.text, ...hints.slice(0, HINTS_MAX)].join(" ")}{" "}

@@ -9,7 +9,7 @@ export async function loadVerdict(snapshot: GroupSnapshot): Promise<GroupVerdict
     fetchGroupOffsets: (group) => callAdmin("fetchGroupOffsets", group).catch(noneIfRefused),
     groupHistory: (group) => callAdmin("groupHistory", group).catch(noneIfRefused),
     groupLagHistory: (group, sinceMs) => callAdmin("groupLagHistory", group, { sinceMs }).catch(noneIfRefused),
-    lastStableOffsets: (queries) => callAdmin("listOffsets", queries, { isolation: "read_committed" }).catch(noneIfRefused),
+    listStableOffsets: (queries) => callAdmin("listOffsets", queries, { isolation: "read_committed" }).catch(noneIfRefused),
   });
   return judgeGroup(facts, durationText);
 }

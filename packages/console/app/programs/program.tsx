@@ -2,7 +2,7 @@ import type { PartitionLag } from "@ottla/client";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type GroupVerdict, streamTopic } from "@ottla/protocol";
-import { callAdmin } from "../api.ts";
+import { callAdmin, RequestError } from "../api.ts";
 import { bytes, count, durationText, plural } from "../format.ts";
 import { CommandLine, Loading, ErrorMessage } from "../components.tsx";
 import { Table } from "../table.tsx";
@@ -15,6 +15,7 @@ import { usePolled } from "../use-polled.ts";
 import { npxCommand } from "../shell.ts";
 import type { Freshness } from "../freshness.ts";
 import { loadVerdict } from "../groups/load-verdict.ts";
+import { useSeenVerdict } from "../groups/use-seen-verdict.ts";
 import { useTarget } from "../target.ts";
 import { Dated, Verdict } from "../verdict.tsx";
 
@@ -36,7 +37,10 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
     const [[group], lags] = await Promise.all([
       callAdmin("describeGroups", [id]),
       callAdmin("groupLag", id),
-      processNotes.read(),
+      processNotes.read().catch((error: unknown) => {
+        // The topic is missing if the group is no program, or has not started yet.
+        if (!(error instanceof RequestError && error.error === "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+      }),
       workNotes.read().catch(() => {}), // the page is useful without statistics
     ]);
     if (group === undefined) throw new Error(`There is no program ${id}`);
@@ -74,6 +78,7 @@ export function ProgramView({ id }: { id: string }): JSX.Element {
 /** A program whose processes are members may still be stuck, so it is green only if its group is. */
 function State({ facts, verdict, freshness }: { facts: ProgramStats; verdict: GroupVerdict; freshness: Freshness }): JSX.Element {
   const { members, otherVersionCount } = facts;
+  const { tone, title, text } = useSeenVerdict(verdict);
   if (members.length === 0)
     return (
       <Verdict freshness={freshness} tone="bad" title="Stopped">
@@ -81,10 +86,9 @@ function State({ facts, verdict, freshness }: { facts: ProgramStats; verdict: Gr
       </Verdict>
     );
   return (
-    <Verdict freshness={freshness} tone={verdict.tone} title="Running">
+    <Verdict freshness={freshness} tone={tone} title="Running">
       in {plural(members.length, "process", "processes")}
-      {otherVersionCount === 0 ? null : `, ${count(otherVersionCount)} with another version of the program`}. {verdict.title}:{" "}
-      {verdict.text}
+      {otherVersionCount === 0 ? null : `, ${count(otherVersionCount)} with another version of the program`}. {title}: {text}
     </Verdict>
   );
 }

@@ -6,6 +6,21 @@ type Lags = readonly LagRow[];
 
 /** Says why a consumer group is behind, or that it is not. The more specific causes come first. */
 export function judgeConsumerGroup(facts: GroupFacts, time: DurationText): GroupVerdict {
+  const verdict = judgeLag(facts, time);
+  return verdict.tone === "good" ? (whyOutOfRange(facts) ?? verdict) : verdict;
+}
+
+/** A committed offset outside the log counts as no lag, although the group has not read the records. */
+function whyOutOfRange({ lags, missed }: GroupFacts): GroupVerdict | null {
+  if (missed.length > 0)
+    return bad("Records missed", `Records in ${listed(missed)} were deleted, by retention or a trim, before the group had committed them.`);
+  const beyond = lags.find(({ committed, end }) => committed !== null && end !== null && committed > end);
+  if (beyond === undefined) return null;
+  const offsets = `The group has committed offset ${count(beyond.committed ?? 0)}, but ${partitionName(beyond)} ends at ${count(beyond.end ?? 0)}.`;
+  return bad("Beyond the end", `${offsets} It may skip records there unless you reset its offsets.`);
+}
+
+function judgeLag(facts: GroupFacts, time: DurationText): GroupVerdict {
   const { described, lags, blocked } = facts;
   const hasMembers = described.members.length > 0;
   if (isRebalancing(described.state))

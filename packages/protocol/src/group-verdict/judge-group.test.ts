@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { GroupFacts, JobRow, LagRow, Member } from "./facts.ts";
+import { gatherGroupFacts, type GroupFacts, type JobRow, type LagRow, type Member } from "./facts.ts";
 import { judgeGroup } from "./judge-group.ts";
 
 const NOW_MS = 1_800_000_000_000;
@@ -38,6 +38,7 @@ function verdictOf(type: string, situation: Situation, facts: Partial<GroupFacts
     jobs: [],
     commits: [],
     blocked: [],
+    missed: [],
     ...facts,
   };
   const { tone, title, text } = judgeGroup(all, (ms) => `${Math.round(ms / 1000)} s`);
@@ -73,6 +74,7 @@ const standalone = { state: "Empty", protocolType: "", changed: null };
 
 test.each<[string, Partition[], Situation, RegExp]>([
   ["has read everything", [{ lag: 0 }], {}, /^good: Caught up. The group has read every record.$/],
+  ["has an offset beyond the end", [{ lag: 0, committed: 500 }], {}, /^bad: Beyond the end.* 500.* orders\/0.* 7\./],
   ["is between two commits", [{}, {}], {}, /^good: Keeping up/],
   ["has got a record after a quiet hour", [{ lastCommit: 3600 }], {}, /^good: Keeping up/],
   ["has committed nothing", [{ lag: null, committed: null }], {}, /^unknown: No offsets/],
@@ -151,4 +153,31 @@ test.each<[string, Partial<JobRow>, Situation, RegExp]>([
   ["is on Kafka", {}, { isKafka: true }, /^unknown: Unknown/],
 ])("a share group that %s", (_, job, situation, expected) => {
   expect(workers(job, situation)).toMatch(expected);
+});
+
+test.each([
+  ["retention has deleted what it had not read", { committed: 2, start: 20, owner: ann }, /^Records missed.* orders\/0/],
+  ["only aborted records follow its offset", { committed: 2, start: 0, owner: ann }, /^Caught up/],
+  ["retention has deleted only a transaction's marker", { committed: 19, start: 20, owner: ann }, /^Caught up/],
+  ["its members no longer read the topic", { committed: 2, start: 20, owner: null }, /^Caught up/],
+])("a group without lag, when %s", async (_, { start, ...row }, expected) => {
+  const none = async (): Promise<[]> => [];
+  const facts = await gatherGroupFacts(
+    {
+      described: { group: "billing", type: "consumer", state: "Stable", protocolType: "consumer", members: [ann] },
+      lags: [{ topic: "orders", partition: 0, end: 20, lag: 0, lagMs: 0, ...row }],
+      jobs: [],
+      hasDeadLetterTopic: false,
+      hasExtensions: true,
+    },
+    {
+      nowMs: () => NOW_MS,
+      fetchGroupOffsets: none,
+      groupHistory: none,
+      groupLagHistory: none,
+      listStableOffsets: async (queries) => queries.map((query) => ({ ...query, offset: query.at === "earliest" ? start : 20 })),
+    },
+  );
+  const { title, text } = judgeGroup(facts, String);
+  expect(`${title}. ${text}`).toMatch(expected);
 });
