@@ -31,7 +31,7 @@ export function describeGroupEvent({
     case "topics-changed":
       return `The partitions of the subscribed topics changed${why}`;
     case "rebalanced":
-      return `${members === 1 ? "1 member has" : `${plural(members, "member")} share`} the partitions; ${moved === 0 ? "none moved" : `${count(moved)} moved, and were not consumed for up to ${durationText(idleMs)}`}`;
+      return `${members === 1 ? "1 member has" : `${plural(members, "member")} share`} the partitions; ${moved === 0 ? "none" : count(moved)} moved${moved === 0 || idleMs === 0 ? "" : `, and were not consumed for up to ${durationText(idleMs)}`}`;
     case "administered":
       return `An administrator changed the group${why}`;
     default:

@@ -9,6 +9,7 @@ export function rangeText(query: RecordQuery, { records, cursors }: Pick<SearchR
   const { from, partition, cursor, isLive } = query;
   if (isLive && !isLiveSearch(query)) return rangeOnText(partition, from || LIVE_FROM);
   if (cursors.older === null && cursors.newer === null) return rangeOnText(partition, "beginning");
+  if (from === "end" && cursor === null && cursors.newer === null) return rangeOnText(partition, from);
   const times = records.map(({ timestamp }) => timestamp);
   const edge = (pick: typeof Math.min): string => (times.length === 0 ? "the neighboring page" : timeText(pick(...times)));
   const start = cursors.older === null ? "the beginning" : from !== "" && cursor === null ? startText(from) : edge(Math.min);

@@ -127,7 +127,7 @@ test.each<[string, Partial<JobRow>, Situation, RegExp]>([
   ["has done every job", { repeated: 4 }, {}, /^good: Caught up. No job is left.$/],
   ["has only jobs for tomorrow", { left: 5, waiting: 5, oldestMs: 360_000 }, {}, /^good: Caught up. Only delayed/],
   ["is at work", { left: 5, taken: 2, oldestMs: 900 }, {}, /^good: Working. 2 workers/],
-  ["runs a long job", { left: 1, taken: 1, oldestMs: 360_000 }, {}, /^good: Working.* 360 s old/],
+  ["runs a job that is long, or hangs", { left: 1, taken: 1, oldestMs: 360_000 }, {}, /^unknown: Long jobs.* 360 s old/],
   [
     "is at work, with many jobs for tomorrow",
     { left: 902, taken: 1, waiting: 900, oldestMs: 360_000 },

@@ -43,7 +43,8 @@ export function judgeShareGroup(facts: GroupFacts, time: DurationText): GroupVer
     return unknown(unfinished === 0 ? "No jobs left" : "Unknown", `Some jobs have failed, and it is unknown how recently.${oldest}`);
   if (trend !== null) return trend;
   if (hasBacklog && (delayed === 0 || ready > taken)) return unknown("Behind", `Measuring whether the workers are catching up.${oldest}`);
-  if (ready + taken > 0)
-    return good("Working", `${plural(workers, "worker is", "workers are")} processing the jobs.${delayed === 0 ? oldest : ""}${dead}`);
+  if (taken > 0 && delayed === 0 && oldest !== "")
+    return unknown("Long jobs", `The workers hold ${plural(taken, "job", "jobs")}, and may be busy or stuck.${oldest}${dead}`);
+  if (ready + taken > 0) return good("Working", `${plural(workers, "worker is", "workers are")} processing the jobs.${dead}`);
   return good("Caught up", `${delayed > 0 ? "Only delayed jobs are left." : "No job is left."}${dead}`);
 }
