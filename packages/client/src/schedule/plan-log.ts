@@ -1,20 +1,18 @@
 import { deadline } from "@ottla/runtime";
 import { Admin } from "../admin/admin.ts";
 import type { ClientContext } from "../client-context.ts";
-import { Consumer } from "../consumer/consumer.ts";
 import { OptionError } from "../errors.ts";
 import type { Transaction } from "../producer/api.ts";
 import { Producer } from "../producer/producer.ts";
 import type { ReceivedRecord } from "../records.ts";
 import type { RunSettings } from "./options.ts";
 import type { Plan } from "./plan.ts";
+import { parsePlan, PLAN_KEY, readTail, TAIL_GROWTH } from "./read-plan.ts";
 
-const PLAN_KEY = "plan";
 const TAKEOVER_KEY = "takeover";
 /** The broker replaces this timestamp with its own time. If it comes back unchanged, the topic does not use LogAppendTime. */
 const NO_TIMESTAMP = -1;
 const DELIVERY_TIMEOUT_MS = 30_000;
-const TAIL_GROWTH = 16;
 const MAX_TAKEOVER_RECORDS = 5;
 /**
  * The largest distance between the offsets of two successive plans of one producer. Between them is a transaction marker, which Kafka may
@@ -81,11 +79,11 @@ export class PlanLog implements AsyncDisposable {
       // The plan goes first, so that a process that has been replaced finds out before it calls the application.
       const record = { partition: 0, key: PLAN_KEY, value: JSON.stringify(plan), timestamp: NO_TIMESTAMP };
       const { offset, timestamp } = await tx.send(topic, record);
+      const acknowledgedMs = this.#client.cluster.host.clock.monotonicMs();
       // Fencing does not cover a process that was frozen until the transactional id expired, or a topic that was restored or created again.
-      if (offset <= this.#offset || offset > this.#offset + MAX_PLAN_DISTANCE || timestamp === NO_TIMESTAMP)
-        throw new Error(`topic "${topic}" has changed since this process last wrote to it`);
+      if (offset <= this.#offset || offset > this.#offset + MAX_PLAN_DISTANCE) throw this.#changedTopic();
       this.#offset = offset;
-      this.#setTime(timestamp);
+      this.#setTime(timestamp === NO_TIMESTAMP ? await this.#readAppendTime(offset) : timestamp, acknowledgedMs);
       await send?.(tx);
     });
   }
@@ -99,8 +97,17 @@ export class PlanLog implements AsyncDisposable {
     return this.#producer.close();
   }
 
-  #setTime(appendTimeMs: number): void {
-    this.#clockOffsetMs = appendTimeMs - this.#client.cluster.host.clock.monotonicMs();
+  #setTime(appendTimeMs: number, atMs = this.#client.cluster.host.clock.monotonicMs()): void {
+    this.#clockOffsetMs = appendTimeMs - atMs;
+  }
+
+  /** Redpanda 24 stores the append time but leaves it out of its Produce response, so this reads the uncommitted record back. */
+  async #readAppendTime(offset: number): Promise<number> {
+    const { topic } = this.#settings;
+    const limit = deadline(this.#client.cluster.host.clock, DELIVERY_TIMEOUT_MS, `Reading topic "${topic}"`);
+    const { last } = await readTail(this.#client, { topic, offset }, "read_uncommitted", limit.signal).finally(() => limit.cancel());
+    if (last?.offset !== offset || last.timestamp === NO_TIMESTAMP) throw this.#changedTopic();
+    return last.timestamp;
   }
 
   /** Reads ever longer tails of the topic, until one has a plan.
@@ -115,22 +122,7 @@ export class PlanLog implements AsyncDisposable {
       const startOffset = Math.max(...starts.map((start) => start.offset));
       for (let tail = TAIL_GROWTH; ; tail *= TAIL_GROWTH) {
         const from = Math.max(startOffset, offset - tail);
-        const options = {
-          assign: [{ topic, partition: 0, offset: from }],
-          offsetReset: "earliest",
-          until: "end",
-          expectsOpenTransactions: true,
-          onlyLooks: true,
-          signal,
-        } as const;
-        await using consumer = new Consumer<ReceivedRecord>({ ...this.#client, telemetry: null }, options, () => {});
-        let plan: ReceivedRecord | null = null;
-        let last: ReceivedRecord | null = null;
-        for await (const record of consumer) {
-          if (String(record.key) === PLAN_KEY) plan = record;
-          last = record;
-        }
-        signal.throwIfAborted();
+        const { plan, last } = await readTail(this.#client, { topic, offset: from }, "read_committed", signal);
         if (last === null || last.offset < offset) return null;
         if (plan !== null || from === startOffset) return { plan, last };
       }
@@ -139,15 +131,14 @@ export class PlanLog implements AsyncDisposable {
     }
   }
 
-  #parse({ value, offset }: ReceivedRecord): Plan {
-    try {
-      const { sentMs, afterMs, dueMs } = JSON.parse(String(value));
-      if ([sentMs, dueMs].every((ms) => ms === null || Number.isSafeInteger(ms)) && Number.isSafeInteger(afterMs))
-        return { sentMs, afterMs, dueMs };
-    } catch {
-      // Reported below, like a plan with wrong fields.
-    }
-    throw this.#unusableTopic(`the record at offset ${offset} is not from a schedule; delete the topic, or choose another name`);
+  #parse(record: ReceivedRecord): Plan {
+    const plan = parsePlan(record);
+    if (plan !== null) return plan;
+    throw this.#unusableTopic(`the record at offset ${record.offset} is not from a schedule; delete the topic, or choose another name`);
+  }
+
+  #changedTopic(): Error {
+    return new Error(`topic "${this.#settings.topic}" has changed since this process last wrote to it`);
   }
 
   #unusableTopic(why: string): OptionError {
