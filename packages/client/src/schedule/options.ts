@@ -2,7 +2,7 @@ import { OptionError } from "../errors.ts";
 import { describeValue, rejectUnknownOptions, wholeNumberOption } from "../options.ts";
 import type { Transaction } from "../producer/api.ts";
 
-const PREFIX = "ottla-schedule-";
+export const PREFIX = "ottla-schedule-";
 /** The length is limited so that the prefix and the name together stay within the 249 characters of a topic name. */
 const VALID_NAME = /^[\w.-]{1,200}$/;
 const YEAR_MS = 366 * 86_400_000;

@@ -13,14 +13,15 @@ const GRACE_MS = 60_000;
 interface Judgement {
   readonly verdict: (typeof VERDICTS)[number];
   readonly partitions: number;
+  readonly schedules?: readonly { readonly name: string; readonly state: string; readonly overdueMs: number }[];
 }
 
-/** The metric `ottla_cluster_verdict`. Only a scrape makes the node judge the cluster, so a node that nobody scrapes pays nothing. */
+/** The metrics that come from judging the cluster. Only a scrape makes the node judge it, so a node that nobody scrapes pays nothing. */
 export class VerdictMetric {
   readonly #clock: Clock;
   readonly #judge: (signal: AbortSignal) => Promise<Judgement>;
   readonly #closed = new AbortController();
-  #latest: { readonly verdict: Judgement["verdict"]; readonly dueMs: number } = { verdict: "unknown", dueMs: Number.NEGATIVE_INFINITY };
+  #latest: { readonly judged: Judgement | null; readonly dueMs: number } = { judged: null, dueMs: Number.NEGATIVE_INFINITY };
   /** Outlasts a failure to judge, so that a large cluster is not judged more often while it is in trouble. */
   #partitions = 0;
   #judging: Promise<void> | null = null;
@@ -33,7 +34,7 @@ export class VerdictMetric {
 
   async sample(): Promise<Metric> {
     if (this.#clock.monotonicMs() >= this.#latest.dueMs) await this.#waitForVerdict();
-    const current = this.#clock.monotonicMs() < this.#latest.dueMs + GRACE_MS ? this.#latest.verdict : "unknown";
+    const current = this.#current()?.verdict ?? "unknown";
     return {
       type: "gauge",
       name: "ottla_cluster_verdict",
@@ -42,8 +43,23 @@ export class VerdictMetric {
     };
   }
 
+  /** The schedules as the judgement behind the last {@link sample} has found them. */
+  sampleSchedules(): Metric {
+    const known = (this.#current()?.schedules ?? []).filter(({ state }) => state !== "unknown");
+    return {
+      type: "gauge",
+      name: "ottla_schedule_overdue_seconds",
+      help: "How long ago the next tick of the schedule was due, 0 if it is not due",
+      values: known.map(({ name, overdueMs }) => ({ labels: { schedule: name }, value: overdueMs / 1000 })),
+    };
+  }
+
   close(): void {
     this.#closed.abort();
+  }
+
+  #current(): Judgement | null {
+    return this.#clock.monotonicMs() < this.#latest.dueMs + GRACE_MS ? this.#latest.judged : null;
   }
 
   async #waitForVerdict(): Promise<void> {
@@ -58,7 +74,7 @@ export class VerdictMetric {
     const judged = await this.#judge(this.#closed.signal).catch(() => null);
     this.#partitions = judged?.partitions ?? this.#partitions;
     const reuseMs = Math.min(REUSE.maxMs, Math.max(REUSE.minMs, this.#partitions * REUSE.msPerPartition));
-    this.#latest = { verdict: judged?.verdict ?? "unknown", dueMs: this.#clock.monotonicMs() + reuseMs };
+    this.#latest = { judged, dueMs: this.#clock.monotonicMs() + reuseMs };
   }
 }
 
