@@ -38,6 +38,7 @@ export type {
   QuorumMember,
   Reassignment,
 } from "./admin/cluster/api.ts";
+export type { ScheduleListing } from "./admin/cluster/schedule-listing.ts";
 export type { BalanceMove, BalanceProgress } from "./admin/cluster/balance.ts";
 export type { DeletionEstimate } from "@ottla/protocol";
 export type { ConfigChanges, ConfigEntry, ConfigResource, DescribedConfigs } from "./admin/configs/api.ts";

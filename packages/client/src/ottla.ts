@@ -23,6 +23,7 @@ import { ClosedError, OptionError } from "./errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "./options.ts";
 import type { ProducerOptions } from "./producer/api.ts";
 import { Producer } from "./producer/producer.ts";
+import { listSchedules } from "./schedule/list-schedules.ts";
 import type { ScheduleOptions } from "./schedule/options.ts";
 import { Schedule } from "./schedule/schedule.ts";
 import type { ShareConsumerOptions } from "./share/options.ts";
@@ -230,7 +231,11 @@ export class Ottla implements AsyncDisposable {
   admin(): Admin {
     this.#checkOpen("create an admin");
     const howToForce = "force the reset: ottla group reset-offsets --force";
-    return new Admin(this.#cluster, (group, offsets, options) => checkReplay(this.#client, { group, offsets, howToForce }, options));
+    return new Admin(
+      this.#cluster,
+      (group, offsets, options) => checkReplay(this.#client, { group, offsets, howToForce }, options),
+      (topics, options) => listSchedules(this.#client, topics, options),
+    );
   }
 
   /** For the thread that acts for a share consumer while the consumer's event loop is blocked.

@@ -255,7 +255,7 @@ export class NodeComponents {
         hostNames: hostNames(loaded.config, host.network.hostName),
         origins: loaded.config.httpApiOrigins,
         health: () => this.health(),
-        samples: async () => [await this.#verdict.sample(), ...this.samples()],
+        samples: async () => [await this.#verdict.sample(), this.#verdict.sampleSchedules(), ...this.samples()],
         refusal: (client) => this.#admission.refusal(client), // why the client may not read metrics; null if it may
         onError: this.#requestErrorLogger("http"),
         api: this.#api,

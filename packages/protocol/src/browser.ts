@@ -6,6 +6,7 @@ export { acceptedForms, inUnit, plainSettingValue, type Unit, unitOfSetting } fr
 export { describeHold, holdNeedsAttention } from "./share-holds.ts";
 export { gatherGroupFacts, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
 export { judgeGroup, limitToVisibleTopics } from "./group-verdict/judge-group.ts";
+export { describeOverdue } from "./overdue-schedule.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { escapeControlCharacters, ottlaCommand, shellQuote } from "./shell.ts";
 export {

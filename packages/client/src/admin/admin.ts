@@ -41,6 +41,7 @@ import { describeCluster, describeEvents, updateFeature } from "./cluster/cluste
 import { drainUntilDone } from "./cluster/drain.ts";
 import { healthOf } from "./cluster/health-summary.ts";
 import { fetchClusterView } from "./cluster/health-view.ts";
+import type { ScheduleListing } from "./cluster/schedule-listing.ts";
 import { describeLogDirs } from "./cluster/log-dirs.ts";
 import { changeVoters, describeQuorum } from "./cluster/quorum.ts";
 import { alterReplicationFactor, cancelReassignments, drain, electLeaders, listReassignments, reassign } from "./cluster/replicas.ts";
@@ -89,6 +90,7 @@ import type { TransactionDescription, TransactionIdentity, TransactionListing, T
 import { resolveTransaction } from "./transactions/resolve-transaction.ts";
 import { abortTransaction, describeTransactions, listTransactions } from "./transactions/transactions.ts";
 
+type ScheduleReader = (topics: readonly TopicDescription[], options: CallOptions) => Promise<ScheduleListing[]>;
 type ReplayCheck = (group: string, offsets: readonly TopicPartitionOffset[], options: CallOptions) => Promise<void>;
 
 /**
@@ -105,12 +107,15 @@ export class Admin {
   // Each method checks its options; a function in one of the subfolders (topics/, groups/, …) does the work.
   readonly #cluster: Cluster;
   readonly #checkReplay: ReplayCheck | null;
+  readonly #readSchedules: ScheduleReader | null;
 
   /** @param checkReplay needs a consumer, so it comes from the client. An admin that resets no group needs none.
+   * @param readSchedules comes from the client for the same reason
    * @internal */
-  constructor(cluster: Cluster, checkReplay: ReplayCheck | null = null) {
+  constructor(cluster: Cluster, checkReplay: ReplayCheck | null = null, readSchedules: ScheduleReader | null = null) {
     this.#cluster = cluster;
     this.#checkReplay = checkReplay;
+    this.#readSchedules = readSchedules;
   }
 
   /** Undefined until a broker has named it.
@@ -132,6 +137,13 @@ export class Admin {
    */
   async hasHistory(history: PartitionHistory, options: CallOptions = {}): Promise<boolean> {
     return await hasHistory(this.#cluster, history, callLimits(options));
+  }
+
+  /** Describes the schedules that own some of these topics.
+   * @internal */
+  async listSchedules(topics: readonly TopicDescription[], options: CallOptions = {}): Promise<ScheduleListing[]> {
+    if (this.#readSchedules === null) throw new Error("Only an admin from Ottla.admin can list schedules");
+    return await this.#readSchedules(topics, options);
   }
 
   /** What a topic demands of record batches. Unlike {@link describeConfigs}, this needs no more permissions than writing to it.
