@@ -54,6 +54,7 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
   alterReplicationFactor: ["changes how many replicas a topic has", { topicId, factor: 3 }],
   changeVoters: ["adds or removes a controller that votes", { change: "ADD", nodeId: 4 }],
   updateFeatures: ["raises the level of a feature", { name: "metadata.version", level: 17, validateOnly: true }],
+  describeTopicClients: ["who has written to a topic or read from it at one broker (`?node=`)", { topicId }],
   describeTraffic: ["the records and bytes that clients have written and read at one broker (`?node=`)", {}],
   describeEvents: ["what happened to the cluster and why", { limit: 100 }],
   describeBackup: ["the newest restore point, and what is not backed up", {}],

@@ -67,6 +67,14 @@ test("batches in flight keep their order while the leader moves away, on, and ba
   expect([...new Set(await at.stored())]).toEqual(results.map((_, index) => String(index)));
 });
 
+test("a forwarded batch counts once among the topic's clients, for the client that sent it", slow, async () => {
+  await using at = await start();
+  await at.clock.run(at.moveTo(2, 3));
+  expect(await at.clock.run(at.send("a"))).toBe("NONE");
+  const { clients } = await at.clock.run(at.admin.describeTopicClients(place.topic));
+  expect(clients).toMatchObject([{ role: "writer", clientId: "shop", recordsPerSecond: 1 }]);
+});
+
 test("a broker whose disk hangs forwards the batch that it was writing, once it is demoted", slow, async () => {
   await using at = await start();
   at.host(1).disk.hang();

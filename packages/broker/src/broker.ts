@@ -31,6 +31,7 @@ import { ProducerIds } from "./operations/transactions/producer-ids.ts";
 import { BatchPreparation } from "./operations/records/batch-preparation.ts";
 import { Compactor } from "./partition/cleanup/compactor.ts";
 import type { Partition } from "./partition/partition.ts";
+import { DEAD_LETTER_CLIENT_ID } from "./operations/topics/topic-clients.ts";
 import { Partitions } from "./partition/partitions.ts";
 import { ProducerLimit } from "./partition/producers/producer-limit.ts";
 import { overriddenSettingWarnings } from "./partition/settings.ts";
@@ -235,7 +236,7 @@ export class Broker implements AsyncDisposable {
       logger,
       random: host.random,
       records: new ShareRecordReader({ clock, codecs }, memoryBudget(config, "shareBatches")),
-      askBroker: this.#askBroker,
+      askBroker: createAskBroker(clock, () => this.networkFor({ ...brokerAsClient, clientId: DEAD_LETTER_CLIENT_ID })),
     });
     this.#lagSampler = new LagSampler({ ...taskOptions, controllerLink, askBroker: this.#askBroker });
     this.#batchPreparation = new BatchPreparation(

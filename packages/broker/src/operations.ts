@@ -38,6 +38,7 @@ import { shareFetch } from "./operations/share/fetch.ts";
 import { shareHeartbeat } from "./operations/share/heartbeat.ts";
 import { alterShareOffsets, deleteShareOffsets, describeShareOffsets } from "./operations/share/offsets.ts";
 import { limitReclaimedLocks, shareReclaim } from "./operations/share/reclaim.ts";
+import { describeTopicClients } from "./operations/topics/topic-clients.ts";
 import { createPartitions, createTopics, deleteTopics } from "./operations/topics/topics.ts";
 import {
   abortTransaction,
@@ -115,6 +116,7 @@ const calls = {
   describeCluster: { needs: requiredRights.describeCluster, answer: describeCluster },
   describeLogDirs: { needs: requiredRights.describeLogDirs, limit: limitRepeatedPartitions, answer: describeLogDirs },
   describeQuorum: { needs: requiredRights.describeQuorum, answer: relayOperation("describeQuorum") },
+  describeTopicClients: { needs: requiredRights.describeTopicClients, answer: describeTopicClients },
   describeTraffic: { needs: requiredRights.describeTraffic, answer: describeTraffic },
   describeEvents: { needs: requiredRights.describeEvents, answer: relayOperation("describeEvents") },
   describeBackup: { needs: requiredRights.describeBackup, answer: relayOperation("describeBackup") },

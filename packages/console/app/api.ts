@@ -1,4 +1,5 @@
 import type { Admin } from "@ottla/client";
+import { CONSOLE_CLIENT_ID } from "@ottla/protocol";
 import { durationText } from "./format.ts";
 import { fetchUnlessSilent } from "./silence.ts";
 
@@ -105,8 +106,8 @@ export function post(path: string, body: string, options: RequestOptions = {}): 
  * @throws RequestError, as does the stream of the response's body; or the reason of `signal` */
 export async function request(path: string, { silenceMs = SILENCE_MS, ...options }: RequestOptions = {}): Promise<Response> {
   const headers = new Headers(options.headers);
-  // With this header the node does not make the browser open its own dialog for the password.
-  headers.set("x-requested-with", "fetch");
+  // With this header the node does not make the browser open its own dialog for the password, and tells the console from a service.
+  headers.set("x-requested-with", CONSOLE_CLIENT_ID);
   const response = await fetchUnlessSilent(path, { ...options, headers }, silenceMs, {
     silent: () => new RequestError("timeout", `${serverName()} has not answered within ${durationText(silenceMs)}.`),
     broken: () => new RequestError("unreachable", `${serverName()} does not answer. Is it running?`),

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pageFiles } from "@ottla/console";
 import { type Attributes, forwardAbort, type Host, type Session } from "@ottla/host";
-import { callNames, ProtocolError } from "@ottla/protocol";
+import { callNames, CONSOLE_CLIENT_ID, ProtocolError } from "@ottla/protocol";
 import { findSentBack } from "@ottla/records";
 import { callAdminMethod } from "./admin/administer.ts";
 import { adminMethods } from "./admin/argument-fields.ts";
@@ -33,8 +33,9 @@ interface GatewayRequest extends BrowserSession {
   readonly response: ServerResponse;
   readonly url: URL;
   readonly isEncrypted: boolean;
-  /** @throws ProtocolError SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE */
-  authenticate(): Promise<Caller>;
+  /** @param clientId how the brokers should know the sender, if not by its listener
+   * @throws ProtocolError SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE */
+  authenticate(clientId?: string): Promise<Caller>;
 }
 
 /** A request whose sender is known, with the client of the cluster that carries it out. */
@@ -170,7 +171,10 @@ export class Gateway {
     using _closing = forwardAbort(this.#closed.signal, ended);
     if (request.method === "POST" && LOGIN_PATH.test(url.pathname))
       return await this.#requests.whileLoggingIn(request, () => answerLogIn(received, this.#options.host.clock, signal));
-    const caller = await this.#requests.whileLoggingIn(request, () => received.authenticate());
+    // The console names itself with a parameter where it cannot set a header: in downloads and event streams.
+    const isConsole = request.headers["x-requested-with"] === CONSOLE_CLIENT_ID || url.searchParams.has(CONSOLE_CLIENT_ID);
+    if (isConsole) url.searchParams.delete(CONSOLE_CLIENT_ID);
+    const caller = await this.#requests.whileLoggingIn(request, () => received.authenticate(isConsole ? CONSOLE_CLIENT_ID : undefined));
     using _place = this.#requests.take(ownerOf(caller));
     using client = this.#clients.connect(caller);
     // Only a body that stops arriving times out. A request that follows a topic may wait for the next record as long as it likes.

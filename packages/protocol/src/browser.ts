@@ -20,6 +20,7 @@ export {
 } from "./stream-topics.ts";
 export { COPY_STAYS_NOTICE, ONLY_FOR } from "./batch/only-for.ts";
 export { defaultDeadLetterTopic } from "./dead-letter-topic.ts";
+export { CONSOLE_CLIENT_ID, recentClientLines, type TopicClient, type TopicClients, topicClientsCaveats } from "./topic-clients.ts";
 export { withoutManyUnused } from "./unused-groups.ts";
 export { parseTypedTime, type TypedTime, zoneName } from "./typed-time.ts";
 export { beginsWithCondition, type Condition, type Expression, parseWhere, WhereSyntaxError } from "./where-syntax.ts";

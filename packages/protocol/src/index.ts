@@ -17,6 +17,7 @@ export {
   type BatchHeader,
   correctMaxTimestamp,
   countRecords,
+  recordCountOf,
   LATE_RETRY_EPOCH,
   readBatchHeader,
   tryReadBatchHeader,
@@ -126,6 +127,7 @@ export {
 } from "./share-members.ts";
 export { shareProgressAtLevel16, shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";
 export { readsWholeTopics } from "./group-lag.ts";
+export { CONSOLE_CLIENT_ID, recentClientLines, type TopicClient, type TopicClients, topicClientsCaveats } from "./topic-clients.ts";
 export { withoutManyUnused } from "./unused-groups.ts";
 export { parseTypedTime, type TypedTime, zoneName } from "./typed-time.ts";
 export {

@@ -427,6 +427,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     changeVoters: [{ change: 0, nodeId: 1 }],
     updateFeatures: [{ name: "metadata.version", level: 1, validateOnly: true }],
     describeTraffic: [{}],
+    describeTopicClients: [{ topicId }],
     describeEvents: [{ afterNumber: 0, limit: 1 }],
     describeBackup: [{}],
     alterBackup: [{ repair: true, takeOver: false, takeOverWithLoss: false, acceptLoss: undefined }],

@@ -3,6 +3,7 @@ import type { ClusterImage, ImageChange, Topic } from "@ottla/metadata";
 import { type pb, ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
 import { type NodeConfig, topicSettings, type TopicSettings } from "@ottla/settings";
 import { withoutStackTracesIfMany } from "../bulk.ts";
+import { TopicClients } from "./topic-clients.ts";
 import { TopicMetrics } from "./topic-metrics.ts";
 import { damagedReplica } from "./damaged-replica.ts";
 import { FailedLogs } from "./failed-logs.ts";
@@ -34,6 +35,7 @@ export interface PartitionTaskOptions {
 export class Partitions {
   /** Remembers which batches of producers were refused, so that their later batches are not accepted out of order. */
   readonly refusedBatches: RefusedBatches;
+  readonly clients: TopicClients;
   readonly #environment: PartitionEnvironment;
   readonly #config: NodeConfig;
   readonly #image: ClusterImage;
@@ -69,6 +71,7 @@ export class Partitions {
 
   constructor(environment: PartitionEnvironment, config: NodeConfig, image: ClusterImage) {
     this.refusedBatches = new RefusedBatches(environment.clock);
+    this.clients = new TopicClients(image, environment.clock.wallMs());
     this.#environment = environment;
     this.#config = config;
     this.#image = image;
@@ -320,6 +323,7 @@ export class Partitions {
     // Refused batches are kept under the topic's name or under its id, whichever the producer sent.
     if (name !== undefined) this.refusedBatches.forgetTopic(name);
     this.refusedBatches.forgetTopic(topicId);
+    this.clients.forgetTopic(topicId);
     const partitions = this.#open.get(topicId);
     if (partitions === undefined) return;
     this.#open.delete(topicId);

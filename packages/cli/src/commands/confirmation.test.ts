@@ -98,6 +98,18 @@ test("streams remove keeps an application that has run since it was shown", { ta
   expect(await admin.listTopics()).not.toContain("sales-program");
 });
 
+test("topic delete names the recent clients, and spares a topic that is created again during the question", { tags: "slow" }, async () => {
+  await createTopic("retired");
+  expect((await confirmed("topic clients retired")).printed).toMatch(/LAST SEEN\nwriter .*\nOther clients were not seen since 2/);
+  const { code, printed } = await confirmed("topic delete retired", async () => {
+    await node.ottla.admin().deleteTopics(["retired"]);
+    await createTopic("retired");
+  });
+  expect(printed).toMatch(/Clients of retired:\n {2}writer \S+ at \S+, last seen 2/);
+  expect(code).toBe(1);
+  expect(await node.ottla.admin().listTopics()).toContain("retired");
+});
+
 test("topic delete says how many records it has deleted", { tags: "slow" }, async () => {
   await createTopic("old");
   expect(await confirmed("topic delete old")).toEqual({ code: 0, printed: expect.stringContaining("deleted, with up to 3 records") });

@@ -2,6 +2,7 @@ import type { SchemaRegistryOptions } from "@ottla/client";
 import { renewingSecurity } from "../connection/resolve-connection.ts";
 import { messageOf } from "@ottla/host";
 import { shellQuote } from "@ottla/protocol";
+import { CONSOLE_CLIENT_ID } from "@ottla/protocol";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { untilAborted } from "../interrupt.ts";
@@ -44,7 +45,7 @@ export function consoleCommand(context: CommandContext): Command {
         ...renewingSecurity(options),
         bootstrap,
         protocol: options.protocol,
-        clientId: "ottla-console",
+        clientId: CONSOLE_CLIENT_ID,
         requestTimeoutMs: timeoutMs,
       },
       kind: protocol === "grpc" ? "ottla" : "kafka",

@@ -9,6 +9,7 @@ import { printItems } from "../output/show.ts";
 import { formatBytes } from "../output/size.ts";
 import { WaitingLine } from "../output/waiting-line.ts";
 import { alterCommand } from "./topic-alter.ts";
+import { clientsCommand } from "./topic-clients.ts";
 import { deleteCommand } from "./topic-delete.ts";
 import { describeColumns, describeTopics } from "./topic-describe.ts";
 import { sendBackCommand } from "./topic-send-back.ts";
@@ -19,7 +20,16 @@ const explainAfterMs = 1_000;
 
 export function topicCommand(context: CommandContext): Command {
   const command = new Command("topic").description("create, list, describe, alter, delete topics; send dead letters back");
-  for (const make of [createCommand, listCommand, describeCommand, alterCommand, deleteCommand, trimCommand, sendBackCommand])
+  for (const make of [
+    createCommand,
+    listCommand,
+    describeCommand,
+    clientsCommand,
+    alterCommand,
+    deleteCommand,
+    trimCommand,
+    sendBackCommand,
+  ])
     command.addCommand(withClusterOptions(make(context)));
   return command;
 }

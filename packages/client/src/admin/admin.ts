@@ -1,4 +1,4 @@
-import { type DeletionEstimate, pb } from "@ottla/protocol";
+import { type DeletionEstimate, pb, type TopicClients } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicPartition, TopicPartitionOffset } from "../records.ts";
 import { requireExtensions } from "./require-extensions.ts";
@@ -71,6 +71,7 @@ import { commitGroupOffsets, deleteGroupOffsets, fetchGroupOffsets } from "./gro
 import { deleteGroups, describeGroups, groupHistory, listGroups } from "./groups/groups.ts";
 import { fetchLagHistory } from "./groups/lag-history.ts";
 import { isShareGroup, planGroupReset } from "./groups/reset-group.ts";
+import { describeTopicClients } from "./groups/topic-clients.ts";
 import { requireSamePlan } from "./groups/same-plan.ts";
 import type {
   CreatedTopic,
@@ -171,6 +172,12 @@ export class Admin {
    * @throws AdminError UNKNOWN_TOPIC_OR_PARTITION */
   async deleteTopics(topics: readonly (string | Pick<TopicDescription, "name" | "id">)[], options: CallOptions = {}): Promise<void> {
     await deleteTopics(this.#cluster, topics, callLimits(options));
+  }
+
+  /** Lists who writes to a topic and who reads it, as `ottla topic clients` does. On Kafka, only the groups that read it are known.
+   * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED without the permission Describe on the cluster */
+  async describeTopicClients(topic: string, options: CallOptions = {}): Promise<TopicClients> {
+    return await describeTopicClients(this.#cluster, topic, callLimits(options));
   }
 
   async listTopics(options: CallOptions = {}): Promise<string[]> {

@@ -1,3 +1,4 @@
+import { CONSOLE_CLIENT_ID } from "@ottla/protocol";
 import { request, RequestError } from "../api.ts";
 import { parseEventId, withOffsets } from "./event-id.ts";
 import { type Sample, samplesOf } from "./record-samples.ts";
@@ -49,7 +50,7 @@ export function followTopic(path: string, from: string, selection: URLSearchPara
   };
   const open = (): void => {
     close();
-    const address = `${path}?${query}${lastId === "" ? "" : `&after=${encodeURIComponent(lastId)}`}`;
+    const address = `${path}?${query}&${CONSOLE_CLIENT_ID}${lastId === "" ? "" : `&after=${encodeURIComponent(lastId)}`}`;
     const opened = new EventSource(address);
     source = opened;
     restartSilenceTimer();

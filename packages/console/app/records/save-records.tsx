@@ -1,3 +1,4 @@
+import { CONSOLE_CLIENT_ID } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { messageOf, request } from "../api.ts";
@@ -39,7 +40,7 @@ export function SaveRecords({ topic, search, records }: SaveRecordsProps): JSX.E
       const { headers, body } = await request(`${path}?from=end&${selection.toString()}`, {});
       await body?.cancel();
       const name = form === "stored" ? `${topic}.jsonl` : `${topic}-decoded.jsonl`;
-      download(name, `${path}?from=${encodeURIComponent(start)}&${selection.toString()}`);
+      download(name, `${path}?from=${encodeURIComponent(start)}&${selection.toString()}&${CONSOLE_CLIENT_ID}`);
       const what = `${search.find === "" ? "every record" : "every match"} in ${rangeOnText(search.partition, start)}`;
       setNotice(
         `Saving ${what} as ${name}. The browser's downloads show when it is complete. ${headers.get("ottla-open-transaction") ?? ""}`,

@@ -8,6 +8,10 @@ import { linkTo } from "../route.ts";
 import { npxCommand } from "../shell.ts";
 import { hasPolicy, type Setting } from "./cleanup.ts";
 import { loadOffsets, type OffsetRange } from "./partition-facts.ts";
+import { RecentClients } from "./topic-clients.tsx";
+
+/** A topic whose brokers do not answer must still be deleted soon. */
+const CLIENTS_TIMEOUT_MS = 5_000;
 
 /** A topic as a dialog shows it. */
 interface Contents {
@@ -101,6 +105,7 @@ export function EmptyTopic({ topic, settings, close }: { topic: string; settings
 export function DeleteTopic({ topic, close }: { topic: string; close(): void }): JSX.Element {
   const shown = useLoaded(() => loadContents(topic), topic);
   const { id = "", ranges = null } = shown.value ?? {};
+  const clients = useLoaded(() => callAdmin("describeTopicClients", topic, { timeoutMs: CLIENTS_TIMEOUT_MS }), topic);
   // The user is warned only once, because otherwise a topic whose producers go on could never be deleted.
   const [isWarned, setWarned] = useState(false);
   const run = async (): Promise<void> => {
@@ -120,12 +125,13 @@ export function DeleteTopic({ topic, close }: { topic: string; close(): void }):
       title={`Delete ${topic} with all its records`}
       action="Delete topic"
       confirm={topic}
-      isBlocked={shown.value === undefined}
+      isBlocked={shown.value === undefined || isPending(clients)}
       command={npxCommand("topic delete", [topic])}
       run={run}
       close={close}
     >
       <Loss of={shown} />
+      <RecentClients of={clients} />
     </Dialog>
   );
 }

@@ -10,6 +10,7 @@ import { CLEANUP_SETTINGS, hasPolicy, isTiered, mirrorText, retentionText, tieri
 import { Partitions } from "./partitions.tsx";
 import { Settings } from "./settings.tsx";
 import { ShownTopicContext, useShownTopic } from "./shown-topic.ts";
+import { TopicClientsView } from "./topic-clients.tsx";
 import { TopicGroups } from "./topic-groups.tsx";
 
 const SUMMARY_EVERY_MS = 120_000;
@@ -18,6 +19,7 @@ const views = [
   ["records", "Records"],
   ["partitions", "Partitions"],
   ["groups", "Groups"],
+  ["clients", "Clients"],
   ["settings", "Settings"],
 ] as const;
 
@@ -54,6 +56,7 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
       {view === "records" ? <RecordsView topic={topic} /> : null}
       {view === "partitions" ? <Partitions topic={topic} isTiered={summary.value?.isTiered === true} changed={summary.reload} /> : null}
       {view === "groups" ? <TopicGroups topic={topic} /> : null}
+      {view === "clients" ? <TopicClientsView topic={topic} /> : null}
       {view === "settings" ? <Settings topic={topic} changed={summary.reload} /> : null}
     </ShownTopicContext.Provider>
   );

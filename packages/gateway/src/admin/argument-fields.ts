@@ -59,6 +59,7 @@ const argumentFields: { readonly [Method in PublicMethod]: FieldsOfEach<Required
   describeHealth: [call],
   describeLogDirs: [{ ...call, nodes: true }],
   describeQuorum: [call],
+  describeTopicClients: [unchecked, call],
   describeTopics: [unchecked, call],
   describeTraffic: [call],
   describeTransactions: [unchecked, call],

@@ -84,6 +84,8 @@ export const requiredRights = {
   alterReplicaLogDirs: { cluster: "alter", apis: ["AlterReplicaLogDirs"] },
   describeQuorum: { cluster: "describe", apis: ["DescribeQuorum"] },
   describeTraffic: { cluster: "describe" },
+  // The list names other users and their hosts, so the permission on the topic, which every client of it has, is not enough.
+  describeTopicClients: { cluster: "describe", topic: "describe" },
   describeEvents: { cluster: "describe" },
   describeBackup: { cluster: "describe" },
   alterBackup: { cluster: "alter" },

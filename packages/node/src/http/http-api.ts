@@ -86,7 +86,7 @@ export class HttpApi {
       url,
       isEncrypted,
       hasSessionCookie: users.hasCookie(sender),
-      authenticate: () => users.callerOf(sender),
+      authenticate: (clientId) => users.callerOf(sender, clientId),
       logIn: (credentials) => users.logIn(credentials, sender),
       logOut: () => users.logOut(sender),
     });

@@ -57,19 +57,19 @@ export class HttpUsers {
    * brokers with the user's rights and quotas, and its `countWork` charges CPU time to the user's quota.
    * @throws ProtocolError SASL_AUTHENTICATION_FAILED, BROKER_NOT_AVAILABLE
    */
-  async callerOf(sender: RequestSender): Promise<Caller> {
-    const { authorization, peer, listener } = sender;
+  async callerOf(sender: RequestSender, clientId = sender.listener.toLowerCase()): Promise<Caller> {
+    const { authorization, peer } = sender;
     const broker = this.#readyBroker();
     // Credentials in the request itself override the session.
     const session = authorization === undefined ? this.#sessionOf(sender, broker) : null;
     // After a login by certificate, authenticate each request again: the certificate may no longer be accepted.
     const trustsSession = session !== null && session.identity.proof !== "certificate";
     const identity = trustsSession ? session.identity : await this.#identify(broker.authentication, sender);
-    const client = { identity, clientId: listener.toLowerCase(), peer };
+    const client = { identity, clientId, peer };
     const requester = { principal: identity?.principal ?? null, kafkaPrincipal: identity?.kafkaPrincipal, peer };
     return {
-      // The key is the same for all requests of one user from one address.
-      key: JSON.stringify([identity, hostOf(peer)]),
+      // The key is the same for all requests of one user from one address with one client id.
+      key: JSON.stringify([identity, hostOf(peer), clientId]),
       user: identity?.principal ?? null,
       proof: identity?.proof ?? null,
       network: () => broker.networkFor(client),

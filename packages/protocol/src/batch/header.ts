@@ -143,6 +143,13 @@ export function countRecords(parts: readonly Uint8Array[]): number {
   return count;
 }
 
+/** The record count in the header of one batch. Unlike {@link countRecords}, it allocates nothing. */
+export function recordCountOf(batch: Uint8Array): number {
+  let count = 0;
+  for (let at = field.recordCount; at < field.recordCount + 4; at++) count = count * 256 + (batch[at] as number);
+  return count;
+}
+
 /** Sets the base offset in place. The CRC does not cover it. */
 export function setBaseOffset(batch: Uint8Array, offset: number): void {
   writeInt64(dataView(batch), field.baseOffset, offset);

@@ -1,9 +1,10 @@
 import { BoundedMap, delay, NetworkError } from "@ottla/host";
-import { BATCH_HEADER_BYTES, errorName, needsLevel16Forms, pb, ProtocolError, services, uuidToBytes } from "@ottla/protocol";
+import { BATCH_HEADER_BYTES, errorName, needsLevel16Forms, pb, ProtocolError, recordCountOf, services, uuidToBytes } from "@ottla/protocol";
 import type { Components } from "../../operations/components.ts";
 import type { RequestContext } from "../../operations/context.ts";
 import { isNotLeaderError, knownLeader } from "../../operations/find-partition.ts";
 import type { ProducedPartition, ProduceRequest } from "../../operations/records/produce.ts";
+import { clientKey } from "../../operations/topics/topic-clients.ts";
 import { isTransactional } from "../../operations/transactions/transaction-starts.ts";
 
 /** kafkajs refreshes its metadata every five minutes. Other clients may do so only after an error, which they get after this time. */
@@ -159,7 +160,7 @@ export class Forwarder {
 
   /** Leaves the batches in the queue if the broker cannot be reached or does not lead, for example because it does not know yet. */
   async #send(leader: number, batches: readonly Misdirected[]): Promise<void> {
-    const { askBroker, clock } = this.#components;
+    const { askBroker, clock, partitions } = this.#components;
     const { request, deadlineMs } = batches[0] as Misdirected;
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs()));
     try {
@@ -176,6 +177,9 @@ export class Forwarder {
       for (const [at, each] of batches.entries()) {
         const result = resultOf(answers[at] as pb.ProducedPartition);
         if (result !== null) this.#finish(each, result);
+        if (result === null || "error" in result) continue;
+        const { topicId, records } = each.batch;
+        partitions.clients.record(topicId, clientKey(each.context, "write"), clock.wallMs(), recordCountOf(records), records.length);
       }
     } catch (error) {
       if (error instanceof NetworkError || error instanceof ProtocolError) return;

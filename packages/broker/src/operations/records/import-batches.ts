@@ -1,10 +1,11 @@
 import { requiredRights } from "@ottla/metadata";
-import { errorFields, type pb, ProtocolError, uuidFromBytes, validateImport } from "@ottla/protocol";
+import { countRecords, errorFields, type pb, ProtocolError, uuidFromBytes, validateImport } from "@ottla/protocol";
 import { maxBatchBytes } from "@ottla/settings";
 import { topicAuthorizer } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import { partitionTimeoutMs, type RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
+import { clientKey } from "../topics/topic-clients.ts";
 
 /** Appends to mirrors. The topic's limits on sizes, timestamps and schemas do not apply, because the source has accepted these records. */
 export async function importBatches(
@@ -25,6 +26,7 @@ export async function importBatches(
         if (denied !== null) throw denied;
         const leader = findPartition(components, id, partition).requireLeader();
         const endOffset = await leader.importBatches(validateImport(batches, expectedEndOffset, maxBatchBytes), timeoutMs, clock.wallMs());
+        components.partitions.clients.record(id, clientKey(context, "write"), clock.wallMs(), countRecords([batches]), batches.length);
         return { topicId, partition, errorCode: 0, errorMessage: "", endOffset, leader: undefined };
       } catch (cause) {
         const error = asProtocolError(cause);

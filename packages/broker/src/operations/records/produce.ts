@@ -1,6 +1,6 @@
 import { isReleasable, releaseBuffer } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
-import { assert, type pb, ProtocolError, type Uuid } from "@ottla/protocol";
+import { assert, type pb, ProtocolError, recordCountOf, type Uuid } from "@ottla/protocol";
 import type { AppendedBatch } from "../../partition/environment.ts";
 import { NeedsShareGroupError } from "../../partition/leader/delivery-time.ts";
 import type { Partition } from "../../partition/partition.ts";
@@ -10,6 +10,7 @@ import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import { leadershipEnded, type PreparedBatch } from "./batch-preparation.ts";
 import { withoutStackTracesIfMany } from "../../bulk.ts";
+import { clientKey } from "../topics/topic-clients.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
 
 export interface ProduceRequest {
@@ -140,7 +141,7 @@ function prepare(call: ProduceCall, batch: ProducePartition, partition: Partitio
 function append(call: ProduceCall, batch: ProducePartition, transaction: number | null, prepared: PreparedBatch | null): Outcome {
   const { components, context, request, timeoutMs } = call;
   const { topicId, topic, partition: index, records, refusal } = batch;
-  const { refusedBatches } = components.partitions;
+  const { refusedBatches, clients } = components.partitions;
   const nowMs = components.clock.wallMs();
   try {
     if (refusal !== null) throw refusal;
@@ -158,10 +159,13 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
       refusalUnlessDuplicate: prepared?.schemaError ?? null,
     });
     refusedBatches.onAccepted(topic, index, records);
+    clients.record(topicId, clientKey(context, "write"), nowMs, recordCountOf(records), records.length);
     return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {
     if (cause instanceof NeedsShareGroupError && refusal === null) return appendIfKept(call, batch, transaction, prepared, cause);
     refusedBatches.add(topic, index, records);
+    // A producer whose batches are rejected, or forwarded to the leader, uses the topic too.
+    clients.record(topicId, clientKey(context, "write"), nowMs, 0, 0);
     if (!(cause instanceof ProtocolError))
       components.logger.error(
         { err: cause, peer: context.peer, topicId, partition: index },

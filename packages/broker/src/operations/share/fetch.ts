@@ -5,6 +5,7 @@ import type { SharePartition } from "../../share-groups/share-partition.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, isNotLeaderError, leaderHint } from "../find-partition.ts";
+import { clientKey } from "../topics/topic-clients.ts";
 import { WAIT_MAX_MS, waitIn } from "./waiting.ts";
 
 /** How soon a fetch tries again if this broker has just become a partition's leader and does not know the high watermark yet. */
@@ -41,6 +42,8 @@ export async function shareFetch(
   for (;;) {
     context.signal.throwIfAborted();
     const refusalFor = topicAuthorizer(components, context, requiredRights.shareFetch);
+    const key = clientKey(context, "read", group);
+    const nowMs = components.clock.wallMs();
     const found: pb.SharedPartition[] = [];
     const checked: SharePartition[] = [];
     let isLeaderNew = false;
@@ -70,6 +73,7 @@ export async function shareFetch(
         // `acquire` may have finished records, because they are no longer in the log. If the group orders by key, a finished record blocks
         // later ones with its key until the share partition's state is written to the controllers.
         if (sharePartition.stored.isWriteUrgent) components.shareGroups.writeSoon(sharePartition);
+        components.partitions.clients.record(partition.topicId, key, nowMs, acquired?.count ?? 0, acquired?.records.length ?? 0);
         if (acquired === null) continue;
         partition.metrics.recordFetch(acquired.count, acquired.records.length);
         records += acquired.count;

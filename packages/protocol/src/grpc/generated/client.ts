@@ -935,6 +935,7 @@ export interface CallRequest {
     | { case: "alterShareOffsets"; value: AlterShareOffsetsCall }
     | { case: "groupLagHistory"; value: GroupLagHistoryCall }
     | { case: "describeTraffic"; value: DescribeTrafficCall }
+    | { case: "describeTopicClients"; value: DescribeTopicClientsCall }
     | { case: "describeBackup"; value: DescribeBackupCall }
     | { case: "alterBackup"; value: AlterBackupCall }
     | { case: "importBatches"; value: ImportBatchesCall }
@@ -1093,6 +1094,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
           break;
         case 442:
           m.call = { case: "describeTraffic", value: r.message(DescribeTrafficCall, "CallRequest.describeTraffic") };
+          break;
+        case 642:
+          m.call = { case: "describeTopicClients", value: r.message(DescribeTopicClientsCall, "CallRequest.describeTopicClients") };
           break;
         case 450:
           m.call = { case: "describeBackup", value: r.message(DescribeBackupCall, "CallRequest.describeBackup") };
@@ -1260,6 +1264,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "describeTraffic":
         w.message(m.call.value, DescribeTrafficCall, "CallRequest.describeTraffic").tag(442);
         break;
+      case "describeTopicClients":
+        w.message(m.call.value, DescribeTopicClientsCall, "CallRequest.describeTopicClients").tag(642);
+        break;
       case "describeBackup":
         w.message(m.call.value, DescribeBackupCall, "CallRequest.describeBackup").tag(450);
         break;
@@ -1341,6 +1348,7 @@ export interface CallResponse {
     | { case: "alterShareOffsets"; value: AlterShareOffsetsAnswer }
     | { case: "groupLagHistory"; value: GroupLagHistoryAnswer }
     | { case: "describeTraffic"; value: DescribeTrafficAnswer }
+    | { case: "describeTopicClients"; value: DescribeTopicClientsAnswer }
     | { case: "describeBackup"; value: DescribeBackupAnswer }
     | { case: "alterBackup"; value: AlterBackupAnswer }
     | { case: "importBatches"; value: ImportBatchesAnswer }
@@ -1505,6 +1513,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
           break;
         case 442:
           m.answer = { case: "describeTraffic", value: r.message(DescribeTrafficAnswer, "CallResponse.describeTraffic") };
+          break;
+        case 642:
+          m.answer = { case: "describeTopicClients", value: r.message(DescribeTopicClientsAnswer, "CallResponse.describeTopicClients") };
           break;
         case 450:
           m.answer = { case: "describeBackup", value: r.message(DescribeBackupAnswer, "CallResponse.describeBackup") };
@@ -1671,6 +1682,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "describeTraffic":
         w.message(m.answer.value, DescribeTrafficAnswer, "CallResponse.describeTraffic").tag(442);
+        break;
+      case "describeTopicClients":
+        w.message(m.answer.value, DescribeTopicClientsAnswer, "CallResponse.describeTopicClients").tag(642);
         break;
       case "describeBackup":
         w.message(m.answer.value, DescribeBackupAnswer, "CallResponse.describeBackup").tag(450);
@@ -5570,6 +5584,124 @@ export const DescribeTrafficAnswer: MessageType<DescribeTrafficAnswer> = message
     if (m.bytesIn !== 0) w.uint64(m.bytesIn, "DescribeTrafficAnswer.bytesIn").tag(24);
     if (m.recordsOut !== 0) w.uint64(m.recordsOut, "DescribeTrafficAnswer.recordsOut").tag(16);
     if (m.recordsIn !== 0) w.uint64(m.recordsIn, "DescribeTrafficAnswer.recordsIn").tag(8);
+  },
+});
+
+/** The clients that have written to a topic or read from it at the answering broker. Replication is not counted. */
+export interface DescribeTopicClientsCall {
+  topicId: Uint8Array;
+}
+export const DescribeTopicClientsCall: MessageType<DescribeTopicClientsCall> = messageType<DescribeTopicClientsCall>({
+  empty: () => ({ topicId: NO_BYTES }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeTopicClientsCall");
+      switch (tag) {
+        case 10:
+          m.topicId = r.bytes("DescribeTopicClientsCall.topicId");
+          break;
+        default:
+          r.skip(tag, "DescribeTopicClientsCall");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
+  },
+});
+
+export interface DescribeTopicClientsAnswer {
+  clients: SeenClient[];
+  /** When the broker started. It knows nothing of earlier clients. */
+  sinceMs: number;
+  /** When a client was last seen for which the broker had no room; 0 if there is none. */
+  omittedMs: number;
+}
+export const DescribeTopicClientsAnswer: MessageType<DescribeTopicClientsAnswer> = messageType<DescribeTopicClientsAnswer>({
+  empty: () => ({ clients: [], sinceMs: 0, omittedMs: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeTopicClientsAnswer");
+      switch (tag) {
+        case 10:
+          r.push(m.clients, r.message(SeenClient, "DescribeTopicClientsAnswer.clients"), "DescribeTopicClientsAnswer.clients");
+          break;
+        case 16:
+          m.sinceMs = r.uint64("DescribeTopicClientsAnswer.sinceMs");
+          break;
+        case 24:
+          m.omittedMs = r.uint64("DescribeTopicClientsAnswer.omittedMs");
+          break;
+        default:
+          r.skip(tag, "DescribeTopicClientsAnswer");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.omittedMs !== 0) w.uint64(m.omittedMs, "DescribeTopicClientsAnswer.omittedMs").tag(24);
+    if (m.sinceMs !== 0) w.uint64(m.sinceMs, "DescribeTopicClientsAnswer.sinceMs").tag(16);
+    w.messages(m.clients, SeenClient, 10, "DescribeTopicClientsAnswer.clients");
+  },
+});
+
+export interface SeenClient {
+  /** A client that both writes and reads is listed twice. */
+  writes: boolean;
+  /** Empty without authentication. */
+  user: string;
+  clientId: string;
+  host: string;
+  /** Empty for other readers, because a Fetch does not name its group. */
+  shareGroup: string;
+  lastSeenMs: number;
+  /** Averages over the last 30 to 60 seconds. */
+  recordsPerMinute: number;
+  bytesPerMinute: number;
+}
+export const SeenClient: MessageType<SeenClient> = messageType<SeenClient>({
+  empty: () => ({ writes: false, user: "", clientId: "", host: "", shareGroup: "", lastSeenMs: 0, recordsPerMinute: 0, bytesPerMinute: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("SeenClient");
+      switch (tag) {
+        case 8:
+          m.writes = r.bool("SeenClient.writes");
+          break;
+        case 18:
+          m.user = r.string("SeenClient.user");
+          break;
+        case 26:
+          m.clientId = r.string("SeenClient.clientId");
+          break;
+        case 34:
+          m.host = r.string("SeenClient.host");
+          break;
+        case 42:
+          m.shareGroup = r.string("SeenClient.shareGroup");
+          break;
+        case 48:
+          m.lastSeenMs = r.uint64("SeenClient.lastSeenMs");
+          break;
+        case 56:
+          m.recordsPerMinute = r.uint64("SeenClient.recordsPerMinute");
+          break;
+        case 64:
+          m.bytesPerMinute = r.uint64("SeenClient.bytesPerMinute");
+          break;
+        default:
+          r.skip(tag, "SeenClient");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.bytesPerMinute !== 0) w.uint64(m.bytesPerMinute, "SeenClient.bytesPerMinute").tag(64);
+    if (m.recordsPerMinute !== 0) w.uint64(m.recordsPerMinute, "SeenClient.recordsPerMinute").tag(56);
+    if (m.lastSeenMs !== 0) w.uint64(m.lastSeenMs, "SeenClient.lastSeenMs").tag(48);
+    if (m.shareGroup !== "") w.string(m.shareGroup).tag(42);
+    if (m.host !== "") w.string(m.host).tag(34);
+    if (m.clientId !== "") w.string(m.clientId).tag(26);
+    if (m.user !== "") w.string(m.user).tag(18);
+    if (m.writes) w.bool(m.writes).tag(8);
   },
 });
 

@@ -5,7 +5,7 @@ import { NO_OPERATIONS, throttleTimeMs } from "./shared.ts";
 
 /**
  * The calls of client.proto that Ottla's client may send inside a DescribeCluster request. They only read, and return the facts for the
- * cluster's verdict that Kafka's responses have no fields for, such as damaged records.
+ * cluster's verdict that Kafka's responses have no fields for, such as damaged records, and a topic's clients.
  */
 export const NATIVE_CALLS: ReadonlySet<string> = new Set([
   "describeBackup",
@@ -14,6 +14,7 @@ export const NATIVE_CALLS: ReadonlySet<string> = new Set([
   "describeEvents",
   "describeLogDirs",
   "describeQuorum",
+  "describeTopicClients",
   "describeTransactions",
   "explainAccess",
 ]);

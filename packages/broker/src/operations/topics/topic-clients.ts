@@ -1,0 +1,52 @@
+import { requiredRights } from "@ottla/metadata";
+import { type pb, uuidFromBytes } from "@ottla/protocol";
+import { authorizationErrorByTopicId } from "../../access/checks.ts";
+import { isBroker } from "../../authentication/identity.ts";
+import type { Components } from "../components.ts";
+import { hostOf, type Quota, type RequestContext } from "../context.ts";
+
+/** The client id with which a broker writes dead letters. */
+export const DEAD_LETTER_CLIENT_ID = "ottla-dead-letters";
+/** A client id may have 32,767 bytes. Longer names than this are cut, to bound the memory. */
+const NAME_MAX = 255;
+
+type KeyFields = [writes: boolean, user: string, clientId: string, host: string, shareGroup: string];
+
+/** The latest key of each connection. A connection's quota stands for it, because its context is copied for many requests. */
+const latestKeys = {
+  write: new WeakMap<Quota, { clientId: string; group: string; key: string | null }>(),
+  read: new WeakMap<Quota, { clientId: string; group: string; key: string | null }>(),
+};
+
+/**
+ * Identifies the sender of a request in `TopicClients`.
+ * @returns null for a batch that another broker has forwarded: that broker counts it, because it knows the real client
+ */
+export function clientKey({ quota, principal, clientId, peer }: RequestContext, role: "write" | "read", group = ""): string | null {
+  const keys = role === "write" ? latestKeys.write : latestKeys.read;
+  const latest = keys.get(quota);
+  if (latest?.clientId === clientId && latest.group === group) return latest.key;
+  const fields: KeyFields = [role === "write", principal ?? "", clientId.slice(0, NAME_MAX), hostOf(peer), group.slice(0, NAME_MAX)];
+  const key = isBroker(principal) && clientId !== DEAD_LETTER_CLIENT_ID ? null : JSON.stringify(fields);
+  keys.set(quota, { clientId, group, key });
+  return key;
+}
+
+/** Lists the clients that have written to a topic or read from it at this broker.
+ * @throws ProtocolError TOPIC_AUTHORIZATION_FAILED */
+export function describeTopicClients(
+  components: Components<"access" | "clock" | "image" | "partitions">,
+  context: RequestContext,
+  call: pb.DescribeTopicClientsCall,
+): pb.DescribeTopicClientsAnswer {
+  const topicId = uuidFromBytes(call.topicId);
+  const denial = authorizationErrorByTopicId(components, context, requiredRights.describeTopicClients, topicId);
+  if (denial !== null) throw denial;
+  const nowMs = components.clock.wallMs();
+  const topic = components.partitions.clients.of(topicId);
+  const clients = Array.from(topic?.byKey ?? [], ([key, usage]) => {
+    const [writes, user, clientId, host, shareGroup] = JSON.parse(key) as KeyFields;
+    return { writes, user, clientId, host, shareGroup, lastSeenMs: Math.floor(usage.lastMs), ...usage.rates(nowMs) };
+  });
+  return { clients, sinceMs: Math.floor(components.partitions.clients.sinceMs), omittedMs: Math.floor(topic?.omittedMs ?? 0) };
+}
