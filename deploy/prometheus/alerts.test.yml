@@ -30,6 +30,7 @@ tests:
       # The members of this group never commit.
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="live-view"}', values: 600x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 31536000x400 }
+      - { series: 'ottla_schedule_overdue_seconds{instance="a:9094",schedule="billing"}', values: 45x400 }
       - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 65x400 }
       - { series: 'ottla_backup_warnings{instance="a:9094"}', values: 0x400 }
@@ -74,6 +75,7 @@ tests:
       - { series: 'kafka_consumergroup_members{instance="b:9094",consumergroup="busy"}', values: 2x400 }
       - { series: 'kafka_consumergroup_members{instance="b:9094",consumergroup="done"}', values: 0x400 }
       - { series: 'ottla_share_group_blocked{instance="a:9094",group="senders",topic="emails",partition="0"}', values: 1x400 }
+      - { series: 'ottla_schedule_overdue_seconds{instance="a:9094",schedule="billing"}', values: 0+15x400 }
       - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 2x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 600x400 }
       - { series: 'ottla_backup_warnings{instance="a:9094"}', values: 1x400 }
@@ -83,7 +85,7 @@ tests:
       # One alert of each rule.
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 90m
-        exp_samples: [{ labels: "{}", value: 27 }]
+        exp_samples: [{ labels: "{}", value: 28 }]
     alert_rule_test:
       - alertname: OttlaPartitionsWithoutLeader
         eval_time: 90m

@@ -197,6 +197,14 @@ groups:
         annotations:
           summary: "The share group {{ $labels.group }} gets no later jobs from a partition of {{ $labels.topic }}: too many are unfinished"
 
+      - alert: OttlaScheduleOverdue
+        expr: max by (schedule) (ottla_schedule_overdue_seconds) > 60
+        for: 10m
+        keep_firing_for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The schedule {{ $labels.schedule }} is overdue: its tick fails, or no process runs it; see `ottla schedule list`"
+
       # The labels of what blocks the backup stay out of the alert, which would otherwise start again whenever they change.
       - alert: OttlaBackupBehind
         expr: >-

@@ -1,8 +1,9 @@
 import { Ottla, type ScheduleOptions, type ScheduleRunOptions } from "@ottla/client";
 import { type Clock, delay, silentLogger } from "@ottla/host";
 import type { Settings } from "@ottla/node";
+import { kafka, pb } from "@ottla/protocol";
 import { Cron } from "croner";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
 import { clientAddress } from "./protocol.test.kit.ts";
 
@@ -305,6 +306,87 @@ test("a tick whose callback throws or hangs is retried with the same time, and t
   expect(signals.map(({ aborted }) => aborted)).toEqual([false, true, false, false]);
   const failed = 'error: schedule "report" will try again: the tick of 2026-01-01T00:01:00.000Z has failed:';
   expect(w.logged).toEqual([`${failed} the database is down`, `${failed} eachTick took longer than 2000 ms`]);
+});
+
+test("a schedule whose tick fails needs attention after a minute, until the tick succeeds", async () => {
+  await using w = await world();
+  const health = () => w.clock.run(w.admin.describeHealth());
+  let isDown = false;
+  w.start("a", { eachTick: () => (isDown ? Promise.reject(new Error("the database is down")) : undefined) });
+  await w.until(15);
+  isDown = true;
+  await w.until(75);
+  expect(await health()).toMatchObject({ verdict: "healthy", schedules: [{ name: "report", state: "on-time" }] });
+  await w.until(300);
+  const overdue = { state: "overdue", lastTickMs: w.startMs + 10_000, nextTickMs: w.startMs + 20_000 };
+  const failing = await health();
+  expect(failing).toMatchObject({ verdict: "needs-attention", healthy: true, schedules: [overdue] });
+  expect(failing.schedules?.[0]?.lastActiveMs).toBeGreaterThan(w.startMs + 240_000);
+  isDown = false;
+  await w.until(360);
+  expect(await health()).toMatchObject({ verdict: "healthy", schedules: [{ state: "on-time" }] });
+});
+
+test("a tick that hangs is overdue although its open transaction holds the next plan", async () => {
+  await using w = await world();
+  const process = w.start("a", { timeoutMs: 600_000, eachTick: never });
+  await w.until(75);
+  expect((await w.clock.run(w.admin.describeHealth())).schedules).toMatchObject([{ state: "overdue", lastTickMs: null }]);
+  process.kill();
+});
+
+test("a schedule that has ended needs no attention", async () => {
+  await using w = await world();
+  const onlyMs = w.startMs + 10_000;
+  await w.clock.run(w.start("a", { schedule: { name: "report", next: (after) => (after.getTime() < onlyMs ? onlyMs : null) } }).running);
+  await w.until(200);
+  expect(await w.clock.run(w.admin.describeHealth())).toMatchObject({ verdict: "healthy", schedules: [{ state: "ended" }] });
+});
+
+test("a user who may not read a schedule gets no verdict on it, and a probe still passes", async () => {
+  await using w = await world({ "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": "true" });
+  await w.clock.run(w.admin.createTopic({ name: TOPIC, partitions: 1 }));
+  const principal = "User:ANONYMOUS";
+  await w.clock.run(
+    w.admin.createAcls([
+      { principal, operation: "all", resourceType: "cluster", resource: "kafka-cluster" },
+      { principal, operation: "describe", resourceType: "topic", resource: "*" },
+    ]),
+  );
+  expect(await w.clock.run(w.admin.describeHealth())).toMatchObject({
+    verdict: "unknown",
+    healthy: true,
+    schedules: [{ state: "unknown", error: expect.stringContaining("lacks the permission Read") }],
+  });
+});
+
+test("if Produce responses lack the append time, ticks are sent once and still follow the cluster's clock", async () => {
+  let hidden = 0;
+  const hideAppendTimes = (partitions: readonly object[]): void => {
+    for (const partition of partitions) Object.assign(partition, { logAppendTimeMs: -1 });
+    hidden += partitions.length;
+  };
+  const decode = pb.ProduceResponse.decode.bind(pb.ProduceResponse);
+  vi.spyOn(pb.ProduceResponse, "decode").mockImplementation((...args) => {
+    const response = decode(...args);
+    hideAppendTimes(response.partitions);
+    return response;
+  });
+  const read = kafka.apis.produce.response.read.bind(kafka.apis.produce.response);
+  vi.spyOn(kafka.apis.produce.response, "read").mockImplementation((version) => (...args) => {
+    const response = read(version)(...args);
+    hideAppendTimes(response.responses.flatMap(({ partitionResponses }) => partitionResponses));
+    return response;
+  });
+  onTestFinished(() => void vi.restoreAllMocks());
+  await using w = await world();
+  w.start("a");
+  await w.until(35);
+  expect(hidden).toBeGreaterThan(0);
+  expect([await w.ticks(), w.logged]).toEqual([["a 10", "a 20", "a 30"], []]);
+  w.clock.shiftWall(-DAY_MS);
+  await w.clock.advance(30_000);
+  expect(await w.ticks()).toHaveLength(3);
 });
 
 test("a yearly schedule of croner keeps its state after its group and transactional id have expired, and fires on time", async () => {

@@ -1,6 +1,6 @@
-import type { ClusterNode, ClusterSummary } from "@ottla/client";
+import type { ClusterNode, ClusterSummary, ScheduleListing } from "@ottla/client";
 import { type ClusterView, troubleOf, verdictLine } from "@ottla/client/internal";
-import { describeUnreplicated, holdLine } from "@ottla/protocol";
+import { describeOverdue, describeUnreplicated, holdLine } from "@ottla/protocol";
 import { fullDiskNotices } from "../disk-space/full-disk-notice.ts";
 import { describeReassignment } from "../output/partition-trouble.ts";
 import { counted, formatAge, formatBytes } from "../output/size.ts";
@@ -48,6 +48,7 @@ export function statusText(status: ClusterSummary, view: ClusterView, connection
     ...(status.nearLimits ?? []).map(({ message }) => `${message}\n`),
     ...shareGroupNotices(status, connectionFlags),
     ...unreplicatedNotices(status, view, connectionFlags),
+    ...overdueScheduleNotices(status.schedules ?? [], connectionFlags),
     ...longTransactionNotice(status),
     ...backupNotice(status.backup),
     ...certificateNotices(status),
@@ -95,6 +96,15 @@ function unreplicatedNotices(
   return topics.length > LISTED_MAX
     ? [...lines, `${topics.length - LISTED_MAX} more topics have one replica: add --json to list them\n`]
     : lines;
+}
+
+export function overdueScheduleNotices(schedules: readonly ScheduleListing[], connectionFlags: readonly string[]): string[] {
+  const overdue = schedules.filter(({ state }) => state === "overdue");
+  const lines = overdue.slice(0, LISTED_MAX).map((schedule) => {
+    const { text, command } = describeOverdue(schedule, formatAge, connectionFlags);
+    return `${text} ${command}\n`;
+  });
+  return overdue.length > LISTED_MAX ? [...lines, `${overdue.length} schedules are overdue in all (see schedule list)\n`] : lines;
 }
 
 function longTransactionNotice({ longTransactions }: ClusterSummary): string[] {

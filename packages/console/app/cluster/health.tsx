@@ -1,5 +1,5 @@
 import type { ClusterHealth, ControllerOutage } from "@ottla/client";
-import { describeHold, describeUnreplicated } from "@ottla/protocol";
+import { describeHold, describeOverdue, describeUnreplicated } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { CommandLine } from "../components.tsx";
 import { count, durationText, plural, timeText } from "../format.ts";
@@ -11,6 +11,7 @@ import { BackupWarning } from "./backup.tsx";
 
 const TRANSACTIONS_NAMED = 5;
 const HOLDS_NAMED = 10;
+const SCHEDULES_NAMED = 10;
 const TOPICS_NAMED = 10;
 const tones = { healthy: "good", "needs-attention": "bad", unhealthy: "bad", unknown: "unknown" } as const;
 const approximately = new Intl.NumberFormat("en", { notation: "compact", compactDisplay: "long", maximumSignificantDigits: 3 });
@@ -28,6 +29,7 @@ export function Health({ health, freshness, sight, records }: HealthProps): JSX.
   const { headline, troubles, longTransactions, endingCertificates, nearLimits = [], backup, missingRights, underWay } = health;
   const warnings = [...(backup?.warnings ?? []), ...nearLimits.map(({ message }) => message)];
   const { shareGroupHolds: holds = [], unreplicatedTopics = [] } = health;
+  const overdue = (health.schedules ?? []).filter(({ state }) => state === "overdue");
   const notes = [...health.unchecked.map(capitalized), ...(underWay.length > 0 ? [`Under way: ${underWay.join(", ")}`] : [])];
   return (
     <Verdict class="health" freshness={freshness} tone={tones[health.verdict]} title={headline}>
@@ -75,6 +77,16 @@ export function Health({ health, freshness, sight, records }: HealthProps): JSX.
         {unreplicatedTopics.length > TOPICS_NAMED ? (
           <li>{count(unreplicatedTopics.length - TOPICS_NAMED)} more topics have one replica</li>
         ) : null}
+        {overdue.slice(0, SCHEDULES_NAMED).map((schedule) => {
+          const { text, command } = describeOverdue(schedule, durationText);
+          return (
+            <li key={schedule.name}>
+              {text}
+              <CommandLine text={`npx ${command}`} />
+            </li>
+          );
+        })}
+        {overdue.length > SCHEDULES_NAMED ? <li>{count(overdue.length)} schedules are overdue in all</li> : null}
         {endingCertificates.map(({ nodeId, endsMs }) => (
           <li key={nodeId}>
             The certificate of node {nodeId} {endsMs < Date.now() ? "expired" : "expires"} at {timeText(endsMs)}

@@ -2,6 +2,7 @@ import type { Failure } from "../../errors.ts";
 import type { TopicPartition } from "../../records.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { TransactionListing } from "../transactions/api.ts";
+import type { ScheduleListing } from "./schedule-listing.ts";
 
 export interface ClusterDescription {
   readonly clusterId: string;
@@ -277,8 +278,8 @@ export interface ClusterSummary {
   /**
    * - `unhealthy`: there are {@link troubles}.
    * - `needs-attention`: the cluster works, but {@link longTransactions} hold up consumers, there are {@link nearLimits},
-   *   {@link unreplicatedTopics} or overdue {@link shareGroupHolds}, a certificate expires within 14 days, or the {@link backup} is behind
-   *   or has warnings.
+   *   {@link unreplicatedTopics} or overdue {@link shareGroupHolds} or {@link schedules}, a certificate expires within 14 days, or the
+   *   {@link backup} is behind or has warnings.
    * - `unknown`: nothing is visibly wrong, but some facts are {@link unchecked}.
    */
   readonly verdict: "healthy" | "needs-attention" | "unhealthy" | "unknown";
@@ -314,6 +315,8 @@ export interface ClusterSummary {
   readonly shareGroupHolds?: readonly ShareGroupHold[];
   /** The topics with a partition that has one replica, in a cluster of three or more brokers. Left out if there is none. */
   readonly unreplicatedTopics?: readonly string[];
+  /** All schedules, overdue or not. Left out if there is none. */
+  readonly schedules?: readonly ScheduleListing[];
   /** Voters that the leading controller has not heard from for a while. */
   readonly silentVoters: readonly number[];
   /**

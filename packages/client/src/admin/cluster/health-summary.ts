@@ -91,12 +91,14 @@ export function summarizeCluster(
     ...(flapping.length > 0 ? [`${nodesAre("broker", flapping)} fenced again and again (see cluster events)`] : []),
   ];
   const notOnPreferred = partitions.filter(needsPreferredElection).length;
-  const { unanswered = [] } = view;
+  const { unanswered = [], schedules = [] } = view;
   const withheld =
     missingRights.length > 0
       ? ["this user may not see the whole cluster"]
       : unanswered.map((subject) => `the cluster has not described ${subject}`);
-  const unchecked = [...withheld, ...unreportable(cluster, isKafka)];
+  // A schedule that cannot be read leaves `healthy` alone, so that a probe or a rolling restart needs no permission to read records.
+  const unreadSchedules = schedules.some(({ state }) => state === "unknown") ? ["a schedule cannot be read (see schedule list)"] : [];
+  const unchecked = [...withheld, ...unreadSchedules, ...unreportable(cluster, isKafka)];
   const healthy = troubles.length > 0 ? false : withheld.length > 0 ? null : true;
   const longTransactions = transactions.filter((transaction) => isLong(transaction, nowMs));
   const reassigning = partitions.filter(({ adding, removing }) => adding.length + removing.length > 0).length;
@@ -113,6 +115,7 @@ export function summarizeCluster(
   // topic with one replica, which somebody may have chosen.
   const needsAttention =
     longTransactions.length + nearLimits.length + unreplicatedTopics.length > 0 ||
+    schedules.some(({ state }) => state === "overdue") ||
     shareGroupHolds.some(holdNeedsAttention) ||
     endingCertificates.some(({ endsMs }) => endsMs - nowMs < CERTIFICATE_ATTENTION_MS) ||
     backupNeedsAttention;
@@ -137,6 +140,7 @@ export function summarizeCluster(
     ...(nearLimits.length > 0 && { nearLimits }),
     ...(shareGroupHolds.length > 0 && { shareGroupHolds }),
     ...(unreplicatedTopics.length > 0 && { unreplicatedTopics }),
+    ...(schedules.length > 0 && { schedules }),
     silentVoters,
     longTransactions,
     ...(backup && (backup.enabled || backup.behind) && { backup }),

@@ -7,6 +7,7 @@ import type { TransactionListing } from "../transactions/api.ts";
 import type { BackupDescription, ClusterDescription, ClusterEvent, ControllerOutage, LogDirDescription, QuorumDescription } from "./api.ts";
 import type { BalanceProgress } from "./balance.ts";
 import { findControllerOutage } from "./find-outage.ts";
+import type { ScheduleListing } from "./schedule-listing.ts";
 
 interface BrokerDisk extends LogDirDescription {
   /** The broker refuses records while less than this is free; -1 on Kafka, which has no such limit. */
@@ -28,6 +29,8 @@ export interface ClusterView {
   readonly backup?: BackupDescription | null;
   /** The latest balance. Null or left out if there has been none, or it could not be described. */
   readonly balance?: BalanceProgress | null;
+  /** The schedules whose topics the user may see. */
+  readonly schedules?: readonly ScheduleListing[];
   /** The newest events, oldest first. Left out on Kafka, and empty if the request failed. */
   readonly events?: readonly ClusterEvent[];
   /** The rights that the user lacks to see the whole status, each as a sentence that says how to get it. */
@@ -77,15 +80,16 @@ async function fetchView(admin: Admin, options: CallOptions): Promise<ClusterVie
   // Over Kafka's protocol, `controllerId` is set only if the controllers have just responded. There is then no outage to look for.
   const earlyOutage = isKafka && cluster.controllerId >= 0 ? null : await findControllerOutage(admin, options, cluster);
   const limits = withMaxSilence(options, isKafka && earlyOutage === null ? KAFKA_PART_SILENCE_MS : PART_SILENCE_MS);
-  const [details, balance] = await Promise.all([
+  const [details, balance, schedules] = await Promise.all([
     (isKafka ? kafkaDetails : ottlaDetails)(admin, topics, live, limits),
     isKafka || lacksSelfCare(cluster, "level") ? null : orNull(admin.describeBalance(limits), limits),
+    admin.listSchedules(topics, options),
   ]);
   // A broker notices an outage only after some seconds, so the first check misses an outage that has just begun. If the controllers have
   // not described the quorum in the meantime, we check again.
   const outage =
     earlyOutage ?? (details.quorum === null && details.mayDescribeNodes ? await findControllerOutage(admin, options, cluster) : null);
-  return { cluster, isKafka, balance, ...details, ...(outage !== null && { outage }) };
+  return { cluster, isKafka, balance, schedules, ...details, ...(outage !== null && { outage }) };
 }
 
 /** Whether the `metadata.version` that the cluster uses, or the highest that all its brokers support, is below {@link SELF_CARE_LEVEL}. */
