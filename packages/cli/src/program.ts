@@ -28,6 +28,7 @@ import { quotaCommand } from "./commands/quota.ts";
 import { recoverCommand } from "./commands/recover.ts";
 import { restoreCommand } from "./commands/restore.ts";
 import { withPullVersion } from "./commands/schema-pull.ts";
+import { scheduleCommand } from "./commands/schedule.ts";
 import { schemaCommand } from "./commands/schema.ts";
 import { startCommand } from "./commands/start.ts";
 import { streamsCommand } from "./commands/streams.ts";
@@ -43,7 +44,7 @@ import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts
 const commandGroups: Record<string, readonly ((context: CommandContext, program: Command) => Command)[]> = {
   "Run and inspect": [startCommand, clusterCommand, consoleCommand],
   "Topics and records": [topicCommand, produceCommand, consumeCommand, schemaCommand],
-  "Groups and transactions": [groupCommand, offsetsCommand, streamsCommand, transactionCommand],
+  "Groups and transactions": [groupCommand, offsetsCommand, streamsCommand, scheduleCommand, transactionCommand],
   "Scale and configure": [brokerCommand, partitionCommand, controllerCommand, configCommand, featureCommand],
   Security: [certCommand, userCommand, aclCommand, quotaCommand],
   "Backup and recovery": [backupCommand, restoreCommand, recoverCommand],
