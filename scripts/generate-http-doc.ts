@@ -56,6 +56,7 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
   updateFeatures: ["raises the level of a feature", { name: "metadata.version", level: 17, validateOnly: true }],
   describeTopicClients: ["who has written to a topic or read from it at one broker (`?node=`)", { topicId }],
   describeTraffic: ["the records and bytes that clients have written and read at one broker (`?node=`)", {}],
+  describeChanges: ["who changed what", { topic: "orders" }],
   describeEvents: ["what happened to the cluster and why", { limit: 100 }],
   describeBackup: ["the newest restore point, and what is not backed up", {}],
   alterBackup: ["repair the backup, give up what it has lost, or take its store over", { repair: true }],

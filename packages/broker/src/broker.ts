@@ -49,6 +49,7 @@ import { Tiering } from "./tiered/tiering.ts";
 import { Timeouts } from "./timeouts.ts";
 import type { MarkerWriter } from "./transactions/marker-writer.ts";
 import { TransactionStarts } from "./operations/transactions/transaction-starts.ts";
+import { ChangeReporter } from "./operations/audit/change-reporter.ts";
 
 export interface BrokerInspection {
   /** Null until the broker is registered. */
@@ -85,6 +86,7 @@ export class Broker implements AsyncDisposable {
   readonly ready: Promise<void>;
   readonly authentication: Authentication;
   readonly schemas: SchemaStore;
+  readonly changeReporter: ChangeReporter;
   readonly #options: BrokerOptions;
   readonly #image = new ClusterImage();
   readonly #timeouts: Timeouts;
@@ -186,6 +188,7 @@ export class Broker implements AsyncDisposable {
     const { controllerLink } = this.#membership;
     const taskOptions = { nodeId, clock, logger, image, partitions: this.#partitions };
     this.schemas = new SchemaStore({ clock, image, controllerLink });
+    this.changeReporter = new ChangeReporter({ clock, controllerLink, image, logger });
     this.#catchingUp = new CatchingUp({
       ...taskOptions,
       // The controller in this process has caught up once it has applied an entry that was committed after the process started. This
@@ -500,7 +503,8 @@ export class Broker implements AsyncDisposable {
       memberConnections: new MemberConnections(),
       markers: this.#membership.markers,
       authentication: this.authentication,
-      access: new Access({ config, image: this.#image, clock, logger }),
+      access: new Access({ config, image: this.#image, clock, logger, onDenied: (denial) => this.changeReporter.onDenied(denial) }),
+      changeReporter: this.changeReporter,
     };
   }
 }

@@ -11,6 +11,7 @@ export { brokerIdentity, type Identity } from "./authentication/identity.ts";
 export type { SentCredentials } from "./authentication/sent-credentials.ts";
 export type { ClientWarnings } from "./client-warnings.ts";
 export { LogLevel } from "./log-level.ts";
+export { requesterOf } from "./operations/audit/change-reporter.ts";
 export { hostOf } from "./operations/context.ts";
 export type { LockObserver } from "./share-groups/members/lock-observer.ts";
 export { KafkaAcceptor } from "./clients/kafka/kafka-acceptor.ts";

@@ -1,7 +1,8 @@
-import { type Requirement, requiredRights } from "@ottla/metadata";
+import { changingCalls, type Requirement, requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { requireClusterRight } from "./access/checks.ts";
 import { withoutStackTracesIfMany } from "./bulk.ts";
+import { describeChanges } from "./operations/audit/describe-changes.ts";
 import { describeAcls, describeQuotas, describeUsers, explainAccess } from "./operations/cluster/access.ts";
 import { describeBalance } from "./operations/cluster/describe-balance.ts";
 import { describeCluster } from "./operations/cluster/describe-cluster.ts";
@@ -119,6 +120,7 @@ const calls = {
   describeTopicClients: { needs: requiredRights.describeTopicClients, answer: describeTopicClients },
   describeTraffic: { needs: requiredRights.describeTraffic, answer: describeTraffic },
   describeEvents: { needs: requiredRights.describeEvents, answer: relayOperation("describeEvents") },
+  describeChanges: { needs: requiredRights.describeChanges, answer: describeChanges },
   describeBackup: { needs: requiredRights.describeBackup, answer: relayOperation("describeBackup") },
   alterBackup: { needs: requiredRights.alterBackup, answer: relayOperation("alterBackup") },
   reassignPartitions: { needs: requiredRights.reassignPartitions, answer: relayOperation("reassignPartitions", checkReassignments) },
@@ -195,7 +197,7 @@ export class Operations {
   /** Checks the client's right on the cluster, if the operation needs one, and the limits on items, and executes the operation.
    * @throws ProtocolError CLUSTER_AUTHORIZATION_FAILED, MESSAGE_TOO_LARGE, and what the operation throws */
   call<N extends Name>(name: N, context: RequestContext, request: Requests[N]): Answers[N] {
-    return this.#execute(context, byName[name], request);
+    return this.#execute(withAttempt(context, name, request), byName[name], request);
   }
 
   /** As {@link call}, for messages of client.proto.
@@ -210,7 +212,7 @@ export class Operations {
     context: RequestContext,
     { case: name, value }: { [N in C]: { readonly case: N; readonly value: CallOf<N> } }[C],
   ): Promise<{ [N in C]: { case: N; value: AnswerTo<N> } }[C]> {
-    const answered = new Promise<AnswerTo<C>>((resolve) => resolve(this.#execute(context, byCall[name], value)));
+    const answered = new Promise<AnswerTo<C>>((resolve) => resolve(this.#execute(withAttempt(context, name, value), byCall[name], value)));
     return answered.then((answer) => ({ case: name, value: answer }));
   }
 
@@ -226,4 +228,12 @@ export class Operations {
     const run = (): Answer => withoutStackTracesIfMany(count, () => answer(components, context, request));
     return waits ? run() : this.#largeCalls.run(count, run);
   }
+}
+
+/** Notes in the context of an administrator's request what it attempts, for the case that it is denied. */
+function withAttempt(context: RequestContext, call: string, request: unknown): RequestContext {
+  const isReset = call === "commitOffsets" && (request as pb.CommitOffsetsCall).reset !== undefined;
+  if (!isReset && !changingCalls.has(call)) return context;
+  const { validateOnly = false } = request as { validateOnly?: boolean };
+  return { ...context, attempt: validateOnly ? null : { call, request } };
 }

@@ -40,6 +40,7 @@ export type {
 } from "./admin/cluster/api.ts";
 export type { ScheduleListing } from "./admin/cluster/schedule-listing.ts";
 export type { BalanceMove, BalanceProgress } from "./admin/cluster/balance.ts";
+export type { ClusterChange } from "./admin/cluster/changes.ts";
 export type { DeletionEstimate, TopicClient, TopicClients } from "@ottla/protocol";
 export type { ConfigChanges, ConfigEntry, ConfigResource, DescribedConfigs } from "./admin/configs/api.ts";
 export type {

@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { AccessView } from "./access.tsx";
 import { callAdmin } from "./api.ts";
 import { BrokerView } from "./cluster/broker.tsx";
+import { ChangesView } from "./cluster/changes.tsx";
 import { ClusterView } from "./cluster/cluster.tsx";
 import { OtherNodes } from "./cluster/other-nodes.tsx";
 import type { LoginChoice } from "./entrance.ts";
@@ -102,6 +103,7 @@ function viewOf(section: string, name: string | undefined, view: string): JSX.El
   if (section === "schemas") return name === undefined ? <SchemasView /> : <SubjectView key={name} subject={name} />;
   if (section === "programs") return name === undefined ? <ProgramsView /> : <ProgramView key={name} id={name} />;
   if (section === "transactions") return <TransactionsView />;
+  if (section === "changes") return <ChangesView />;
   if (section === "access") return <AccessView />;
   return (
     <p>

@@ -10,6 +10,7 @@ import { DigestMismatch, sameDigest } from "./state/digest.ts";
 import { encodeFact } from "./state/facts.ts";
 import { type FactSnapshot, UncommittedEntries } from "./state/in-flight.ts";
 import { Proposer } from "./commands/proposer.ts";
+import { logChanges } from "./audit/history.ts";
 import { logEvents, writeEvent } from "./cluster/events.ts";
 import { State } from "./state/state.ts";
 
@@ -235,6 +236,7 @@ export class Replica {
     // fencing of a broker.
     if (ownEntry) {
       logEvents(this.#options.logger, ownEntry.records);
+      logChanges(this.#options.logger, ownEntry.records);
       return ownEntry;
     }
     if (entry.data.length === 0) return { records: [], changes: [] };

@@ -2,6 +2,7 @@
 
 export { aclKey, Acls, principalsOf, coversOperation, type AuthorizationRequest } from "./access/acls.ts";
 export { type Requirement, requiredRights } from "./access/required-rights.ts";
+export { type AuditedChange, auditEntry, changingCalls, isRightToChange, logAuditEntry, quotaEntityText, topicOfSubject } from "./audit.ts";
 export { hasAdministrator } from "./access/administrator.ts";
 export { accessPolicy, decideAccess, decideAll, decideAny, isSuperUser, type AccessPolicy, type Verdict } from "./access/decide.ts";
 export { exactAcl } from "./access/filter.ts";
@@ -11,7 +12,13 @@ export { quotaKey, type QuotaLimit, Quotas } from "./access/quotas.ts";
 export { ClusterImage } from "./cluster-image.ts";
 export { clusterFacts, ClusterTables, isClusterRecord } from "./cluster-tables.ts";
 export { isActive } from "./facts/brokers.ts";
-export { areSettingsInitial, groupConfigAtLevel16, groupConfigRecord, initialSettingsAtLevel16 } from "./facts/group-settings.ts";
+export {
+  areSettingsInitial,
+  groupConfigAtLevel16,
+  groupConfigRecord,
+  groupSettingOf,
+  initialSettingsAtLevel16,
+} from "./facts/group-settings.ts";
 export {
   type Change,
   type Fact,

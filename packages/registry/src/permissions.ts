@@ -1,4 +1,4 @@
-import type { SchemaCatalog, SubjectVersion } from "@ottla/metadata";
+import { type SchemaCatalog, type SubjectVersion, topicOfSubject } from "@ottla/metadata";
 import { type AccessOperation, CLUSTER_RESOURCE } from "@ottla/protocol";
 import { RegistryError } from "./errors.ts";
 
@@ -56,6 +56,6 @@ export class SubjectAccess {
 }
 
 function aclOf(action: Action, subject: string | null): Parameters<Permissions["allows"]> {
-  const topic = /^([\w.-]{1,249})-(?:key|value)$/.exec(subject ?? "")?.[1];
+  const topic = topicOfSubject(subject ?? "");
   return topic === undefined ? [operations[action].cluster, "cluster", CLUSTER_RESOURCE] : [operations[action].topic, "topic", topic];
 }

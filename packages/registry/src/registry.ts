@@ -1,4 +1,5 @@
 import { type Clock, deadline, gauge, type Metric } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
 import { RegistryError } from "./errors.ts";
 import { Query } from "./input.ts";
 import { type Permissions, SubjectAccess } from "./permissions.ts";
@@ -16,6 +17,8 @@ export interface RegistryRequest {
   /** Parsed JSON; undefined for none. */
   readonly body: unknown;
   readonly permissions: Permissions;
+  /** Who sends the request, for the history of changes. */
+  readonly requester?: pb.Requester;
   /** For the test kit: whether any subject takes the invalid Avro names and defaults that other registries hold. By default false. */
   readonly isLenient?: boolean;
   readonly signal: AbortSignal;
@@ -69,13 +72,14 @@ export class Registry {
     path: target,
     body,
     permissions,
+    requester,
     isLenient = false,
     signal: caller,
   }: RegistryRequest): Promise<RegistryResponse> {
     const [path = "", ...query] = target.split("?");
     const limit = deadline(this.#clock, REQUEST_TIMEOUT_MS, "The request", caller);
     const { signal } = limit;
-    const store = new StoreAccess(this.#store, this.#clock, signal);
+    const store = new StoreAccess(this.#store, this.#clock, signal, requester);
     const call = {
       query: new Query(query.join("?")),
       body,

@@ -1,6 +1,6 @@
 import { type Clock, delay } from "@ottla/host";
 import { type SchemaCatalog, type SchemaChange, SchemaChangeRefused, type SchemaChangeResult, type SchemaRefusal } from "@ottla/metadata";
-import { ProtocolError } from "@ottla/protocol";
+import { type pb, ProtocolError } from "@ottla/protocol";
 import { RegistryError } from "./errors.ts";
 
 /** The registry's state, as a broker provides it. */
@@ -11,7 +11,7 @@ export interface SchemaStore {
    * @throws ProtocolError */
   latest(signal: AbortSignal): Promise<SchemaCatalog>;
   /** @throws SchemaChangeRefused, ProtocolError */
-  change(change: SchemaChange, signal: AbortSignal): Promise<SchemaChangeResult>;
+  change(change: SchemaChange, signal: AbortSignal, requester?: pb.Requester): Promise<SchemaChangeResult>;
 }
 
 /** Together long enough for an election of the controllers. */
@@ -37,11 +37,13 @@ export class StoreAccess {
   readonly #store: SchemaStore;
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
+  readonly #requester: pb.Requester | undefined;
 
-  constructor(store: SchemaStore, clock: Clock, signal: AbortSignal) {
+  constructor(store: SchemaStore, clock: Clock, signal: AbortSignal, requester?: pb.Requester) {
     this.#store = store;
     this.#clock = clock;
     this.#signal = signal;
+    this.#requester = requester;
   }
 
   /** What this node knows, without asking the controllers. */
@@ -69,7 +71,7 @@ export class StoreAccess {
    * @throws RegistryError */
   async tryChange(change: SchemaChange): Promise<SchemaChangeResult | null> {
     try {
-      return await this.#store.change(change, this.#signal);
+      return await this.#store.change(change, this.#signal, this.#requester);
     } catch (cause) {
       if (cause instanceof ProtocolError)
         throw new RegistryError("UNAVAILABLE", `The change may or may not have been stored: ${cause.message}`, { cause });

@@ -41,6 +41,7 @@ export { parseProperties } from "./properties.ts";
 export { clusterSettingRows, groupSettingReference, nodeSettingRows, topicSettingRows, type SettingRow } from "./reference.ts";
 export { Secret } from "./secret.ts";
 export { brokerSettingName, topicSettingName } from "./setting-names.ts";
+export { shownSetting } from "./shown-setting.ts";
 export type { ConfigSources } from "./sources.ts";
 export { testConfig } from "./test-config.ts";
 export { checkTopicName, isInternalTopic, METADATA_TOPIC } from "./topic-name.ts";

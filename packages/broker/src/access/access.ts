@@ -43,13 +43,23 @@ const errorByResourceType: Readonly<Record<ResourceType, ErrorName>> = {
 const DENIAL_LOG_INTERVAL_MS = 60_000;
 
 /** The client that has sent a request. */
-export type RequestingClient = Pick<RequestContext, "principal" | "peer"> & Partial<Pick<RequestContext, "kafkaPrincipal">>;
+export type RequestingClient = Pick<RequestContext, "principal" | "peer"> &
+  Partial<Pick<RequestContext, "kafkaPrincipal" | "clientId" | "attempt">>;
+
+/** A right that a client has needed and lacks. */
+export interface Denial {
+  readonly client: RequestingClient;
+  readonly operation: AccessOperation;
+  readonly type: ResourceType;
+  readonly name: string;
+}
 
 interface AccessOptions {
   readonly config: Pick<NodeConfig, "authorizerClassName" | "superUsers" | "allowEveryoneIfNoAclFound">;
   readonly image: Pick<ClusterImage, "acls">;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly onDenied?: (denial: Denial) => void;
 }
 
 /** The authorizer: decides what a client may do, from the ACLs in this broker's metadata image. */
@@ -59,9 +69,11 @@ export class Access {
   readonly #policy: AccessPolicy;
   readonly #image: Pick<ClusterImage, "acls">;
   readonly #denialLog: ClientWarnings;
+  readonly #onDenied: AccessOptions["onDenied"];
   readonly #cache = new DecisionCache();
 
-  constructor({ config, image, clock, logger }: AccessOptions) {
+  constructor({ config, image, clock, logger, onDenied }: AccessOptions) {
+    this.#onDenied = onDenied;
     this.hasAuthorizer = config.authorizerClassName !== "";
     this.#policy = accessPolicy(config);
     this.#image = image;
@@ -77,6 +89,7 @@ export class Access {
     this.#denialLog.warn(`${question.operation} ${question.resourceType} ${principal}`, { principal, host }, () =>
       explainVerdict(question, decideAccess(this.#image.acls, this.#policy, question)),
     );
+    this.#onDenied?.({ client: context, operation, type, name });
     return false;
   }
 

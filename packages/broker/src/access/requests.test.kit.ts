@@ -429,6 +429,7 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     describeTraffic: [{}],
     describeTopicClients: [{ topicId }],
     describeEvents: [{ afterNumber: 0, limit: 1 }],
+    describeChanges: [{ topic: name, beforeNumber: 0 }],
     describeBackup: [{}],
     alterBackup: [{ repair: true, takeOver: false, takeOverWithLoss: false, acceptLoss: undefined }],
     describeQuorum: [{}],

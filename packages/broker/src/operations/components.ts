@@ -13,6 +13,7 @@ import type { ControllerLink } from "../membership/link.ts";
 import type { LagSampler } from "../metrics/lag-sampler.ts";
 import type { Partitions } from "../partition/partitions.ts";
 import type { Timeouts } from "../timeouts.ts";
+import type { ChangeReporter } from "./audit/change-reporter.ts";
 import type { MemberConnections } from "./groups/member-connections.ts";
 import type { MemberHeartbeats } from "./groups/member-heartbeats.ts";
 import type { ProducerIds } from "./transactions/producer-ids.ts";
@@ -77,6 +78,7 @@ export interface BrokerComponents {
   readonly authentication: Authentication;
   /** Decides what clients may do. */
   readonly access: Access;
+  readonly changeReporter: ChangeReporter;
   /** The memory budget for responses whose records were read from the log and not yet sent. */
   readonly answerBytes: Budget;
   /** The memory for fetches of a few records while `answerBytes` is used up, so that they do not wait behind large fetches. */

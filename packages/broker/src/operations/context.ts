@@ -42,6 +42,11 @@ export interface RequestContext {
   readonly draining: AbortSignal;
   /** Whether the empty string is a valid group id, as it is for Kafka's clients. */
   readonly allowEmptyGroup: boolean;
+  /**
+   * The change that the client attempts, which the history of changes records if it is denied. Null if a denial is not to be recorded.
+   * Without this field, the missing right decides.
+   */
+  readonly attempt?: { readonly call: string; readonly request?: unknown } | null;
 }
 
 /** The timeout of requests that do not specify one. It is the default of Kafka's clients. */

@@ -8,6 +8,7 @@ import {
   type SchemaRefusal,
 } from "@ottla/metadata";
 import { type pb, ProtocolError } from "@ottla/protocol";
+import type { CommandOptions } from "../membership/commands.ts";
 import type { ControllerLink } from "../membership/link.ts";
 import { schemaCommand } from "./schema-command.ts";
 
@@ -48,20 +49,22 @@ export class SchemaStore {
 
   /** Resolves once the change is committed. By then the catalog has it too, unless this broker is more than a second behind.
    * @throws SchemaChangeRefused; a retriable ProtocolError, after which the outcome is unknown; the signal's abort reason */
-  async change(change: SchemaChange, signal: AbortSignal): Promise<SchemaChangeResult> {
+  async change(change: SchemaChange, signal: AbortSignal, requester?: pb.Requester): Promise<SchemaChangeResult> {
     const command = schemaCommand(change);
     if (this.#waitingChanges >= MAX_WAITING_CHANGES)
       throw new ProtocolError("REQUEST_TIMED_OUT", `${MAX_WAITING_CHANGES} changes of schemas are waiting already; try again later`);
     const deadlineMs = this.#options.clock.monotonicMs() + CHANGE_TIMEOUT_MS;
     this.#waitingChanges++;
-    const sent = this.#lastChange.then(() => this.#send(command, deadlineMs, signal)).finally(() => this.#waitingChanges--);
+    const sent = this.#lastChange
+      .then(() => this.#send(command, deadlineMs, { signal, ...(requester && { requester }) }))
+      .finally(() => this.#waitingChanges--);
     this.#lastChange = sent.catch(() => {});
     const { refusal, message, id, versions } = await sent;
     if (refusal !== "") throw new SchemaChangeRefused(refusal as SchemaRefusal, message);
     return { id, versions };
   }
 
-  #send(command: pb.ChangeSchemasCommand, deadlineMs: number, signal: AbortSignal): Promise<pb.ChangeSchemasReply> {
+  #send(command: pb.ChangeSchemasCommand, deadlineMs: number, options: CommandOptions): Promise<pb.ChangeSchemasReply> {
     const { clock, controllerLink } = this.#options;
     controllerLink.contact.throwIfLost();
     const timeoutMs = Math.ceil(deadlineMs - clock.monotonicMs());
@@ -70,6 +73,6 @@ export class SchemaStore {
         "REQUEST_TIMED_OUT",
         `Earlier changes of schemas took more than ${CHANGE_TIMEOUT_MS} ms; nothing was changed`,
       );
-    return controllerLink.command("changeSchemas", command, timeoutMs, { signal });
+    return controllerLink.command("changeSchemas", command, timeoutMs, options);
   }
 }

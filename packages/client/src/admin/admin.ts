@@ -37,6 +37,7 @@ import type {
 } from "./cluster/api.ts";
 import { alterBalance, type BalanceMove, type BalanceProgress, describeBalance, planBalance } from "./cluster/balance.ts";
 import { alterBackup, describeBackup } from "./cluster/backup.ts";
+import { type ClusterChange, describeChanges } from "./cluster/changes.ts";
 import { describeCluster, describeEvents, updateFeature } from "./cluster/cluster.ts";
 import { drainUntilDone } from "./cluster/drain.ts";
 import { healthOf } from "./cluster/health-summary.ts";
@@ -577,6 +578,14 @@ export class Admin {
       wholeNumberOption("limit", limit, 0, { min: 0, max: 100_000 }),
       callLimits(options),
     );
+  }
+
+  /** Returns who has changed what, oldest first, as far as the user may see it. Needs the permission to describe the cluster.
+   * @param options `topic`: only what concerns this topic, even if it was deleted; `limit`: this many of the newest, by default 100
+   * @throws ProtocolError UNSUPPORTED_VERSION on Apache Kafka, and below metadata.version 17 */
+  async describeChanges(options: CallOptions & { topic?: string; limit?: number } = {}): Promise<ClusterChange[]> {
+    const limit = wholeNumberOption("limit", options.limit, 100, { min: 1, max: 100_000 });
+    return await describeChanges(this.#cluster, options.topic ?? "", limit, callLimits(options));
   }
 
   /** Raises the level of a feature, which may be irreversible. {@link describeCluster} lists the features.

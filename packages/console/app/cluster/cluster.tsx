@@ -57,6 +57,9 @@ export function ClusterView(): JSX.Element {
           {kind === "ottla" && sight.cluster ? (
             <>
               <Events />
+              <p>
+                <a href={linkTo(["changes"])}>Who changed what</a>
+              </p>
               <CommandLine text="npx ottla cluster status" />
             </>
           ) : null}

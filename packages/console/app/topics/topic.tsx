@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { callAdmin } from "../api.ts";
+import { Changes } from "../cluster/changes.tsx";
 import { plural } from "../format.ts";
 import { RecordsView } from "../records/records.tsx";
 import { linkTo } from "../route.ts";
@@ -21,6 +22,7 @@ const views = [
   ["groups", "Groups"],
   ["clients", "Clients"],
   ["settings", "Settings"],
+  ["changes", "Changes"],
 ] as const;
 
 /** The page of one topic. */
@@ -58,6 +60,7 @@ export function TopicView({ topic, view }: { topic: string; view: string }): JSX
       {view === "groups" ? <TopicGroups topic={topic} /> : null}
       {view === "clients" ? <TopicClientsView topic={topic} /> : null}
       {view === "settings" ? <Settings topic={topic} changed={summary.reload} /> : null}
+      {view === "changes" ? <Changes topic={topic} /> : null}
     </ShownTopicContext.Provider>
   );
 }

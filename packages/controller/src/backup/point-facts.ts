@@ -50,6 +50,7 @@ const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
   groupOffsets: (offsets) => ({ ...offsets, leaderEpochs: [], commitTimesMs: [] }),
   reply: "omitted",
   event: "omitted",
+  audit: "incidental",
   group: (group) => ({ ...group, generation: 0, phase: 0, protocol: "", leader: "", shareMembers: undefined, changedMs: 0 }),
   groupMember: "omitted",
   groupEvent: "omitted",

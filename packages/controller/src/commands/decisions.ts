@@ -4,6 +4,8 @@ import { alterUsers } from "../access/alter-users.ts";
 import { createAcls } from "../access/create-acls.ts";
 import { deleteAcls } from "../access/delete-acls.ts";
 import { requireClusterPermission } from "../access/require-right.ts";
+import { decideAndRecord } from "../audit/audited-commands.ts";
+import { describeChanges, recordChanges } from "../audit/history.ts";
 import { alterBalance, describeBalance } from "../balance/commands.ts";
 import { shutDownBroker } from "../brokers/fencing.ts";
 import { removeBroker } from "../brokers/remove-broker.ts";
@@ -89,6 +91,8 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   changeVoters,
   updateFeatures,
   describeEvents, // the history of the cluster
+  describeChanges, // who changed what
+  recordChanges, // what a broker has changed or denied by itself
   describeQuorum,
   reportTruncations, // followers have truncated logs that diverged from their leaders'
   joinGroup,
@@ -127,7 +131,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   alterBackup,
 };
 
-/** Checks the requester's permission and runs the command's handler.
+/** Checks the requester's permission, runs the command's handler, and records what an administrator has changed.
  * @throws ProtocolError that refuses the command */
 export function decide(context: Context, command: AnyCommand): AnyReply {
   // `case` is undefined for a command that this version does not know. "register" never gets here, because the caller handles it.
@@ -139,5 +143,5 @@ export function decide(context: Context, command: AnyCommand): AnyReply {
   requireClusterPermission(context, command);
   const { case: kind, value } = command;
   const decision = decisions[kind] as (context: Context, command: unknown) => unknown;
-  return { case: kind, value: decision(context, value) } as AnyReply;
+  return { case: kind, value: decideAndRecord(context, command, () => decision(context, value)) } as AnyReply;
 }

@@ -34,6 +34,7 @@ const TREATMENTS: Readonly<Record<Fact["case"], "unchanged" | "adapted" | "dropp
   subject: "unchanged",
   subjectVersion: "unchanged",
   producerIds: "unchanged",
+  audit: "unchanged",
   config: "adapted",
   group: "adapted",
   offset: "adapted",

@@ -1,5 +1,6 @@
 import { clusterFacts, type Fact, type FactKey, type FactHandler, type FactHandlers, sortableNumber } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
+import { auditFacts } from "./audit.ts";
 import { groupFacts } from "./groups.ts";
 import { offsetFacts } from "./offsets.ts";
 import { pendingOffsetFacts } from "./pending-offsets.ts";
@@ -26,6 +27,7 @@ export const factHandlers: FactHandlers<State> = {
   ...shareSubscriptionFacts,
   ...transactionFacts,
   ...replyFacts,
+  ...auditFacts,
   event: {
     // The first character of a key ("a" here, "7" below) is chosen so that, in key order, each fact comes after the facts that it refers
     // to.

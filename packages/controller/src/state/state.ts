@@ -1,5 +1,6 @@
 import { type Change, ClusterTables, type Fact, type FactKey, Facts } from "@ottla/metadata";
 import { assert, type pb } from "@ottla/protocol";
+import { AuditHistory } from "./audit.ts";
 import { Digest } from "./digest.ts";
 import { EventHistory } from "./events.ts";
 import { encodeFact, factHandlers } from "./facts.ts";
@@ -31,6 +32,7 @@ export class State extends ClusterTables {
   readonly replies = new ReplyCache();
   /** The recent events that `ottla cluster events` shows. */
   readonly events = new EventHistory<pb.EventRecord>();
+  readonly audit = new AuditHistory();
   nextProducerId = 0;
 
   /** The current voters as a record. Until the voters are first changed, they are the cluster's initial voters. */

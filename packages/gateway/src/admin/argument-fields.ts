@@ -51,6 +51,7 @@ const argumentFields: { readonly [Method in PublicMethod]: FieldsOfEach<Required
   describeAcls: [aclFilter, call],
   describeBackup: [call],
   describeBalance: [call],
+  describeChanges: [{ ...call, topic: true, limit: true }],
   describeCluster: [call],
   describeConfigs: [unchecked, { ...call, names: true }],
   describeEvents: [{ ...call, after: true, limit: true }],

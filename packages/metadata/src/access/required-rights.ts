@@ -87,6 +87,7 @@ export const requiredRights = {
   // The list names other users and their hosts, so the permission on the topic, which every client of it has, is not enough.
   describeTopicClients: { cluster: "describe", topic: "describe" },
   describeEvents: { cluster: "describe" },
+  describeChanges: { cluster: "describe", topic: "describe" },
   describeBackup: { cluster: "describe" },
   alterBackup: { cluster: "alter" },
   // For GET /metrics.

@@ -6,10 +6,11 @@ import {
   clusterAuthorizationError,
   hostOf,
   type Identity,
+  requesterOf,
   type SentCredentials,
 } from "@ottla/broker";
 import type { Caller, LoggedIn } from "@ottla/gateway";
-import { Acls, type Requirement, requiredRights } from "@ottla/metadata";
+import { Acls, changingCalls, type Requirement, requiredRights } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { configOfListener, httpApiRequiresAuthentication } from "@ottla/settings";
 import type { NodeEnvironment } from "../roles.ts";
@@ -49,7 +50,13 @@ export class HttpUsers {
         return broker()?.acls ?? new Acls();
       },
     };
-    this.#access = new Access({ config: loaded.config, image, clock: host.clock, logger });
+    this.#access = new Access({
+      config: loaded.config,
+      image,
+      clock: host.clock,
+      logger,
+      onDenied: (denial) => broker()?.changeReporter.onDenied(denial),
+    });
   }
 
   /**
@@ -66,7 +73,7 @@ export class HttpUsers {
     const trustsSession = session !== null && session.identity.proof !== "certificate";
     const identity = trustsSession ? session.identity : await this.#identify(broker.authentication, sender);
     const client = { identity, clientId, peer };
-    const requester = { principal: identity?.principal ?? null, kafkaPrincipal: identity?.kafkaPrincipal, peer };
+    const requester = { principal: identity?.principal ?? null, kafkaPrincipal: identity?.kafkaPrincipal, clientId, peer };
     return {
       // The key is the same for all requests of one user from one address with one client id.
       key: JSON.stringify([identity, hostOf(peer), clientId]),
@@ -78,7 +85,8 @@ export class HttpUsers {
         if (denial !== null) throw denial;
       },
       requireCallPermission: (call) => {
-        const denial = clusterAuthorizationError({ access: this.#access }, requester, requirementsByCall.get(call) ?? {});
+        const attempt = changingCalls.has(call) ? { call } : null;
+        const denial = clusterAuthorizationError({ access: this.#access }, { ...requester, attempt }, requirementsByCall.get(call) ?? {});
         if (denial !== null) throw denial;
       },
       countWork: (ms) => broker.countWork(client, ms),
@@ -88,9 +96,13 @@ export class HttpUsers {
           path,
           body,
           signal,
+          requester: requesterOf(requester),
           permissions: {
             allows: (operation, type, name) => this.#access.wouldAllow(requester, operation, type, name),
-            denial: (operation, type, name) => this.#access.denialError(requester, operation, type, name)?.message ?? null,
+            denial: (operation, type, name) => {
+              const attempt = operation === "describe" ? null : { call: "changeSchemas" };
+              return this.#access.denialError({ ...requester, attempt }, operation, type, name)?.message ?? null;
+            },
           },
         }),
       ...(session === null ? {} : { signal: session.signal }),

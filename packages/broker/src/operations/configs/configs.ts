@@ -67,7 +67,7 @@ function deadLetterAuthorizationError(
  * The log level is not stored, so this broker changes it itself.
  * @throws ProtocolError INVALID_CONFIG if a change sets a compression.type whose codec is unavailable on this node */
 export async function alterConfigs(
-  components: Components<"access" | "clock" | "codecs" | "controllerLink" | "image" | "logLevel" | "nodeId">,
+  components: Components<"access" | "changeReporter" | "clock" | "codecs" | "controllerLink" | "image" | "logLevel" | "nodeId">,
   context: RequestContext,
   { resources, validateOnly }: pb.AlterConfigsCall,
 ): Promise<pb.AlterConfigsAnswer> {
@@ -93,7 +93,13 @@ export async function alterConfigs(
     const stored = allowed.filter(({ type }) => !isBrokerLogger(type));
     // The log level must be changeable while the controllers are unreachable. It changes last, because `forward` may fail the whole call.
     const forwarded = (stored.length === 0 ? [] : await forward(stored)).values();
+    const { logLevel, changeReporter, nodeId } = components;
+    const before = logLevel.name;
     const altered = alterRootLogger(components, loggers, validateOnly).values();
+    if (logLevel.name !== before)
+      changeReporter.report(context, [
+        { resourceType: "broker", resource: String(nodeId), item: "log.level", before, after: logLevel.name },
+      ]);
     return allowed.flatMap(({ type }) => (isBrokerLogger(type) ? altered : forwarded).next().value ?? []);
   };
   return { resources: await runForAuthorized(resources, authorizationErrorFor, refused, alter) };

@@ -70,8 +70,8 @@ async function relayCommit(
   offsets: readonly pb.OffsetCommit[],
 ): Promise<pb.OffsetOutcome[]> {
   const { group, retentionMs, transaction, member, lease } = call;
-  // A mirror's commit needs the field `copy`, which the more compact command commitTopicOffsets lacks.
-  if (call.copy !== undefined)
+  // The more compact command commitTopicOffsets lacks these fields.
+  if (call.copy !== undefined || call.reset !== undefined)
     return (await relay(components, context, "commitOffsets", { ...call, offsets: [...offsets] }, { member })).offsets;
   const send = (id: number | undefined): Promise<pb.CommitTopicOffsetsReply> =>
     relay(components, context, "commitTopicOffsets", { group, retentionMs, transaction, topics: byTopic(offsets), lease: id }, { member });

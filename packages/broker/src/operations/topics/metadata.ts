@@ -142,10 +142,15 @@ async function autoCreate(
     );
   if (wanted.length === 0) return refused;
   try {
-    const { topics } = await createTopics(components, context, {
-      topics: wanted.map((name) => ({ name, partitions: -1, replicationFactor: -1, assignments: [], configs: [] })),
-      validateOnly: false,
-    });
+    // Most clients ask for auto-creation by default, so a denial is not an attempt that the history of changes should have.
+    const { topics } = await createTopics(
+      components,
+      { ...context, attempt: null },
+      {
+        topics: wanted.map((name) => ({ name, partitions: -1, replicationFactor: -1, assignments: [], configs: [] })),
+        validateOnly: false,
+      },
+    );
     for (const { name, errorCode, errorMessage } of topics)
       if (errorCode !== 0) refused.set(name, new ProtocolError(errorName(errorCode), errorMessage));
   } catch (error) {

@@ -66,6 +66,7 @@ export function commitGroupOffsets(
       group,
       member: undefined,
       transaction: undefined,
+      reset: {},
       // With 0, offsets.retention.minutes applies.
       retentionMs: 0,
       offsets: offsets.map(({ topic, partition, offset, leaderEpoch = -1, metadata = reset.metadataOf({ topic, partition }) }) => ({

@@ -913,6 +913,7 @@ export interface CallRequest {
     | { case: "changeVoters"; value: ChangeVotersCall }
     | { case: "updateFeatures"; value: UpdateFeaturesCall }
     | { case: "describeEvents"; value: DescribeEventsCall }
+    | { case: "describeChanges"; value: DescribeChangesCall }
     | { case: "describeQuorum"; value: DescribeQuorumCall }
     | { case: "describeGroups"; value: DescribeGroupsCall }
     | { case: "groupHistory"; value: GroupHistoryCall }
@@ -1028,6 +1029,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
           break;
         case 266:
           m.call = { case: "describeEvents", value: r.message(DescribeEventsCall, "CallRequest.describeEvents") };
+          break;
+        case 602:
+          m.call = { case: "describeChanges", value: r.message(DescribeChangesCall, "CallRequest.describeChanges") };
           break;
         case 274:
           m.call = { case: "describeQuorum", value: r.message(DescribeQuorumCall, "CallRequest.describeQuorum") };
@@ -1198,6 +1202,9 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "describeEvents":
         w.message(m.call.value, DescribeEventsCall, "CallRequest.describeEvents").tag(266);
         break;
+      case "describeChanges":
+        w.message(m.call.value, DescribeChangesCall, "CallRequest.describeChanges").tag(602);
+        break;
       case "describeQuorum":
         w.message(m.call.value, DescribeQuorumCall, "CallRequest.describeQuorum").tag(274);
         break;
@@ -1326,6 +1333,7 @@ export interface CallResponse {
     | { case: "changeVoters"; value: ChangeVotersAnswer }
     | { case: "updateFeatures"; value: UpdateFeaturesAnswer }
     | { case: "describeEvents"; value: DescribeEventsAnswer }
+    | { case: "describeChanges"; value: DescribeChangesAnswer }
     | { case: "describeQuorum"; value: DescribeQuorumAnswer }
     | { case: "describeGroups"; value: DescribeGroupsAnswer }
     | { case: "groupHistory"; value: GroupHistoryAnswer }
@@ -1447,6 +1455,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
           break;
         case 266:
           m.answer = { case: "describeEvents", value: r.message(DescribeEventsAnswer, "CallResponse.describeEvents") };
+          break;
+        case 602:
+          m.answer = { case: "describeChanges", value: r.message(DescribeChangesAnswer, "CallResponse.describeChanges") };
           break;
         case 274:
           m.answer = { case: "describeQuorum", value: r.message(DescribeQuorumAnswer, "CallResponse.describeQuorum") };
@@ -1616,6 +1627,9 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "describeEvents":
         w.message(m.answer.value, DescribeEventsAnswer, "CallResponse.describeEvents").tag(266);
+        break;
+      case "describeChanges":
+        w.message(m.answer.value, DescribeChangesAnswer, "CallResponse.describeChanges").tag(602);
         break;
       case "describeQuorum":
         w.message(m.answer.value, DescribeQuorumAnswer, "CallResponse.describeQuorum").tag(274);
@@ -3497,9 +3511,11 @@ export interface CommitOffsetsCall {
   transaction: TransactionalProducer | undefined;
   /** A mirror copies the offsets from another cluster. */
   copy?: OffsetCopy | undefined;
+  /** An administrator sets the offsets, so the history of changes records them. */
+  reset?: OffsetReset | undefined;
 }
 export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<CommitOffsetsCall>({
-  empty: () => ({ group: "", offsets: [], member: undefined, retentionMs: 0, transaction: undefined, copy: undefined }),
+  empty: () => ({ group: "", offsets: [], member: undefined, retentionMs: 0, transaction: undefined, copy: undefined, reset: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CommitOffsetsCall");
@@ -3522,12 +3538,16 @@ export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<Com
         case 50:
           m.copy = r.message(OffsetCopy, "CommitOffsetsCall.copy");
           break;
+        case 66:
+          m.reset = r.message(OffsetReset, "CommitOffsetsCall.reset");
+          break;
         default:
           r.skip(tag, "CommitOffsetsCall");
       }
     }
   },
   write: (w, m) => {
+    if (m.reset !== undefined) w.message(m.reset, OffsetReset, "CommitOffsetsCall.reset").tag(66);
     if (m.copy !== undefined) w.message(m.copy, OffsetCopy, "CommitOffsetsCall.copy").tag(50);
     if (m.transaction !== undefined) w.message(m.transaction, TransactionalProducer, "CommitOffsetsCall.transaction").tag(42);
     if (m.retentionMs !== 0) w.uint64(m.retentionMs, "CommitOffsetsCall.retentionMs").tag(32);
@@ -3535,6 +3555,18 @@ export const CommitOffsetsCall: MessageType<CommitOffsetsCall> = messageType<Com
     w.messages(m.offsets, OffsetCommit, 18, "CommitOffsetsCall.offsets");
     if (m.group !== "") w.string(m.group).tag(10);
   },
+});
+
+export type OffsetReset = Record<never, never>;
+export const OffsetReset: MessageType<OffsetReset> = messageType<OffsetReset>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("OffsetReset");
+      r.skip(tag, "OffsetReset");
+    }
+  },
+  write: () => {},
 });
 
 /** A copied offset does not expire. It gets NON_EMPTY_GROUP if the group has committed one itself, or another mirror has copied a newer one. */
@@ -6472,6 +6504,148 @@ export const ClusterEvent: MessageType<ClusterEvent> = messageType<ClusterEvent>
     if (m.kind !== "") w.string(m.kind).tag(26);
     if (m.timeMs !== 0) w.uint64(m.timeMs, "ClusterEvent.timeMs").tag(16);
     if (m.number !== 0) w.uint64(m.number, "ClusterEvent.number").tag(8);
+  },
+});
+
+/** Who changed what, one page at a time. Since metadata.version 17. */
+export interface DescribeChangesCall {
+  /** Only entries about this topic; empty for all. */
+  topic: string;
+  /** Only entries below this number; 0 for the newest. */
+  beforeNumber: number;
+}
+export const DescribeChangesCall: MessageType<DescribeChangesCall> = messageType<DescribeChangesCall>({
+  empty: () => ({ topic: "", beforeNumber: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeChangesCall");
+      switch (tag) {
+        case 10:
+          m.topic = r.string("DescribeChangesCall.topic");
+          break;
+        case 16:
+          m.beforeNumber = r.uint64("DescribeChangesCall.beforeNumber");
+          break;
+        default:
+          r.skip(tag, "DescribeChangesCall");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.beforeNumber !== 0) w.uint64(m.beforeNumber, "DescribeChangesCall.beforeNumber").tag(16);
+    if (m.topic !== "") w.string(m.topic).tag(10);
+  },
+});
+
+export interface DescribeChangesAnswer {
+  /** The newest first, without those that the client may not see. */
+  entries: AuditEntry[];
+  /** The `before_number` of the next page; 0 after the last one. */
+  nextBeforeNumber: number;
+}
+export const DescribeChangesAnswer: MessageType<DescribeChangesAnswer> = messageType<DescribeChangesAnswer>({
+  empty: () => ({ entries: [], nextBeforeNumber: 0 }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeChangesAnswer");
+      switch (tag) {
+        case 10:
+          r.push(m.entries, r.message(AuditEntry, "DescribeChangesAnswer.entries"), "DescribeChangesAnswer.entries");
+          break;
+        case 16:
+          m.nextBeforeNumber = r.uint64("DescribeChangesAnswer.nextBeforeNumber");
+          break;
+        default:
+          r.skip(tag, "DescribeChangesAnswer");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.nextBeforeNumber !== 0) w.uint64(m.nextBeforeNumber, "DescribeChangesAnswer.nextBeforeNumber").tag(16);
+    w.messages(m.entries, AuditEntry, 10, "DescribeChangesAnswer.entries");
+  },
+});
+
+/** A change, or an attempt that was denied. Long texts are cut off. */
+export interface AuditEntry {
+  number: number;
+  timeMs: number;
+  /** Such as User:alice. */
+  user: string;
+  clientId: string;
+  host: string;
+  denied: boolean;
+  /** topic, group, broker, user, acl, quota, subject, transactionalId or cluster. */
+  resourceType: string;
+  resource: string;
+  /** The topic that it concerns; empty for none. */
+  topic: string;
+  /** What has changed, such as retention.ms; or what was denied. */
+  item: string;
+  /** Empty if there was no value, or is none. */
+  before: string;
+  after: string;
+}
+export const AuditEntry: MessageType<AuditEntry> = messageType<AuditEntry>({
+  empty: () => ({ number: 0, timeMs: 0, user: "", clientId: "", host: "", denied: false, resourceType: "", resource: "", topic: "", item: "", before: "", after: "" }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("AuditEntry");
+      switch (tag) {
+        case 8:
+          m.number = r.uint64("AuditEntry.number");
+          break;
+        case 16:
+          m.timeMs = r.uint64("AuditEntry.timeMs");
+          break;
+        case 26:
+          m.user = r.string("AuditEntry.user");
+          break;
+        case 34:
+          m.clientId = r.string("AuditEntry.clientId");
+          break;
+        case 42:
+          m.host = r.string("AuditEntry.host");
+          break;
+        case 48:
+          m.denied = r.bool("AuditEntry.denied");
+          break;
+        case 58:
+          m.resourceType = r.string("AuditEntry.resourceType");
+          break;
+        case 66:
+          m.resource = r.string("AuditEntry.resource");
+          break;
+        case 74:
+          m.topic = r.string("AuditEntry.topic");
+          break;
+        case 82:
+          m.item = r.string("AuditEntry.item");
+          break;
+        case 90:
+          m.before = r.string("AuditEntry.before");
+          break;
+        case 98:
+          m.after = r.string("AuditEntry.after");
+          break;
+        default:
+          r.skip(tag, "AuditEntry");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.after !== "") w.string(m.after).tag(98);
+    if (m.before !== "") w.string(m.before).tag(90);
+    if (m.item !== "") w.string(m.item).tag(82);
+    if (m.topic !== "") w.string(m.topic).tag(74);
+    if (m.resource !== "") w.string(m.resource).tag(66);
+    if (m.resourceType !== "") w.string(m.resourceType).tag(58);
+    if (m.denied) w.bool(m.denied).tag(48);
+    if (m.host !== "") w.string(m.host).tag(42);
+    if (m.clientId !== "") w.string(m.clientId).tag(34);
+    if (m.user !== "") w.string(m.user).tag(26);
+    if (m.timeMs !== 0) w.uint64(m.timeMs, "AuditEntry.timeMs").tag(16);
+    if (m.number !== 0) w.uint64(m.number, "AuditEntry.number").tag(8);
   },
 });
 

@@ -5,11 +5,12 @@ import { NO_OPERATIONS, throttleTimeMs } from "./shared.ts";
 
 /**
  * The calls of client.proto that Ottla's client may send inside a DescribeCluster request. They only read, and return the facts for the
- * cluster's verdict that Kafka's responses have no fields for, such as damaged records, and a topic's clients.
+ * cluster's verdict that Kafka's responses have no fields for, such as damaged records; a topic's clients; and who changed what.
  */
 export const NATIVE_CALLS: ReadonlySet<string> = new Set([
   "describeBackup",
   "describeBalance",
+  "describeChanges",
   "describeCluster",
   "describeEvents",
   "describeLogDirs",

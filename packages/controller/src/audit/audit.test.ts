@@ -1,0 +1,98 @@
+import { auditEntry, changingCalls, requiredRights } from "@ottla/metadata";
+import { pb } from "@ottla/protocol";
+import { expect, test } from "vitest";
+import { Decisions, newTopic } from "../commands/decisions.test.kit.ts";
+
+const requester = { principal: "User:ann", clientId: "tool", host: "10.0.0.7", alias: undefined, reader: undefined };
+
+function setUp(level?: number) {
+  const decisions = new Decisions({}, level);
+  decisions.broker(1, 1);
+  const run = (command: pb.Command["command"], asked = requester) => decisions.command(1, command, { requester: asked });
+  const history = (): pb.AuditEntry[] => {
+    const entries: pb.AuditEntry[] = [];
+    for (let beforeNumber = 0; ;) {
+      const { reply } = decisions.command(1, { case: "describeChanges", value: { topic: "", beforeNumber } });
+      if (reply.case !== "describeChanges") throw new Error("refused");
+      entries.push(...reply.value.entries);
+      beforeNumber = reply.value.nextBeforeNumber;
+      if (beforeNumber === 0) return entries.reverse();
+    }
+  };
+  const create = (...names: string[]) =>
+    run({
+      case: "createTopics",
+      value: { topics: names.map((name) => newTopic({ name, partitions: 1, replicationFactor: 1 })), validateOnly: false },
+    });
+  return { decisions, run, history, create };
+}
+
+test("each call that changes something is recorded, by the controllers or by the broker that carries it out", () => {
+  const looksChanging = Object.keys(requiredRights).filter((name) => /^(alter|create|delete|remove|update|change|set|reset)/.test(name));
+  expect(looksChanging.filter((name) => !changingCalls.has(name))).toEqual([]);
+  // An unknown command is encoded as nothing. A known one takes some bytes, or cannot be encoded without its fields.
+  const isUnknownCommand = (name: string): boolean => {
+    try {
+      return pb.Command.encode({ ...pb.Command.decode(new Uint8Array()), command: { case: name, value: {} } as never }).length === 0;
+    } catch {
+      return false;
+    }
+  };
+  // A new name here needs a call of `ChangeReporter.report`, unless it leads to a command of the controllers.
+  expect([...changingCalls].filter(isUnknownCommand).sort()).toEqual([
+    "alterBrokerConfigs", // the command alterConfigs
+    "alterGroupConfigs", // the same
+    "alterReplicaLogDirs", // changes nothing
+    "deleteRecords", // reported
+    "deleteShareOffsets", // the command alterShareOffsets
+    "importBatches", // writes records
+    "resolveTransaction", // writes a marker
+  ]);
+});
+
+test("nothing is written below metadata.version 17", () => {
+  const { create, history } = setUp(16);
+  create("orders");
+  expect(history()).toEqual([]);
+});
+
+test("a large request, denials and a program's routine leave earlier changes in the history", { tags: "slow" }, () => {
+  const { run, create, history } = setUp();
+  const report = (change: Parameters<typeof auditEntry>[1]) =>
+    run({ case: "recordChanges", value: { entries: [auditEntry(requester, change)] } });
+  create("orders");
+  report({ resourceType: "topic", resource: "orders", item: "start offsets" });
+  create(...Array.from({ length: 400 }, (_, at) => `bulk-${at}`));
+  for (let at = 0; at < 600; at++) {
+    report({ resourceType: "topic", resource: `secret-${at}`, item: "deleteTopics", denied: true });
+    report({ resourceType: "topic", resource: "shuffle", item: "start offsets", after: `0=${at}` });
+  }
+  const entries = history();
+  expect(entries.filter(({ topic }) => topic === "orders").map(({ item }) => item)).toEqual(["topic", "start offsets"]);
+  expect(entries.filter(({ topic }) => topic.startsWith("bulk-"))).toHaveLength(300);
+  expect(entries.find(({ item }) => item === "not listed")?.after).toBe("100 more changes");
+  expect(entries.filter(({ denied }) => denied)).toHaveLength(500);
+  const purges = entries.filter(({ topic }) => topic === "shuffle").map(({ after }) => after);
+  expect(purges).toEqual(["0=0", "0=595", "0=596", "0=597", "0=598", "0=599"]);
+});
+
+test("over Kafka's protocol, a reset is recorded and the progress of a consumer that is no member is not", () => {
+  const { decisions, run, history } = setUp();
+  const topicId = decisions.create({ name: "orders", partitions: 1, replicationFactor: 1 })[0]!.topicId;
+  const commit = (offset: number, clientId: string, leaderEpoch = -1) => {
+    const topics = [{ topicId, partitions: [0], offsets: [offset], leaderEpochs: [leaderEpoch], metadata: [] }];
+    run(
+      { case: "commitTopicOffsets", value: { group: "g", retentionMs: 0, transaction: undefined, lease: undefined, topics } },
+      { ...requester, clientId },
+    );
+  };
+  commit(5, "flink");
+  commit(9, "flink");
+  commit(8, "consumer-g-1", 0);
+  commit(2, "some-tool");
+  commit(50, "adminclient-1");
+  expect(history().map(({ clientId, before, after }) => [clientId, before, after])).toEqual([
+    ["some-tool", "0=8", "0=2"],
+    ["adminclient-1", "0=2", "0=50"],
+  ]);
+});

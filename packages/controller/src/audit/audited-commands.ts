@@ -1,0 +1,61 @@
+import { type AuditedChange, auditEntry, changingCalls } from "@ottla/metadata";
+import { NO_OFFSET, type pb, uuidFromBytes } from "@ottla/protocol";
+import type { Context } from "../commands/context.ts";
+import { compareFacts } from "./compare-facts.ts";
+import { writeAuditEntries } from "./history.ts";
+
+type Command = Exclude<pb.Command["command"], { case: undefined }>;
+
+/** These move the partitions of many topics, so the request says more than a list of its effects. */
+const RECORDED_AS_REQUEST: ReadonlySet<string> = new Set(["alterBalance", "drainBroker", "removeBroker", "abortTransaction"]);
+
+/**
+ * Runs a decision, and adds what it has changed to the history if an administrator asked for it. The entries come from the changes of the
+ * state and share their entry of the log, so none is lost, and none tells of a change that did not happen.
+ */
+export function decideAndRecord<Reply>(context: Context, command: Command, decide: () => Reply): Reply {
+  const { entry, requester } = context;
+  const { case: name, value } = command;
+  if (requester === undefined || !(changingCalls.has(name) || isReset(context, command))) return decide();
+  const start = entry.changes.length;
+  const reply = decide();
+  // A mirror copies the progress of share groups all the time.
+  if (entry.changes.length === start || (command.case === "alterShareOffsets" && command.value.partitions.length === 0)) return reply;
+  const changes = RECORDED_AS_REQUEST.has(name) ? null : compareFacts(entry.state, entry.changes.slice(start));
+  // A commit may drop unused groups to make room, which is not the requester's doing.
+  const own = changes?.filter(({ resource }) => !("group" in value) || resource === value.group);
+  writeAuditEntries(
+    entry,
+    (own ?? [describeRequest(command)]).map((change) => auditEntry(requester, change)),
+  );
+  return reply;
+}
+
+/** Lists only numbers and flags, because a text may be secret or name what the reader may not see. */
+function describeRequest({ case: item, value }: Command): AuditedChange {
+  const fields = Object.entries(value).filter(([, field]) => typeof field === "number" || field === true);
+  const after = fields.map((field) => field.join("=")).join(", ") || "done";
+  return "transactionalId" in value
+    ? { resourceType: "transactionalId", resource: value.transactionalId, item, after }
+    : { resourceType: "cluster", resource: "", item, after };
+}
+
+/**
+ * Whether a commit is an administrator's. Ottla's admin client says so. In Kafka's protocol, a tool commits just like a consumer that
+ * assigns its own partitions. There a commit without leader epoch counts as a reset if it moves backwards, if the group's
+ * consumers are members, or if Kafka's admin client sends it.
+ */
+function isReset({ entry: { state }, member, requester }: Context, command: Command): boolean {
+  if (command.case === "commitOffsets") return command.value.reset !== undefined;
+  if (command.case !== "commitTopicOffsets" || member || command.value.transaction) return false;
+  const { group, topics } = command.value;
+  const isTool = Boolean(state.groups.get(group)?.record.protocolType) || requester?.clientId.startsWith("adminclient-") === true;
+  return topics.some(({ topicId, partitions, offsets, leaderEpochs }) =>
+    offsets.some((offset, at) => {
+      if ((leaderEpochs[at] ?? -1) >= 0) return false;
+      return (
+        isTool || offset === NO_OFFSET || offset < (state.offsets.get(group, uuidFromBytes(topicId), partitions[at] ?? 0)?.offset ?? 0)
+      );
+    }),
+  );
+}
