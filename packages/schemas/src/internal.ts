@@ -6,5 +6,5 @@ export type { GeneratedTypes } from "./formats/schema.ts";
 export type { ChosenEncoder } from "./codecs/schema-records.ts";
 export { isNotRegistered } from "./registry/errors.ts";
 export { httpTransport } from "./registry/http.ts";
-export { stripJsonComments } from "./codecs/schema-file-text.ts";
+export { stripJsonComments } from "./formats/schema-file-text.ts";
 export { inferAvroSchema, inferJsonSchema } from "./formats/json-schema/infer.ts";

@@ -15,7 +15,7 @@ import { SchemaError } from "../formats/errors.ts";
 import { checkSchemaLimits } from "../formats/limits.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
-import { jsonOfFile } from "./schema-file-text.ts";
+import { jsonOfFile } from "../formats/schema-file-text.ts";
 import { afterId, type OwnSchema, type PayloadReader } from "./value-format.ts";
 
 /** The options of {@link avro}. */

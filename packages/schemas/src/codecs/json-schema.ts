@@ -10,7 +10,7 @@ import { trustedValidator, type Validator } from "../formats/json-schema/validat
 import { checkSchemaLimits } from "../formats/limits.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
-import { jsonOfFile } from "./schema-file-text.ts";
+import { jsonOfFile } from "../formats/schema-file-text.ts";
 import { afterId, type OwnSchema } from "./value-format.ts";
 
 /** The options of `jsonSchema` for a JSON Schema. */

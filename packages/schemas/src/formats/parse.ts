@@ -6,10 +6,12 @@ import { jsonSchemaTypes } from "./json-schema/types.ts";
 import { checkSchemaLimits } from "./limits.ts";
 import { parseProtobuf } from "./protobuf/protobuf-schema.ts";
 import { protobufTypes } from "./protobuf/types.ts";
+import { stripJsonComments } from "./schema-file-text.ts";
 import type { GeneratedTypes, ParsedSchema, ParseOptions, SchemaSource } from "./schema.ts";
 
 /** @throws SchemaError if the schema is invalid or beyond a limit */
-export function parseSchema(source: SchemaSource, options: ParseOptions = {}): ParsedSchema {
+export function parseSchema(given: SchemaSource, options: ParseOptions = {}): ParsedSchema {
+  const source = withoutAvroComments(given);
   checkSchemaLimits(source);
   switch (source.type) {
     case "AVRO":
@@ -24,7 +26,8 @@ export function parseSchema(source: SchemaSource, options: ParseOptions = {}): P
 }
 
 /** @throws SchemaError as a lenient {@link parseSchema} */
-export function generateTypes(source: SchemaSource): GeneratedTypes {
+export function generateTypes(given: SchemaSource): GeneratedTypes {
+  const source = withoutAvroComments(given);
   checkSchemaLimits(source);
   switch (source.type) {
     case "AVRO":
@@ -36,6 +39,13 @@ export function generateTypes(source: SchemaSource): GeneratedTypes {
     default:
       throw unknownType(source.type);
   }
+}
+
+/** This comes before the limits are checked, because a quote in a comment would hide brackets from them. */
+function withoutAvroComments(source: SchemaSource): SchemaSource {
+  if (source.type !== "AVRO") return source;
+  const references = source.references.map((reference) => ({ ...reference, text: stripJsonComments(reference.text) }));
+  return { ...source, text: stripJsonComments(source.text), references };
 }
 
 function unknownType(type: string): SchemaError {

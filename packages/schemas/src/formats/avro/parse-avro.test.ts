@@ -26,6 +26,15 @@ test("the text keeps docs, defaults with all digits, and other attributes, whate
   expect(reordered.normalized()).toBe(parse(text).normalized());
 });
 
+test("comments do not change a schema, and cannot hide how deeply it nests", () => {
+  const text = '{"type":"record","name":"Click","doc":"http://a /* b */","fields":[{"name":"time","type":"long"}]}';
+  const commented = `/* a "click */ ${text.replace("[", "[ // in milliseconds\n")}`;
+  expect(parse(commented).text).toBe(text);
+  expect(generateTypes(source(commented))).toEqual(generateTypes(source(text)));
+  expect(parseSchema(source('"Click"', [{ name: "Click", text: commented }])).fields()).toEqual(parse(text).fields());
+  expect(() => parse(`/* " */ ${"[".repeat(200)}${"]".repeat(200)}`)).toThrow("nests brackets deeper");
+});
+
 test("a referenced type stays a name in the text", () => {
   const address = { name: "shop.Address", text: '{"type":"record","name":"shop.Address","fields":[{"name":"zip","type":"int"}]}' };
   const schema = parseSchema(source(order({ name: "to", type: "Address" }), [address]));

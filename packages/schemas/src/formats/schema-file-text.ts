@@ -1,4 +1,4 @@
-import { SchemaError } from "../formats/errors.ts";
+import { SchemaError } from "./errors.ts";
 
 /** What is not closed matches to the end, or it would be searched again from each further opening. */
 const stringOrComment = /"[^"\\]*(?:\\[^][^"\\]*)*"?|\/\/[^\r\n]*|\/\*[^]*?(?:\*\/|$)/g;
