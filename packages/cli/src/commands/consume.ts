@@ -1,4 +1,4 @@
-import type { Consumer, ConsumerRecord, Ottla, ReceivedRecord, SeekTarget, TopicPartition } from "@ottla/client";
+import type { Consumer, Ottla, ReceivedRecord, SeekTarget, TopicPartition } from "@ottla/client";
 import { binaryTypes } from "@ottla/protocol";
 import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
@@ -8,6 +8,7 @@ import { collectRepeated, parseWholeNumber } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
 import { formatCount, formatDuration } from "../output/size.ts";
 import {
+  compileFilter,
   csvFormat,
   checkedDelimiter,
   type EndOffsetTracker,
@@ -40,6 +41,7 @@ interface Options extends ClusterFlags, RegistryFlags {
   from?: string;
   to: string;
   follow: boolean;
+  where: string[];
   format: string;
   columns?: string;
   delimiter?: string;
@@ -57,6 +59,7 @@ interface Request {
   /** Null with --follow. */
   readonly to: Position | null;
   readonly count: number | undefined;
+  readonly isFiltered: boolean;
   readonly group: string | undefined;
   readonly printer: RecordPrinter;
   readonly isolation: Isolation;
@@ -71,6 +74,7 @@ interface PartitionToRead extends TopicPartition {
 const examples = `
 Examples:
   ottla consume orders --from -10 --follow            the last ten, then new records
+  ottla consume orders --where 'value.total>100'      only those that match; also key=ann, value~tea, headers.source!=web
   ottla consume orders --format '%k: %v\\n'            a line for each record
   ottla consume orders --json > orders.jsonl          everything; ottla produce --format json reads it back
   ottla consume payments --decode                     Avro, Protobuf and JSON Schema as JSON
@@ -87,6 +91,12 @@ export function consumeCommand(context: CommandContext): Command {
     .option("--to <position>", "end (default), an offset, a date, @milliseconds: the first record not to read", "end")
     .option("-f, --follow", "keep reading when the end is reached, and wait for topics that do not exist yet", false)
     .option(
+      "--where <condition>",
+      "print only records that match, such as 'value.total>100 and key=ann'; may be repeated. A --group commits past the others too",
+      collectRepeated,
+      [],
+    )
+    .option(
       "--format <format>",
       "value, json, csv (values that are JSON objects), spreadsheet (like csv, but text such as =1+1 is not a formula), or a pattern: %t topic %p partition %o offset %T timestamp %k key %v value %h headers",
       "value",
@@ -96,7 +106,7 @@ export function consumeCommand(context: CommandContext): Command {
     .addOption(typeOption("value"))
     .option("--columns <names>", "the columns of CSV: id,name,… (default: those of the first record)")
     .option("--delimiter <text>", "text between the columns of CSV, such as ';' for spreadsheets of many countries (default: a comma)")
-    .option("-n, --count <records>", "stop after this number of records")
+    .option("-n, --count <records>", "stop after printing this number of records")
     .option(
       "-g, --group <name>",
       "share the records with the other members of this group: resume where it has committed, and commit what was read (with --partition or --from the command commits but does not join the group)",
@@ -120,6 +130,7 @@ export function consumeCommand(context: CommandContext): Command {
         throw new UsageError(`--partition requires exactly one topic, got ${topics.length}`);
       const formatName = cluster.json ? "json" : options.format;
       rejectUnusedOptions(options, formatName, (name) => command.getOptionValueSource(name) === "cli");
+      const filter = options.where.length === 0 ? null : compileFilter({ where: options.where }, "command");
       const format = await formatOf(formatName, options, context);
       const decoder = options.decode
         ? await RecordDecoder.open(await openRegistry(options, cluster), ["key", "value"], { keepsBranches: formatName === "json" })
@@ -130,10 +141,11 @@ export function consumeCommand(context: CommandContext): Command {
         from: options.from === undefined ? undefined : readPosition("--from", options.from, context.terminal),
         to: options.follow ? null : readPosition("--to", options.to, context.terminal),
         count: options.count === undefined ? undefined : parseWholeNumber("--count", options.count, 1),
+        isFiltered: filter !== null,
         group: options.group,
         isolation: options.isolation === "read_uncommitted" ? "read_uncommitted" : "read_committed",
         rack: options.rack ?? "",
-        printer: new RecordPrinter(format, decoder, typesOf(formatName, options, context), context),
+        printer: new RecordPrinter(format, decoder, filter, typesOf(formatName, options, context), context),
       };
       await withClient(cluster, (ottla) => consume(ottla, request, context));
     });
@@ -143,16 +155,17 @@ export function consumeCommand(context: CommandContext): Command {
  * @throws UsageError */
 function rejectUnusedOptions(options: Options, format: string, isGiven: (name: string) => boolean): void {
   const isTable = format === "csv" || format === "spreadsheet";
-  const printsKey = format === "json" || format.includes("%k");
-  const printsValue = format === "json" || format === "value" || format.includes("%v");
+  const isFiltered = options.where.length > 0;
+  const usesKey = isFiltered || format === "json" || format.includes("%k");
+  const usesValue = isFiltered || format === "json" || format === "value" || format.includes("%v");
   const withFormat = `with --format ${JSON.stringify(format)}`;
   if (options.follow && isGiven("to")) rejectWithoutEffect({ to: options.to }, "with --follow, which never stops reading");
   if (options.format !== format && isGiven("format")) rejectWithoutEffect({ format }, "with --json, which is short for --format json");
   if (!isTable) rejectWithoutEffect({ columns: options.columns, delimiter: options.delimiter }, `${withFormat}; it needs --format csv`);
-  if (!printsKey) rejectWithoutEffect({ "key-type": options.keyType }, `${withFormat}, which prints no keys; put %k into a pattern`);
-  if (!printsValue) rejectWithoutEffect({ "value-type": options.valueType }, `${withFormat}; it needs value, json or a pattern with %v`);
+  if (!usesKey) rejectWithoutEffect({ "key-type": options.keyType }, `${withFormat}, which prints no keys; put %k into a pattern`);
+  if (!usesValue) rejectWithoutEffect({ "value-type": options.valueType }, `${withFormat}; it needs value, json or a pattern with %v`);
   if (!options.decode) rejectRegistryFlags(options, "without --decode");
-  else if (!printsKey && !printsValue && !isTable && !format.includes("%S"))
+  else if (!usesKey && !usesValue && !isTable && !format.includes("%S"))
     rejectWithoutEffect({ decode: true }, `${withFormat}, which prints neither keys nor values`);
 }
 
@@ -194,7 +207,8 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   // member that reads to "end", because that consumer stops by itself once the whole group has reached the end.
   const ends = readLimit === null || (isMember && request.to?.kind === "end") ? null : readLimit.ends;
   const recordsAhead = ends === null ? null : await finishEmptyPartitions(consumer, partitions, ends, isMember);
-  using progress = new ProgressLine(terminal, `Reading ${request.topics.join(", ")}`, expectedTotal(request.count, recordsAhead));
+  const total = expectedTotal(request.isFiltered ? undefined : request.count, recordsAhead);
+  using progress = new ProgressLine(terminal, `Reading ${request.topics.join(", ")}`, total);
   let printed = 0;
   const isDone = (): boolean => ends?.finished === true || printed === request.count;
   if (!isDone()) {
@@ -209,32 +223,30 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       position: (partition) => consumer.position(partition),
     })) {
       // Later batches of a finished partition print nothing.
-      const wanted = recordsToPrint(
-        batch.records,
-        ends?.endOffsetOf(batch),
-        request.count === undefined ? undefined : request.count - printed,
-      );
-      await request.printer.print(wanted);
-      printed += wanted.length;
+      const end = ends?.endOffsetOf(batch) ?? Infinity;
+      const beforeEnd = batch.records.filter(({ offset }) => offset < end);
+      const counts = await request.printer.print(beforeEnd, (request.count ?? Infinity) - printed);
+      printed += counts.printed;
+      const read = beforeEnd.slice(0, counts.searched);
       progress.add(
-        wanted.length,
-        wanted.reduce((bytes, { value }) => bytes + (value?.length ?? 0), 0),
+        read.length,
+        read.reduce((bytes, { value }) => bytes + (value?.length ?? 0), 0),
       );
       const last = batch.records.at(-1);
       if (last) ends?.finishIfReached(batch, last.offset + 1);
       if (isDone()) {
-        const lastPrinted = wanted.at(-1);
-        // Commit only up to the last printed record, so that the group's next run gets the rest of the batch.
-        if (request.group !== undefined && lastPrinted)
-          await consumer.commit([{ topic: batch.topic, partition: batch.partition, offset: lastPrinted.offset + 1 }]);
+        const lastRead = read.at(-1);
+        // Commit only up to the last record that was printed or filtered out, so that the group's next run gets the rest of the batch.
+        if (request.group !== undefined && lastRead)
+          await consumer.commit([{ topic: batch.topic, partition: batch.partition, offset: lastRead.offset + 1 }]);
         break;
       }
-      const notPrinted = batch.records[wanted.length];
+      const notRead = batch.records[read.length];
       // The batch goes past the end offset of its partition, and other partitions are not finished yet. Stop reading this partition, and
-      // seek back to the first record that was not printed. Otherwise the automatic commit would cover the whole batch.
-      if (notPrinted) {
+      // seek back to the first record that was not read. Otherwise the automatic commit would cover the whole batch.
+      if (notRead) {
         consumer.pause([batch]);
-        await consumer.seek(batch, { offset: notPrinted.offset });
+        await consumer.seek(batch, { offset: notRead.offset });
       }
     }
   }
@@ -304,11 +316,6 @@ async function openConsumer(
     }),
     isMember: false,
   };
-}
-
-function recordsToPrint(records: readonly ConsumerRecord[], end: number | undefined, max: number | undefined): readonly ConsumerRecord[] {
-  const below = end === undefined ? records : records.filter(({ offset }) => offset < end);
-  return max === undefined ? below : below.slice(0, max);
 }
 
 async function partitionsOf(ottla: Ottla, { topics, partitions }: Request, signal: AbortSignal): Promise<TopicPartition[]> {

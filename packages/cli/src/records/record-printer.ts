@@ -8,10 +8,13 @@ import { BinaryFields, type TypeChoice } from "./binary-fields.ts";
 const PIECE_BYTES = 1 << 20;
 const MAX_WARNINGS = 10;
 
-/** Prints the records of `ottla consume`, decoded by schema if there is a decoder. */
+type Predicate = (record: DecodedRecord) => boolean;
+
+/** Prints the records of `ottla consume`, decoded by schema if there is a decoder. A filter sees keys and values as they would be printed. */
 export class RecordPrinter {
   readonly #format: RecordFormat;
   readonly #decoder: RecordDecoder | null;
+  readonly #filter: Predicate | null;
   readonly #keys: BinaryFields;
   readonly #values: BinaryFields;
   readonly #context: CommandContext;
@@ -21,35 +24,38 @@ export class RecordPrinter {
   constructor(
     format: RecordFormat,
     decoder: RecordDecoder | null,
+    filter: Predicate | null,
     types: Readonly<Record<RecordPart, TypeChoice>>,
     context: CommandContext,
   ) {
     this.#format = format;
     this.#decoder = decoder;
+    this.#filter = filter;
     this.#context = context;
     const tell = (text: string): void => context.terminal.error(text);
     this.#keys = new BinaryFields("key", types.key, tell);
     this.#values = new BinaryFields("value", types.value, tell);
   }
 
-  /** @throws SchemaRegistryError */
-  async print(records: readonly ConsumerRecord[]): Promise<void> {
+  /** Prints the records that match the filter, and stops after `max` of them.
+   * @returns how many records it has looked at, and how many of those it has printed
+   * @throws SchemaRegistryError */
+  async print(records: readonly ConsumerRecord[], max: number): Promise<{ searched: number; printed: number }> {
     const { terminal, signal } = this.#context;
-    const [first] = records;
-    if (first === undefined) return;
-    if (this.#decoder === null) {
-      this.#observe(records);
-      this.#hint(this.#converted(first));
-      return terminal.write(Buffer.concat(records.flatMap((record) => this.#format(this.#converted(record)))));
-    }
+    const counts = { searched: 0, printed: 0 };
     const pieces: Uint8Array[] = [];
     let bytes = 0;
     for (const record of records) {
-      const read = await this.#decoder.read(record, signal);
+      if (counts.printed === max) break;
+      const isFirst = counts.searched++ === 0;
+      const read: DecodedRecord = this.#decoder === null ? record : await this.#decoder.read(record, signal);
       // Nothing is guessed for what a schema has decoded, which is text. Otherwise the whole batch is the sample.
-      if (record === first) this.#observe(read.decoded === undefined ? records : [read]);
+      if (isFirst) this.#observe(read.decoded === undefined ? records : [read]);
       const decoded = this.#converted(read);
-      this.#warnOfFailure(decoded);
+      if (this.#decoder !== null) this.#warnOfFailure(decoded);
+      else if (isFirst) this.#hint(decoded);
+      if (this.#filter?.(decoded) === false) continue;
+      counts.printed++;
       for (const piece of this.#format(decoded)) {
         pieces.push(piece);
         bytes += piece.length;
@@ -59,6 +65,7 @@ export class RecordPrinter {
       bytes = 0;
     }
     if (bytes > 0) await terminal.write(Buffer.concat(pieces));
+    return counts;
   }
 
   end(): void {
@@ -86,7 +93,7 @@ export class RecordPrinter {
       const outcome = decoded?.[part];
       if (outcome && outcome.json === undefined && ++this.#failures <= MAX_WARNINGS)
         this.#context.terminal.error(
-          `Warning: the ${part} at offset ${offset} of ${topic}/${partition} is printed as it is stored. ${outcome.error}\n`,
+          `Warning: the ${part} at offset ${offset} of ${topic}/${partition} is ${this.#filter === null ? "printed" : "searched"} as it is stored. ${outcome.error}\n`,
         );
     }
   }

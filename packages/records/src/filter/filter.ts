@@ -2,7 +2,7 @@ import { limits } from "@ottla/protocol";
 import { UsageError } from "../errors.ts";
 import { asBuffer } from "@ottla/host";
 import { unescaped } from "./text-forms.ts";
-import { compileWhere, type RecordPredicate } from "./where.ts";
+import { compileWhere, type FilterInterface, type RecordPredicate } from "./where.ts";
 
 /** Selects the records that match all of the given fields. */
 export interface Filter {
@@ -15,10 +15,10 @@ export interface Filter {
 
 /** Compiles a filter into a predicate on records.
  * @throws UsageError for a condition that cannot be parsed, or a filter beyond the limits */
-export function compileFilter({ key, contains, where }: Filter): RecordPredicate {
+export function compileFilter({ key, contains, where }: Filter, usedIn?: FilterInterface): RecordPredicate {
   for (const text of where) checkLength("where", text);
   checkLength("contains", contains ?? "");
-  const conditions = where.length === 0 ? [] : [compileWhere(where)];
+  const conditions = where.length === 0 ? [] : [compileWhere(where, usedIn)];
   if (contains !== undefined) conditions.push(containing(contains));
   if (key !== undefined) conditions.push(hasKey(key));
   return (record) => conditions.every((isFulfilled) => isFulfilled(record));

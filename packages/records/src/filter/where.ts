@@ -16,8 +16,14 @@ import { fieldFinder, type FieldValue } from "./where-fields.ts";
 /** Whether a record is wanted. */
 export type RecordPredicate = (record: RecordView) => boolean;
 
+export type FilterInterface = keyof typeof alternatives;
+
 const INTEGER = /^-?\d+$/;
-const alternatives = { text: "; the parameter contains searches all of them", range: "; for dates use the parameters from and until" };
+/** What to advise, in the terms of each interface, where a condition is the wrong tool. */
+const alternatives = {
+  http: { text: "; the parameter contains searches all of them", range: "; for dates use the parameters from and until" },
+  command: { text: "", range: "; for dates use --from and --to" },
+};
 const orderings = {
   "<": (order: number) => order < 0,
   "<=": (order: number) => order <= 0,
@@ -35,13 +41,13 @@ const orderings = {
  * @param texts all of them must hold
  * @throws UsageError saying what is not understood
  */
-export function compileWhere(texts: readonly string[]): RecordPredicate {
+export function compileWhere(texts: readonly string[], usedIn: FilterInterface = "http"): RecordPredicate {
   try {
     return compile(parseWhere(texts));
   } catch (error) {
     if (!(error instanceof WhereSyntaxError)) throw error;
     throw new UsageError(
-      `where is ${error.quotedText}; ${error.message}${error.alternative === null ? "" : alternatives[error.alternative]}`,
+      `where is ${error.quotedText}; ${error.message}${error.alternative === null ? "" : alternatives[usedIn][error.alternative]}`,
     );
   }
 }
