@@ -15,7 +15,7 @@ for name in kafka-topics kafka-console-producer kafka-console-consumer kafka-con
     ln -s "$here/command.sh" "$place/$name.sh"
   done
 done
-for name in cub nc rpk redpanda; do ln -s "$here/command.sh" "/usr/bin/$name"; done
+for name in cub curl nc rpk redpanda; do ln -s "$here/command.sh" "/usr/bin/$name"; done
 for place in /etc/confluent/docker/run /etc/confluent/docker/launch /etc/kafka/docker/run /opt/bitnami/scripts/kafka/entrypoint.sh /opt/bitnami/scripts/kafka/run.sh; do
   ln -s "$here/start.sh" "$place"
 done

@@ -29,7 +29,10 @@ import { parseSettingFlags } from "../setting-flags.ts";
 /** The process of a failed node exits after this time, even if the node has not stopped. */
 const EXIT_AFTER_FAILURE_MS = 1000;
 
-export function startCommand(context: CommandContext): Command {
+/** Starts something that runs for as long as the node does. */
+export type Companion = (config: NodeConfig, starting: Promise<Node>, warn: (text: string) => void) => Disposable | null;
+
+export function startCommand(context: CommandContext & { readonly companion?: Companion | undefined }): Command {
   return new Command("start")
     .description("run a node in this terminal until SIGINT or SIGTERM")
     .argument(
@@ -75,7 +78,9 @@ export function startCommand(context: CommandContext): Command {
       tuneHeap(memoryLimitOf(loaded.config, nodeHost().memory?.limitBytes));
       const { signal } = context;
       signal.addEventListener("abort", () => logger.info({}, `Node ${loaded.config.nodeId} stops: ${abortReason(signal)}`), { once: true });
-      await using node = await Node.start({ loaded, logger, signal }).finally(endStart);
+      const starting = Node.start({ loaded, logger, signal }).finally(endStart);
+      using _ = context.companion?.(loaded.config, starting, (text) => logger.warn({}, text));
+      await using node = await starting;
       // A broken disk can block the shutdown forever. The process exits anyway, because other nodes take over only once it is gone.
       void node.failed.then(() => setTimeout(() => process.exit(exitCodes.failed), EXIT_AFTER_FAILURE_MS).unref());
       await announce(node, loaded, performance.now() - processStartMs, options.json, environment, context);

@@ -47,6 +47,10 @@ test("without --node-id the name of the host has the number, as in redpanda-2", 
   expect(() => redpandaEnvironment([...seeds, "panda:33145"], {})).toThrow(/--node-id/);
 });
 
+test("a node that is its own seed needs no number in its name", () => {
+  expect(redpandaEnvironment(["--seeds kafka:33145", "--advertise-rpc-addr kafka:33145"], {}).env).toMatchObject({ KAFKA_NODE_ID: "0" });
+});
+
 test("nodes with IP addresses get different ids", () => {
   const idOf = (ip: string) => redpandaEnvironment(["--seeds", "172.20.0.2:33145", "--advertise-rpc-addr", ip], {}).env.KAFKA_NODE_ID;
   const ids = ["172.20.0.2", "172.20.0.3", "172.20.1.3", "172.21.0.3", "172.0.0.172"].map(idOf);

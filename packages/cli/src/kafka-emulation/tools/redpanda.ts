@@ -124,7 +124,7 @@ function idIn(address: string, isFirstSeed: boolean): string {
   // above 255.
   if (octets !== undefined && !isFirstSeed) return String(octets.reduce((id, octet) => id * 256 + Number(octet), 1));
   // Matches the first number that is followed by a dot or the port, such as the 1 in redpanda-1:33145 or redpanda-1.example:33145.
-  const id = /(\d+)(?:\.[^:]*)?:\d+$/.exec(address)?.[1];
+  const id = /(\d+)(?:\.[^:]*)?:\d+$/.exec(address)?.[1] ?? (isFirstSeed ? "0" : undefined);
   if (id === undefined)
     throw new UsageError(`Give each node a unique id with --node-id: the host name in ${address} contains no number to use as the id`);
   return id;

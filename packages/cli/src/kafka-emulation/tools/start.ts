@@ -1,14 +1,15 @@
 import { existsSync } from "node:fs";
-import { startCommand } from "../../commands/start.ts";
+import { type Companion, startCommand } from "../../commands/start.ts";
 import { UsageError } from "../../exit-codes.ts";
 import { variableName, readPropertiesAsVariables } from "../environment/settings-file.ts";
 import type { CommandContext } from "../../invocation.ts";
 import { REPLACES_KAFKA_VARIABLE } from "../../security-flags.ts";
+import { serveRedpandaReadiness } from "./redpanda-admin.ts";
 import { redpandaEnvironment } from "./redpanda.ts";
 
 /** Runs `ottla start`. The variable REPLACES_KAFKA_VARIABLE makes it read the KAFKA_… variables in `env` as Kafka's container images do. */
-async function start(env: CommandContext["env"], context: CommandContext): Promise<void> {
-  await startCommand({ ...context, env: { ...env, [REPLACES_KAFKA_VARIABLE]: "true" } })
+async function start(env: CommandContext["env"], context: CommandContext, companion?: Companion): Promise<void> {
+  await startCommand({ ...context, companion, env: { ...env, [REPLACES_KAFKA_VARIABLE]: "true" } })
     .exitOverride()
     .parseAsync([], { from: "user" });
 }
@@ -46,5 +47,5 @@ export async function redpanda(args: readonly string[], context: CommandContext)
     );
   const { env, note } = redpandaEnvironment(words.slice(1), context.env);
   if (note !== null) context.terminal.error(`${note}\n`);
-  await start(env, context);
+  await start(env, context, serveRedpandaReadiness);
 }

@@ -20,6 +20,7 @@ const tools: Readonly<Record<string, () => Promise<Tool>>> = {
   "zookeeper-server-start": async () => (await import("./zookeeper-server.ts")).zookeeperServer,
   redpanda: async () => (await import("./start.ts")).redpanda,
   cub: async () => (await import("./cub.ts")).cub,
+  curl: async () => (await import("./curl.ts")).curl,
   nc: async () => (await import("./nc.ts")).nc,
   rpk: async () => (await import("./rpk.ts")).rpk,
 };
