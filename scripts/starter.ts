@@ -8,13 +8,15 @@ import { packForProject } from "./starter/tarballs.ts";
 import { buildAll } from "./support/build-all.ts";
 import { dependsOn, type PublicPackage, publicPackages } from "./support/public-packages.ts";
 
-const USAGE = `npm run starter -- FOLDER   creates a project with Ottla's packages, or adds them to the one in FOLDER
+const USAGE = `npm run starter -- FOLDER [PACKAGE...]   creates a project in FOLDER, or updates Ottla's packages in the one there
+  PACKAGE      adds it and what it needs, such as @ottla/test; by default ottla and @ottla/client, if the project has none
   --kafkajs    replaces the project's kafkajs with @ottla/kafkajs, and adds only what that needs
   --pnpm       installs with pnpm; an existing project keeps its package manager
   --no-build   takes the existing build`;
 /** Where a project keeps the tarballs. */
 const VENDOR = "vendor/ottla";
 const DROP_IN = "@ottla/kafkajs";
+const BY_DEFAULT = ["ottla", "@ottla/client"];
 
 const root = join(import.meta.dirname, "..");
 try {
@@ -28,6 +30,8 @@ interface Options {
   /** As the user wrote it. */
   readonly folder: string;
   readonly directory: string;
+  /** The packages to add. */
+  readonly names: readonly string[];
   readonly replacesKafkajs: boolean;
   readonly prefersPnpm: boolean;
   readonly builds: boolean;
@@ -39,8 +43,10 @@ function readOptions(): Options {
     allowPositionals: true,
     options: { kafkajs: flag, pnpm: flag, "no-build": flag, help: flag },
   });
-  const [folder, ...others] = positionals;
-  if (values.help || folder === undefined || others.length > 0) throw new Error(USAGE);
+  const [folder, ...names] = positionals;
+  if (values.help || folder === undefined) throw new Error(USAGE);
+  const unknown = names.find((name) => name === DROP_IN || !publicPackages().some(({ manifest }) => manifest.name === name));
+  if (unknown !== undefined) throw new Error(`Cannot add a package "${unknown}".\n${USAGE}`);
   const directory = resolve(process.env["INIT_CWD"] ?? ".", folder);
   const fromClone = relative(root, directory);
   if (fromClone.split(sep)[0] !== ".." && !isAbsolute(fromClone))
@@ -48,6 +54,7 @@ function readOptions(): Options {
   return {
     folder,
     directory,
+    names,
     // npm keeps the options that stand before the `--` for itself, and passes them on in the environment.
     replacesKafkajs: values.kafkajs || process.env["npm_config_kafkajs"] === "true",
     prefersPnpm: values.pnpm || process.env["npm_config_pnpm"] === "true",
@@ -55,7 +62,7 @@ function readOptions(): Options {
   };
 }
 
-async function run({ folder, directory, replacesKafkajs, prefersPnpm, builds }: Options): Promise<void> {
+async function run({ folder, directory, names, replacesKafkajs, prefersPnpm, builds }: Options): Promise<void> {
   const isNew = !existsSync(join(directory, "package.json"));
   if (isNew && replacesKafkajs) throw new Error(`--kafkajs changes an existing project, but ${directory} has no package.json`);
   if (isNew) createProject(directory);
@@ -63,7 +70,7 @@ async function run({ folder, directory, replacesKafkajs, prefersPnpm, builds }: 
   if (manager !== "npm" && manager !== "pnpm") throw new Error(`${directory} uses ${manager}, but this command knows only npm and pnpm`);
   console.log("Packing Ottla's packages");
   if (builds) await buildAll({ keepsCommand: true });
-  const tarballs = addPackages(directory, manager, replacesKafkajs);
+  const tarballs = addPackages(directory, manager, isNew ? [...BY_DEFAULT, ...names] : names, replacesKafkajs);
   console.log(`Installing them in ${directory}`);
   // With CI=true, pnpm refuses to change the lockfile unless it is told to.
   const install = manager === "pnpm" ? "pnpm install --no-frozen-lockfile" : "npm install";
@@ -75,6 +82,7 @@ async function run({ folder, directory, replacesKafkajs, prefersPnpm, builds }: 
   for (const file of readdirSync(join(directory, VENDOR)))
     if (/^ottla-.*\.tgz$/.test(file) && !tarballs.includes(file)) rmSync(join(directory, VENDOR, file));
   console.log(`\nDone. Keep ${VENDOR} with the project: package.json refers to it.`);
+  console.log(`To add another package, name it: npm run starter -- "${folder}" @ottla/test`);
   if (existsSync(join(directory, "shop.ts")))
     console.log(`While a node runs:\n  cd ${/\s/.test(folder) ? `"${folder}"` : folder}\n  npx tsx shop.ts`);
   else if (!replacesKafkajs)
@@ -83,12 +91,14 @@ async function run({ folder, directory, replacesKafkajs, prefersPnpm, builds }: 
 
 /** Adds the tarballs to the project, and updates those that it has.
  * @returns their names */
-function addPackages(directory: string, manager: string, replacesKafkajs: boolean): string[] {
+function addPackages(directory: string, manager: string, names: readonly string[], replacesKafkajs: boolean): string[] {
   const manifest = readManifest(directory);
   const declared = { ...manifest.devDependencies, ...manifest.dependencies };
   const isVendored = (name: string): boolean => declared[name]?.startsWith(`file:${VENDOR}/`) === true;
   const hasDropIn = replacesKafkajs || isVendored("kafkajs");
-  const packages = withDependencies((name) => (name === DROP_IN ? hasDropIn : !replacesKafkajs || isVendored(name)));
+  const isUsed = (name: string): boolean => (replacesKafkajs ? isVendored(name) : name in declared);
+  const needed = withDependencies((name) => (name === DROP_IN ? hasDropIn : names.includes(name) || isUsed(name)));
+  const packages = needed.length > 0 ? needed : withDependencies((name) => BY_DEFAULT.includes(name));
   const tarballs = new Map(packages.map((each) => [each.manifest.name, packForProject(each, join(directory, VENDOR))]));
   for (const [name, tarball] of tarballs) {
     const alias = name === DROP_IN ? "kafkajs" : name;

@@ -39,6 +39,8 @@ test.for(MANAGERS)("a new project of $manager runs the README's program, and has
   writeFileSync(join(folder, "shop.ts"), program.replace("localhost:9093", node.bootstrap));
   expect(shell("npx --no tsx shop.ts")).toBe(example?.output);
 
+  expect(readdirSync(join(folder, "vendor/ottla")).filter((file) => /-(sql|streams|test|simulator)-/.test(file))).toEqual([]);
+  shell(starter(folder, "@ottla/sql @ottla/streams @ottla/test"), root);
   const imports = ["ottla", ...["node", "schemas", "sql", "streams", "test"].map((name) => `@ottla/${name}`)];
   writeFileSync(join(folder, "all.ts"), imports.map((name, at) => `export * as p${at} from "${name}";\n`).join(""));
   shell(`node "${join(root, "node_modules/typescript/bin/tsc")}" && npx --no tsx all.ts`);
@@ -74,10 +76,22 @@ test("an existing project keeps its line ends, and is told how to run the README
   expect(readFileSync(join(folder, "package.json"), "utf8")).toMatch(/^(.*\r\n){5,}$/);
 });
 
+test("a service gets only the packages that it names and their dependencies, also in an update", () => {
+  const { folder, shell } = workplace();
+  writeFileSync(join(folder, "package.json"), "{}");
+  for (const names of ["@ottla/client", ""]) {
+    shell(starter(folder, names), root);
+    const packages = readdirSync(join(folder, "vendor/ottla")).map((file) => file.split("-")[1]);
+    expect(packages).toEqual(["client", "protocol", "runtime"]);
+  }
+  expect(shell(`node -p 'typeof require("@ottla/client").Ottla'`)).toBe("function\n");
+});
+
 test("the usual mistakes are explained", () => {
   const { folder, shell } = workplace();
   expect(() => shell("npm run starter", root)).toThrow("npm run starter -- FOLDER");
   expect(() => shell(starter("."), root)).toThrow("is inside the clone");
+  expect(() => shell(starter(folder, "@ottla/tset"), root)).toThrow('Cannot add a package "@ottla/tset"');
   expect(() => shell(starter(folder, "--kafkajs"), root)).toThrow("has no package.json");
   writeFileSync(join(folder, "package.json"), '{ "packageManager": "yarn@4.0.0" }');
   expect(() => shell(starter(folder), root)).toThrow("knows only npm and pnpm");
