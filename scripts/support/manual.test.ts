@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import { expect, test } from "vitest";
+import { deployFiles } from "./deploy-files.ts";
 import { firstProgram, manualFiles } from "./manual.ts";
 
 const files = manualFiles(undefined);
@@ -19,10 +20,12 @@ test("llms.txt has at most 8 KB, with the README's program and a line for each p
   expect(linksOf("llms.txt", llms).sort()).toEqual([...files.keys()].filter((file) => !["llms.txt", "docs/README.md"].includes(file)));
 });
 
-test("every link of the packaged manual leads to a page of it", () => {
+test("every link of the packaged manual leads to a file or folder of the package", () => {
   const links = [...files].flatMap(([page, text]) => linksOf(page, text).map((target) => ({ page, target })));
   expect(links).toContainEqual({ page: "docs/README.md", target: "docs/concepts.md" });
-  expect(links.filter(({ target }) => !files.has(target))).toEqual([]);
+  expect(links).toContainEqual({ page: "docs/operations/monitor.md", target: "deploy/prometheus/alerts.yml" });
+  const shipped = [...files.keys(), ...deployFiles().keys()];
+  expect(links.filter(({ target }) => !shipped.some((path) => `${path}/`.startsWith(`${target}/`)))).toEqual([]);
   expect([...files.keys()].filter((file) => /internals|images\//.test(file))).toEqual([]);
 });
 

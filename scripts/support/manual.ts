@@ -1,6 +1,7 @@
 // The manual as the `ottla` package ships it, with an llms.txt (https://llmstxt.org) that introduces it to coding assistants.
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join, posix } from "node:path";
+import { deployFiles, filesIn, read } from "./deploy-files.ts";
 import { replace } from "./replace.ts";
 
 const root = join(import.meta.dirname, "../..");
@@ -10,20 +11,22 @@ const PAGES_WITH_PROGRAMS = ["README.md", "docs/guides/consuming.md", "docs/guid
 /** In the order in which their pages get a summary. */
 const SECTIONS = { docs: "Start here", "docs/guides": "Guides", "docs/reference": "Reference", "docs/operations": "Operations" };
 
-/** Writes the manual into the command's package. */
+/** Writes the manual, and the files that deploy a cluster, into the command's package. */
 export async function writeManual(): Promise<void> {
   const directory = join(root, "packages/cli");
   const { repository }: { repository?: { url: string } } = JSON.parse(read("package.json"));
-  const files = manualFiles(repository?.url.replaceAll(/^git\+|\.git$/g, ""));
+  const files = new Map([...manualFiles(repository?.url.replaceAll(/^git\+|\.git$/g, "")), ...deployFiles()]);
   for (const [path, text] of files) await replace(join(directory, path), text);
-  for (const page of pagesIn(directory)) if (!files.has(page)) rmSync(join(directory, page), { force: true });
+  for (const path of [...pagesIn(directory), ...filesIn(directory, "deploy")])
+    if (!files.has(path)) rmSync(join(directory, path), { force: true });
 }
 
 /** @param repository its web address. Without one, a link to what the package lacks becomes plain text
  * @returns the contents of the files, by their paths in the package */
 export function manualFiles(repository: string | undefined): Map<string, string> {
   const pages = pagesIn(root).filter((page) => !page.startsWith("docs/internals/"));
-  const files = new Map(pages.map((page) => [page, forPackage(page, new Set(pages), repository)]));
+  const shipped = new Set([...pages, ...[...deployFiles().keys()].flatMap((path) => [path, posix.dirname(path)])]);
+  const files = new Map(pages.map((page) => [page, forPackage(page, shipped, repository)]));
   return files.set("llms.txt", llmsText(files));
 }
 
@@ -34,14 +37,8 @@ export function firstProgram(page: string): string {
   return program;
 }
 
-/** Git for Windows checks out other line ends. */
-function read(path: string): string {
-  return readFileSync(join(root, path), "utf8").replaceAll("\r\n", "\n");
-}
-
 function pagesIn(directory: string): string[] {
-  const files = existsSync(join(directory, "docs")) ? readdirSync(join(directory, "docs"), { recursive: true, encoding: "utf8" }) : [];
-  return files.flatMap((file) => (file.endsWith(".md") ? `docs/${file.replaceAll("\\", "/")}` : [])).sort();
+  return filesIn(directory, "docs").filter((file) => file.endsWith(".md"));
 }
 
 function forPackage(page: string, shipped: ReadonlySet<string>, repository: string | undefined): string {

@@ -1,9 +1,11 @@
 import { execFile } from "node:child_process";
-import { readFile, writeFile } from "node:fs/promises";
-import { dirname, join, posix } from "node:path";
+import { access, readFile, writeFile } from "node:fs/promises";
+import { dirname, join, posix, relative } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { deployFiles } from "../../scripts/support/deploy-files.ts";
 import { manualFiles } from "../../scripts/support/manual.ts";
+import { render, whyNotRendered } from "../kubernetes/manifests.ts";
 import { type Installation, installPackedFile, root, startNode } from "./installation.ts";
 
 const run = promisify(execFile);
@@ -68,7 +70,7 @@ test("each package holds its code as one module, the types, a licence, a README,
       for (const file of files) if (file.startsWith("dist/brokers.cjs.cache-")) wanted.add(file);
     }
     if (name === "cli") {
-      for (const file of ["bin/ottla.cjs", ...manualFiles(undefined).keys()]) wanted.add(file);
+      for (const file of ["bin/ottla.cjs", ...manualFiles(undefined).keys(), ...deployFiles().keys()]) wanted.add(file);
       for (const file of ["ottla", "memory-limit", "reading-worker", "registry-worker"])
         for (const end of ["", ".LEGAL.txt"]) wanted.add(`dist/bundle/${file}.cjs${end}`);
     }
@@ -113,4 +115,14 @@ test("the installed command runs a node from its own addons, and records go in a
   }
   const { stdout } = await run(command, ["consume", "orders", "--partition", "1"], options);
   expect(stdout.split("\n").map((text) => text.split(" ")[0])).toEqual(["none", "gzip", "snappy", "lz4", "zstd", ""]);
+});
+
+test("the ottla package has all that its Dockerfile copies, and manifests that render as in the repository", async () => {
+  const directory = join(installation.folder, "node_modules/ottla");
+  const dockerfile = await readFile(join(directory, "Dockerfile"), "utf8");
+  const sources = [...dockerfile.matchAll(/^COPY (?!--from)(.+) \S+$/gm)].flatMap(([, paths = ""]) => paths.split(" "));
+  expect(sources).toContain("dist/bundle");
+  for (const path of [...sources, "docker-compose.yml", "deploy/prometheus/alerts.yml"]) await access(join(directory, path));
+  if (whyNotRendered() === null)
+    expect(render(relative(root, join(directory, "deploy/kubernetes/secure")))).toEqual(render("deploy/kubernetes/secure"));
 });
