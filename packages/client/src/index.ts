@@ -62,6 +62,18 @@ export type {
   ResetTarget,
   ShareProgress,
 } from "./admin/groups/api.ts";
+export {
+  type ApplyOptions,
+  type QuotaSetup,
+  type Rights,
+  type Setup,
+  type SetupChange,
+  SetupError,
+  type SetupOptions,
+  type SetupPlan,
+  type TopicOperation,
+  type TopicSetup,
+} from "./admin/setup/api.ts";
 export type {
   CreatedTopic,
   CreateOptions,
@@ -146,6 +158,7 @@ export { Producer } from "./producer/producer.ts";
 export type { OpenTelemetryApi } from "./telemetry/api.ts";
 export { bytes, json, string, type Codec, type SchemaCodec } from "./topic/codec.ts";
 export type { HeadersInput } from "./topic/headers.ts";
+export type { SchemaSetup, SetupRegistry } from "./topic/schema-setup.ts";
 export type { StandardSchema } from "./topic/standard-schema.ts";
 export { topic, type SchemaTopic, type Topic, type TopicAccepting, type WithoutTombstones } from "./topic/topic.ts";
 export type { CodecContext, CodecStep, SchemaRegistryOptions, TopicCodec } from "./topic/topic-codec.ts";

@@ -2,6 +2,7 @@ import { type Address, errorLogger, nodeRuntime, type Runtime, silentLogger } fr
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
 import { checkReplay } from "./admin/groups/sent-back-originals.ts";
+import type { SetupClient } from "./admin/setup/planning.ts";
 import { ensureDeadLetterTopic } from "./admin/topics/ensure-topic.ts";
 import { guardAgainstOutage, type OutageGuardOptions } from "./admin/cluster/outage-guard.ts";
 import { callLimits, type CallOptions } from "./admin/call-options.ts";
@@ -50,6 +51,7 @@ export class Ottla implements AsyncDisposable {
   readonly #host: Runtime;
   readonly #ownsHost: boolean;
   readonly #cluster: Cluster;
+  readonly #forSetup: SetupClient;
   readonly #client: ClientContext;
   /** Consumers and schedules, which close first because their callbacks may use the producers. */
   readonly #consumers = new Set<AsyncDisposable>();
@@ -132,6 +134,7 @@ export class Ottla implements AsyncDisposable {
       requestTimeoutMs,
       metadataMaxAgeMs,
     });
+    this.#forSetup = { user: options.user, schemaRegistry };
     this.#client = {
       version: clientVersion,
       cluster: this.#cluster,
@@ -235,6 +238,7 @@ export class Ottla implements AsyncDisposable {
       this.#cluster,
       (group, offsets, options) => checkReplay(this.#client, { group, offsets, howToForce }, options),
       (topics, options) => listSchedules(this.#client, topics, options),
+      this.#forSetup,
     );
   }
 

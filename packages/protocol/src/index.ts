@@ -71,6 +71,7 @@ export {
   clientQuotaKinds,
   type QuotaKind,
 } from "./access/names.ts";
+export { checkAcl } from "./access/check-acl.ts";
 export { aclAsCommandArguments, formatOperation, formatPrincipal, resourceTypeWord, formatResource } from "./access/words.ts";
 export {
   binaryText,

@@ -74,6 +74,10 @@ import { fetchLagHistory } from "./groups/lag-history.ts";
 import { isShareGroup, planGroupReset } from "./groups/reset-group.ts";
 import { describeTopicClients } from "./groups/topic-clients.ts";
 import { requireSamePlan } from "./groups/same-plan.ts";
+import type { ApplyOptions, Setup, SetupOptions, SetupPlan } from "./setup/api.ts";
+import { applySetup, planSetup } from "./setup/apply.ts";
+import { describeSetup } from "./setup/describe.ts";
+import type { SetupClient } from "./setup/planning.ts";
 import type {
   CreatedTopic,
   CreateOptions,
@@ -110,14 +114,21 @@ export class Admin {
   readonly #cluster: Cluster;
   readonly #checkReplay: ReplayCheck | null;
   readonly #readSchedules: ScheduleReader | null;
+  readonly #client: SetupClient;
 
   /** @param checkReplay needs a consumer, so it comes from the client. An admin that resets no group needs none.
    * @param readSchedules comes from the client for the same reason
    * @internal */
-  constructor(cluster: Cluster, checkReplay: ReplayCheck | null = null, readSchedules: ScheduleReader | null = null) {
+  constructor(
+    cluster: Cluster,
+    checkReplay: ReplayCheck | null = null,
+    readSchedules: ScheduleReader | null = null,
+    client: SetupClient = {},
+  ) {
     this.#cluster = cluster;
     this.#checkReplay = checkReplay;
     this.#readSchedules = readSchedules;
+    this.#client = client;
   }
 
   /** Undefined until a broker has named it.
@@ -155,6 +166,27 @@ export class Admin {
       const { maxBatchBytes, isCompacted } = resolvedTopic(topics, topic);
       return Promise.resolve({ maxBatchBytes, isCompacted });
     });
+  }
+
+  /**
+   * Makes the cluster agree with a set-up, and returns what it has changed. Everything is checked before the first change. It never deletes
+   * a topic. If it stops halfway, another call finishes the work. Several programs may apply the same set-up at once.
+   * @throws SetupError; OptionError for a malformed set-up
+   */
+  async apply(setup: Setup, options: ApplyOptions = {}): Promise<SetupPlan> {
+    return await applySetup({ ...this.#client, admin: this, cluster: this.#cluster }, setup, options);
+  }
+
+  /** Returns what {@link apply} would change, and changes nothing.
+   * @throws SetupError if the set-up cannot be applied; OptionError for a malformed one */
+  async planSetup(setup: Setup, options: SetupOptions = {}): Promise<SetupPlan> {
+    return await planSetup({ ...this.#client, admin: this, cluster: this.#cluster }, setup, options);
+  }
+
+  /** Returns the cluster's set-up as plain JSON, without secrets and without the topics that Ottla creates by itself. It has schemas only
+   * with the option `registry`. */
+  async describeSetup(options: SetupOptions = {}): Promise<Setup> {
+    return await describeSetup(this, this.#cluster, options);
   }
 
   /** Creates a topic. With `{ ifNotExists: true }` every program that needs the topic may call this.

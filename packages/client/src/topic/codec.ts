@@ -1,8 +1,9 @@
 import { messageOf } from "@ottla/runtime";
 import { OptionError } from "../errors.ts";
+import type { SchemaSetup, SetupRegistry } from "./schema-setup.ts";
 import { isStandardSchema, schemaValidator, type StandardSchema } from "./standard-schema.ts";
 import { standardSchemaValues, type StoredValues } from "./stored-values.ts";
-import type { CodecContext, TopicCodec } from "./topic-codec.ts";
+import type { CodecContext, SchemaRegistryOptions, TopicCodec } from "./topic-codec.ts";
 
 /**
  * Converts values to bytes and back. Null keys and values (tombstones) are not passed to a codec. `T` is what is read, and `Input` what may
@@ -19,6 +20,12 @@ export interface Codec<T, Input = T> {
   forTopic?(context: CodecContext): TopicCodec<T, Input>;
   /** Present if the codec has a schema. */
   readonly stored?: StoredValues<T>;
+  /** What a set-up registers for a codec that uses a schema registry.
+   * @internal */
+  readonly registration?: {
+    schemas(topic: string, part: CodecContext["part"]): SchemaSetup[];
+    open(options: SchemaRegistryOptions): SetupRegistry;
+  };
 }
 
 /** A codec that checks its values. The compiler is strict about what is sent with it: a value of a wider type than `Input` is an error. */

@@ -1,8 +1,8 @@
-import { ProtocolError, type pb } from "@ottla/protocol";
+import { isHost } from "@ottla/metadata";
+import { checkAcl, ProtocolError, type pb } from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
 import type { Context } from "../commands/context.ts";
 import { outcomeOf } from "../commands/outcome.ts";
-import { checkAcl } from "./check-acl.ts";
 import { writerWithoutLockout } from "./lockout.ts";
 
 /** Creates ACLs. As in Kafka, creating an ACL that already exists succeeds. `force` allows ACLs that lock out all administrators, and
@@ -14,7 +14,7 @@ export function createAcls(context: Context, { acls, force, withIneffective }: p
   return {
     outcomes: acls.map((acl) =>
       outcomeOf(() => {
-        checkAcl(acl, withIneffective);
+        checkAcl(acl, isHost, withIneffective);
         if (entry.state.acls.has(acl)) return;
         if (entry.state.acls.size >= limit)
           throw new ProtocolError(

@@ -3,7 +3,12 @@
 import type { Admin } from "@ottla/client";
 import { rejectUnknownOptions } from "@ottla/client/internal";
 
-type PublicMethod = Exclude<keyof Admin, "knownClusterId" | "knownLeaderEpoch" | "hasHistory" | "batchLimitsOf" | "listSchedules">;
+/** Their arguments may hold codecs and a registry, which JSON cannot express. */
+type SetupMethod = "apply" | "planSetup" | "describeSetup";
+type PublicMethod = Exclude<
+  keyof Admin,
+  SetupMethod | "knownClusterId" | "knownLeaderEpoch" | "hasHistory" | "batchLimitsOf" | "listSchedules"
+>;
 /** The fields of `CallOptions` that are internal, or that JSON cannot express. */
 type HiddenField = "signal" | "atBroker" | "once" | "silenceMs" | "native";
 /** All fields that JSON can give to an argument, or to each of its items if it is a list. */

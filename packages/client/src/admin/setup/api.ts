@@ -1,0 +1,99 @@
+import type { DeletionEstimate, QuotaKind } from "@ottla/protocol";
+import type { Codec } from "../../topic/codec.ts";
+import type { SchemaSetup, SetupRegistry } from "../../topic/schema-setup.ts";
+import type { Acl, QuotaTarget } from "../access/api.ts";
+import type { CallOptions } from "../call-options.ts";
+
+/** What a cluster should have. `Admin.apply` and `useCluster` take it. Whatever it does not name stays as it is. */
+export interface Setup {
+  /** The id of the cluster that this set-up is for. Another cluster is refused, except a test's. */
+  readonly cluster?: string;
+  readonly topics?: readonly (string | TopicSetup)[];
+  /** By user name; `*` is everybody. A user who is named here loses every right that is not listed. */
+  readonly users?: Readonly<Record<string, Rights>>;
+  readonly quotas?: readonly QuotaSetup[];
+}
+
+/** A typed topic is one too: `orders`, or `{ ...orders, partitions: 6 }`. */
+export interface TopicSetup {
+  readonly name: string;
+  readonly partitions?: number;
+  readonly replicationFactor?: number;
+  /** Settings under Kafka's names, such as `{ "retention.ms": "7d" }`. Null means the cluster's default. */
+  readonly configs?: Readonly<Record<string, string | number | boolean | readonly string[] | null>>;
+  /** The schema of a codec from `@ottla/schemas` is registered. Other codecs need nothing. */
+  readonly key?: Codec<unknown, never> | SchemaSetup | readonly SchemaSetup[];
+  readonly value?: Codec<unknown, never> | SchemaSetup | readonly SchemaSetup[];
+  /** A field of typed topics, which only clients act on. */
+  readonly tombstones?: boolean;
+}
+
+export type TopicOperation = "read" | "write" | "create" | "delete" | "alter" | "describe" | "describeConfigs" | "alterConfigs" | "all";
+
+/** The rights of a user. `read`, `write` and the other operations list topics. `orders-*` is a prefix, and `*` stands for every name. */
+export interface Rights extends Readonly<Partial<Record<TopicOperation, readonly (string | { readonly name: string })[]>>> {
+  /** The groups that the user may join. */
+  readonly groups?: readonly string[];
+  readonly transactionalIds?: readonly string[];
+  /** The operations on the cluster itself. */
+  readonly cluster?: readonly Acl["operation"][];
+  /** Any other rules, such as those that deny or that name a host. */
+  readonly acls?: readonly Omit<Acl, "principal">[];
+}
+
+export interface QuotaSetup extends QuotaTarget {
+  /** Such as `{ producer_byte_rate: "10MB" }`. Null means no limit. */
+  readonly limits: Readonly<Partial<Record<QuotaKind, number | string | null>>>;
+}
+
+/** The differences between a set-up and a cluster. */
+export interface SetupPlan {
+  /** The cluster's id. */
+  readonly cluster: string;
+  /** In the order in which they are made. */
+  readonly changes: readonly SetupChange[];
+  /** What could not be compared or checked. */
+  readonly warnings: readonly string[];
+}
+
+export interface SetupChange {
+  readonly kind: "schema" | "topic" | "setting" | "partitions" | "quota" | "grant" | "revoke";
+  /** The subject, the topic, the target of the quota, or the principal. */
+  readonly name: string;
+  /** The change as a line to print. */
+  readonly text: string;
+  /** Why the change needs a confirmation: it deletes records, moves keys, or may lock out the caller. Otherwise null. */
+  readonly risk: string | null;
+  readonly deletion?: DeletionEstimate;
+}
+
+/** `timeoutMs` limits each request. */
+export interface SetupOptions extends CallOptions {
+  /** From `setupRegistry()` of `@ottla/schemas`. Typed topics use the client's `schemaRegistry` by default. Null leaves schemas out. */
+  readonly registry?: SetupRegistry | null | undefined;
+}
+
+export interface ApplyOptions extends SetupOptions {
+  /** Accepts the risks of a plan from `planSetup`, and refuses to do anything that it does not show. `true` accepts every risk. */
+  readonly confirm?: SetupPlan | boolean | undefined;
+  /** Called after each change. */
+  readonly onChange?: (change: SetupChange) => void;
+}
+
+/** A set-up cannot be applied: the cluster or a rule `refused` it, a risk is `unconfirmed`, or the plan has `changed` since it was shown. */
+export class SetupError extends Error {
+  readonly reason: "refused" | "unconfirmed" | "changed";
+  readonly problems: readonly string[];
+
+  constructor(reason: SetupError["reason"], problems: readonly string[]) {
+    const heading = {
+      refused: "Cannot apply this set-up",
+      unconfirmed: "This set-up needs a confirmation; pass the result of planSetup(), or true, as the option confirm",
+      changed: "The cluster has changed since the plan was made; plan again. The plan does not show this",
+    }[reason];
+    super([`${heading}:`, ...problems].join("\n- "));
+    this.name = "SetupError";
+    this.reason = reason;
+    this.problems = problems;
+  }
+}

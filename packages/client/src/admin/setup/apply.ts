@@ -1,0 +1,101 @@
+import { deletesMore } from "@ottla/protocol";
+import { backoffMs, delay } from "@ottla/runtime";
+import type { Cluster } from "../../connection/cluster.ts";
+import { rejectUnknownOptions } from "../../options.ts";
+import type { Admin } from "../admin.ts";
+import { callLimits, type CallOptions } from "../call-options.ts";
+import { type ApplyOptions, type Setup, type SetupChange, SetupError, type SetupOptions, type SetupPlan } from "./api.ts";
+import { checkShape, rejectRepeated } from "./check-shape.ts";
+import { isRace, type Planning, type SetupClient } from "./planning.ts";
+import { planQuotas } from "./quotas.ts";
+import { planSchemas } from "./schemas.ts";
+import { planTopics } from "./topics.ts";
+import { planUsers } from "./users.ts";
+
+const ATTEMPTS = 6;
+const BACKOFF = { firstMs: 100, maxMs: 2000 };
+const OPTIONS = ["registry", "timeoutMs", "signal", "silenceMs"];
+
+type Client = SetupClient & { readonly admin: Admin; readonly cluster: Cluster };
+
+/** Implements `Admin.planSetup`. */
+export async function planSetup(client: Client, setup: Setup, options: SetupOptions): Promise<SetupPlan> {
+  rejectUnknownOptions("planSetup", options, OPTIONS);
+  const { id, steps, warnings, denied } = await retryRaces(client, options, () => compare(client, setup, options));
+  return { cluster: id, changes: steps.flatMap(({ changes }) => changes), warnings: [...warnings, ...denied] };
+}
+
+/** Implements `Admin.apply`. */
+export async function applySetup(client: Client, setup: Setup, given: ApplyOptions): Promise<SetupPlan> {
+  // An option such as dryRun must not be ignored.
+  rejectUnknownOptions("apply", given, [...OPTIONS, "confirm", "onChange"]);
+  const { confirm = false, onChange, ...options } = given;
+  const made: SetupChange[] = [];
+  return await retryRaces(client, options, async () => {
+    const { id, steps, warnings, denied } = await compare(client, setup, options);
+    if (denied.length > 0) throw new SetupError("refused", denied);
+    requireConfirmed({ cluster: id, changes: steps.flatMap(({ changes }) => changes), warnings }, confirm);
+    for (const step of steps) {
+      await step.run();
+      made.push(...step.changes);
+      for (const change of step.changes) onChange?.(change);
+    }
+    return { cluster: id, changes: made, warnings };
+  });
+}
+
+/** @throws SetupError with all that speaks against the set-up */
+async function compare(client: Client, setup: Setup, { registry, ...call }: SetupOptions): Promise<Planning & { readonly id: string }> {
+  checkShape(setup);
+  const topics = (setup.topics ?? []).map((topic) => (typeof topic === "string" ? { name: topic } : topic));
+  const names = topics.map(({ name }) => `topic "${name}"`);
+  rejectRepeated("topics", names);
+  const id = await clusterIdOf(client.cluster, call);
+  if (id !== (setup.cluster ?? id))
+    throw new SetupError("refused", [`It is for cluster ${setup.cluster}, but this is cluster ${id}. Check the address of the brokers`]);
+  const planning: Planning = { ...client, call, steps: [], problems: [], denied: [], warnings: [] };
+  // Schemas come before the topics that may demand them, and rights last, so that the caller has its present ones until the end.
+  await planSchemas(planning, topics, registry);
+  await planTopics(planning, topics);
+  await planQuotas(planning, setup.quotas ?? []);
+  await planUsers(planning, setup.users ?? {}, topics);
+  if (planning.problems.length > 0) throw new SetupError("refused", planning.problems);
+  return { ...planning, id };
+}
+
+/** Unlike `describeCluster`, this needs no permission. */
+export async function clusterIdOf(cluster: Cluster, call: CallOptions): Promise<string> {
+  const value = { names: [], topicIds: [], allTopics: false, allowAutoCreation: false };
+  return (await cluster.call("metadata", { case: "metadata", value }, callLimits(call))).clusterId;
+}
+
+function requireConfirmed({ cluster, changes }: SetupPlan, confirm: SetupPlan | boolean): void {
+  if (confirm === true) return;
+  if (confirm === false) {
+    const risks = changes.flatMap(({ risk }) => risk ?? []);
+    if (risks.length > 0) throw new SetupError("unconfirmed", risks);
+    return;
+  }
+  const shown = new Map(confirm.cluster === cluster ? confirm.changes.map((change) => [change.text, change]) : []);
+  const unseen = changes.filter(({ text, risk, deletion }) => {
+    const agreed = shown.get(text);
+    if (agreed === undefined) return true;
+    return deletion === undefined
+      ? risk !== null && risk !== agreed.risk
+      : deletesMore([deletion], agreed.deletion ? [agreed.deletion] : []);
+  });
+  const lines = unseen.map(({ text, risk }) => (risk === null ? text : `${text}. ${risk}`));
+  if (lines.length > 0) throw new SetupError("changed", lines);
+}
+
+/** Services that start together apply the same set-up. The one that loses a race compares again, and finds less to do. */
+async function retryRaces<R>({ cluster: { host } }: Client, { signal }: SetupOptions, attempt: () => Promise<R>): Promise<R> {
+  for (let failures = 1; ; failures++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (failures === ATTEMPTS || !isRace(error)) throw error;
+    }
+    await delay(host.clock, backoffMs(host.random, failures, BACKOFF), signal);
+  }
+}

@@ -1,0 +1,53 @@
+import { isMirrorSetting, ownerOfStreamTopic } from "@ottla/protocol";
+import type { Cluster } from "../../connection/cluster.ts";
+import type { Admin } from "../admin.ts";
+import type { ConfigEntry } from "../configs/api.ts";
+import type { Setup, SetupOptions, TopicSetup } from "./api.ts";
+import { clusterIdOf } from "./apply.ts";
+import { describeTarget } from "./quotas.ts";
+import { rightsOf, userOf } from "./rights.ts";
+import { describeSettings, replicationFactorOf } from "./topics.ts";
+import { keyOf } from "./users.ts";
+import { readableValue } from "./values.ts";
+
+/** The topics of brokers, of other registries, and of Ottla's libraries. */
+const MADE_BY_ITSELF = /^(?:__|_schemas$|_confluent|_redpanda|ottla-(?:dead-letters-|schedule-|outbox-|send-back$))/;
+/** A stream application sets this on each topic of its own. A name alone does not tell them from a user's topics. */
+const STREAM_MARK = "message.timestamp.after.max.ms";
+
+/** Implements `Admin.describeSetup`. */
+export async function describeSetup(admin: Admin, cluster: Cluster, { registry, ...call }: SetupOptions): Promise<Setup> {
+  const id = await clusterIdOf(cluster, call);
+  const described = (await admin.describeTopics(undefined, call)).filter(({ name }) => !MADE_BY_ITSELF.test(name));
+  const names = described.map(({ name }) => name);
+  const entries = await describeSettings(admin, names, call);
+  const marked = names.filter((name) => STREAM_MARK in ownSettings(entries.get(name)));
+  const applications = marked.flatMap((name) => ownerOfStreamTopic(name, "program") ?? []);
+  const ofStreams = new Set(marked.filter((name) => applications.some((application) => name.startsWith(`${application}-`))));
+  const subjects = names.flatMap((name) => [`${name}-key`, `${name}-value`]);
+  const schemas = await registry?.latest(subjects, call.signal);
+  const topics = sortedBy(described, ({ name }) => name).flatMap((topic): TopicSetup[] => {
+    const { name } = topic;
+    if (ofStreams.has(name)) return [];
+    const [configs, key, value] = [ownSettings(entries.get(name)), schemas?.get(`${name}-key`), schemas?.get(`${name}-value`)];
+    const layout = { name, partitions: topic.partitions.length, replicationFactor: replicationFactorOf(topic) };
+    return [{ ...layout, ...(Object.keys(configs).length > 0 && { configs }), ...(key && { key }), ...(value && { value }) }];
+  });
+  const { acls } = await admin.describeAcls({}, call);
+  const users = [...Map.groupBy(sortedBy(acls, keyOf), ({ principal }) => userOf(principal))].map(([user, own]) => [user, rightsOf(own)]);
+  const quotas = sortedBy(await admin.listQuotas(call), describeTarget);
+  // An empty `users` would make a test's cluster demand passwords.
+  return { cluster: id, topics, ...(users.length > 0 && { users: Object.fromEntries(users) }), ...(quotas.length > 0 && { quotas }) };
+}
+
+/** Mirrors and moves of replicas keep their progress in settings, which nobody has chosen. */
+function ownSettings(entries: readonly ConfigEntry[] = []): Record<string, string> {
+  const own = entries.filter(({ name, source }) => source === "topic" && !isMirrorSetting(name) && !name.endsWith(".throttled.replicas"));
+  return Object.fromEntries(
+    sortedBy(own, ({ name }) => name).flatMap(({ name, value }) => (value === null ? [] : [[name, readableValue(name, value)]])),
+  );
+}
+
+function sortedBy<T>(items: readonly T[], key: (item: T) => string): T[] {
+  return items.toSorted((one, other) => (key(one) < key(other) ? -1 : 1));
+}

@@ -1,0 +1,44 @@
+import { ProtocolError } from "@ottla/protocol";
+import type { Cluster } from "../../connection/cluster.ts";
+import type { SchemaRegistryOptions } from "../../topic/topic-codec.ts";
+import type { Admin } from "../admin.ts";
+import type { CallOptions } from "../call-options.ts";
+import type { SetupChange } from "./api.ts";
+
+/** What a set-up needs of the client's options. */
+export interface SetupClient {
+  readonly user?: string | undefined;
+  readonly schemaRegistry?: SchemaRegistryOptions | undefined;
+}
+
+/** The client that compares a set-up with its cluster, and what it has found so far. */
+export interface Planning extends SetupClient {
+  readonly admin: Admin;
+  readonly cluster: Cluster;
+  readonly call: CallOptions;
+  /** Each step makes its changes with one request. */
+  readonly steps: { readonly changes: readonly SetupChange[]; run(): Promise<unknown> }[];
+  readonly problems: string[];
+  /** The changes that the caller may not make. Somebody who may only read can still compare. */
+  readonly denied: string[];
+  readonly warnings: string[];
+}
+
+/** Waits for a call with `validateOnly`, and notes its refusal.
+ * @returns whether the change would succeed */
+export async function validate({ problems, denied }: Planning, call: Promise<unknown>): Promise<boolean> {
+  try {
+    await call;
+    return true;
+  } catch (error) {
+    if (!(error instanceof ProtocolError) || isRace(error) || error.retriable) throw error;
+    (error.error.endsWith("_AUTHORIZATION_FAILED") ? denied : problems).push(error.message);
+    return false;
+  }
+}
+
+/** Whether the error may come from somebody who makes the same change at the same time. */
+export function isRace(error: unknown): boolean {
+  if (!(error instanceof ProtocolError)) return Object(error).name === "SchemaRegistryError" && Object(error).retriable === true;
+  return ["TOPIC_ALREADY_EXISTS", "INVALID_PARTITIONS", "UNKNOWN_TOPIC_OR_PARTITION"].includes(error.error);
+}

@@ -1,0 +1,108 @@
+import { describeDeletion, didYouMean, ProtocolError } from "@ottla/protocol";
+import { splitBySize } from "@ottla/runtime";
+import type { Admin } from "../admin.ts";
+import type { CallOptions } from "../call-options.ts";
+import type { ConfigEntry } from "../configs/api.ts";
+import type { TopicDescription } from "../topics/api.ts";
+import type { SetupChange, TopicSetup } from "./api.ts";
+import { type Planning, validate } from "./planning.ts";
+import { isSameValue, plainValue, readableValue } from "./values.ts";
+
+const TOPICS_PER_REQUEST = 100;
+
+export async function planTopics(planning: Planning, topics: readonly TopicSetup[]): Promise<void> {
+  const { admin, call, problems } = planning;
+  const existing = new Map((topics.length === 0 ? [] : await admin.describeTopics(undefined, call)).map((topic) => [topic.name, topic]));
+  const configured = topics.filter((topic) => existing.has(topic.name) && settingsOf(topic).length > 0).map(({ name }) => name);
+  const entries = await describeSettings(admin, configured, call);
+  const missing = topics.filter(({ name }) => !existing.has(name));
+  for (const some of splitBySize(missing, TOPICS_PER_REQUEST, () => 1)) await planCreation(planning, some);
+  for (const topic of topics) {
+    const present = existing.get(topic.name);
+    if (present === undefined) continue;
+    const factor = replicationFactorOf(present);
+    if (factor !== (topic.replicationFactor ?? factor))
+      problems.push(
+        `Topic "${topic.name}" has replication factor ${factor}, not ${topic.replicationFactor}. A set-up moves no replicas: correct it, or use \`ottla topic alter\` first`,
+      );
+    await planSettings(planning, topic, entries.get(topic.name) ?? []);
+    await planPartitions(planning, present, topic.partitions ?? present.partitions.length);
+  }
+}
+
+/** A partition that is being moved has more replicas for a while. */
+export function replicationFactorOf({ partitions }: TopicDescription): number {
+  return partitions.reduce((least, { replicas, removing }) => Math.min(least, replicas.length - removing.length), Infinity);
+}
+
+export async function describeSettings(admin: Admin, topics: string[], call: CallOptions): Promise<Map<string, readonly ConfigEntry[]>> {
+  const entries = new Map<string, readonly ConfigEntry[]>();
+  const resources = topics.map((topic) => ({ topic }));
+  for (const some of splitBySize(resources, TOPICS_PER_REQUEST, () => 1))
+    for (const { resource, configs } of await admin.describeConfigs(some, call))
+      if ("topic" in resource) entries.set(resource.topic, configs);
+  return entries;
+}
+
+function settingsOf({ name: topic, configs = {} }: TopicSetup): [name: string, value: string | null][] {
+  return Object.entries(configs).map(([name, value]) => [name, value === null ? null : plainValue(`topic "${topic}"`, name, value)]);
+}
+
+async function planCreation(planning: Planning, missing: readonly TopicSetup[]): Promise<void> {
+  const { admin, call } = planning;
+  const topics = missing.map((topic) => {
+    const { key: _key, value: _value, tombstones: _tombstones, ...layout } = topic;
+    return { ...layout, configs: Object.fromEntries(settingsOf(topic).filter((entry): entry is [string, string] => entry[1] !== null)) };
+  });
+  await validate(planning, admin.createTopics(topics, { ...call, validateOnly: true }));
+  const changes = topics.map(({ name, configs, ...layout }): SetupChange => {
+    const given = Object.entries({ ...layout, ...configs }).filter(([, value]) => value !== undefined);
+    const details = given.map(([key, value]) => `${key}=${readableValue(key, String(value))}`).join(", ");
+    return { kind: "topic", name, text: `Create topic "${name}"${details && ` with ${details}`}`, risk: null };
+  });
+  planning.steps.push({ changes, run: () => admin.createTopics(topics, call) });
+}
+
+async function planSettings(planning: Planning, topic: TopicSetup, entries: readonly ConfigEntry[]): Promise<void> {
+  const { admin, call } = planning;
+  const present = new Map(entries.map((entry) => [entry.name, entry]));
+  const different = settingsOf(topic).filter(([name, value]) => {
+    const entry = present.get(name);
+    if (entry === undefined && value === null) planning.warnings.push(`Topics have no setting ${name}${didYouMean(name, present.keys())}`);
+    return value === null ? entry?.source === "topic" : !isSameValue(value, entry?.value ?? "");
+  });
+  if (different.length === 0) return;
+  // A topic's settings change together, because one may be valid only with another.
+  const change = [{ resource: { topic: topic.name }, set: Object.fromEntries(different) }];
+  const isValid = await validate(planning, admin.alterConfigs(change, { ...call, validateOnly: true }));
+  const [deletion] = isValid ? await admin.estimateDeletion(change, call) : [];
+  const parts = different.map(([name, value]) => {
+    const old = readableValue(name, present.get(name)?.value || "empty");
+    return `${name} to ${value === null ? "the default" : readableValue(name, value || "empty")} (was ${old})`;
+  });
+  const text = `Change topic "${topic.name}": set ${parts.join(", ")}`;
+  const risk = deletion === undefined ? { risk: null } : { risk: describeDeletion(deletion), deletion };
+  planning.steps.push({ changes: [{ kind: "setting", name: topic.name, text, ...risk }], run: () => admin.alterConfigs(change, call) });
+}
+
+async function planPartitions(planning: Planning, { name, id, partitions }: TopicDescription, total: number): Promise<void> {
+  const { admin, call } = planning;
+  if (total < partitions.length)
+    planning.problems.push(
+      `Topic "${name}" has ${partitions.length} partitions, and cannot go down to ${total} without being deleted. Correct the set-up, or use a new topic`,
+    );
+  if (total <= partitions.length) return;
+  let risk = `With more partitions, keys of topic ${name} move to other partitions, so their new records may be read before their older ones.`;
+  let force = false;
+  const add = (validateOnly: boolean): Promise<void> =>
+    admin.createPartitions(name, total, { ...call, validateOnly, force, ifTopicId: id });
+  // Ottla objects if the topic is compacted or has ordered jobs. The confirmation then covers its reason.
+  const check = add(true).catch((error: unknown) => {
+    if (!(error instanceof ProtocolError) || error.error !== "POLICY_VIOLATION") throw error;
+    [risk, force] = [`${risk} ${error.message}`, true];
+    return add(true);
+  });
+  await validate(planning, check);
+  const text = `Raise the partitions of topic "${name}" from ${partitions.length} to ${total}`;
+  planning.steps.push({ changes: [{ kind: "partitions", name, text, risk }], run: () => add(false) });
+}

@@ -1,0 +1,22 @@
+/** A schema that must be a version of its subject. */
+export interface SchemaSetup {
+  readonly type: "AVRO" | "JSON" | "PROTOBUF";
+  /** Its text, or its JSON. */
+  readonly schema: string | object;
+  /** By default `TOPIC-key` or `TOPIC-value`, and for a reference its name. */
+  readonly subject?: string;
+  readonly references?: readonly (SchemaSetup & { readonly name: string })[];
+  /** As the codecs' option of this name. */
+  readonly normalize?: boolean;
+  /** As the codecs' option of this name. */
+  readonly idLocation?: "prefix" | "header";
+}
+
+/** What a set-up needs of a schema registry. `setupRegistry()` of `@ottla/schemas` creates it. */
+export interface SetupRegistry {
+  /** @returns null if the subject has this schema; else whether it would be the first version, and why the registry would refuse it */
+  plan(subject: string, schema: SchemaSetup, signal?: AbortSignal): Promise<{ isFirst: boolean; problems: readonly string[] } | null>;
+  register(subject: string, schema: SchemaSetup, signal?: AbortSignal): Promise<void>;
+  /** The latest versions of those of the subjects that exist. */
+  latest(subjects: readonly string[], signal?: AbortSignal): Promise<ReadonlyMap<string, SchemaSetup>>;
+}
