@@ -80,13 +80,19 @@ export interface ApplyOptions extends SetupOptions {
   readonly onChange?: (change: SetupChange) => void;
 }
 
-/** A set-up cannot be applied: the cluster or a rule `refused` it, a risk is `unconfirmed`, or the plan has `changed` since it was shown. */
+/**
+ * A set-up cannot be applied: it is for another cluster or needs a registry (`mismatch`), the cluster or a rule `refused` a change, a risk
+ * is `unconfirmed`, or the plan has `changed` since it was shown.
+ */
 export class SetupError extends Error {
-  readonly reason: "refused" | "unconfirmed" | "changed";
+  readonly reason: "mismatch" | "refused" | "unconfirmed" | "changed";
   readonly problems: readonly string[];
+  /** If the plan was `refused`, the changes that it has besides. */
+  readonly changes: readonly SetupChange[];
 
-  constructor(reason: SetupError["reason"], problems: readonly string[]) {
+  constructor(reason: SetupError["reason"], problems: readonly string[], changes: readonly SetupChange[] = []) {
     const heading = {
+      mismatch: "Cannot compare this set-up with the cluster",
       refused: "Cannot apply this set-up",
       unconfirmed: "This set-up needs a confirmation; pass the result of planSetup(), or true, as the option confirm",
       changed: "The cluster has changed since the plan was made; plan again. The plan does not show this",
@@ -95,5 +101,6 @@ export class SetupError extends Error {
     this.name = "SetupError";
     this.reason = reason;
     this.problems = problems;
+    this.changes = changes;
   }
 }

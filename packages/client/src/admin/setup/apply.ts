@@ -52,14 +52,15 @@ async function compare(client: Client, setup: Setup, { registry, ...call }: Setu
   rejectRepeated("topics", names);
   const id = await clusterIdOf(client.cluster, call);
   if (id !== (setup.cluster ?? id))
-    throw new SetupError("refused", [`It is for cluster ${setup.cluster}, but this is cluster ${id}. Check the address of the brokers`]);
+    throw new SetupError("mismatch", [`It is for cluster ${setup.cluster}, but this is cluster ${id}. Check the address of the brokers`]);
   const planning: Planning = { ...client, call, steps: [], problems: [], denied: [], warnings: [] };
   // Schemas come before the topics that may demand them, and rights last, so that the caller has its present ones until the end.
   await planSchemas(planning, topics, registry);
   await planTopics(planning, topics);
   await planQuotas(planning, setup.quotas ?? []);
   await planUsers(planning, setup.users ?? {}, topics);
-  if (planning.problems.length > 0) throw new SetupError("refused", planning.problems);
+  const changes = planning.steps.flatMap((step) => step.changes);
+  if (planning.problems.length > 0) throw new SetupError("refused", planning.problems, changes);
   return { ...planning, id };
 }
 

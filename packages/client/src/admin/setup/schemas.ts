@@ -1,5 +1,5 @@
 import type { SchemaSetup } from "../../topic/schema-setup.ts";
-import type { SetupOptions, TopicSetup } from "./api.ts";
+import { SetupError, type SetupOptions, type TopicSetup } from "./api.ts";
 import type { Planning } from "./planning.ts";
 
 export async function planSchemas(planning: Planning, topics: readonly TopicSetup[], given: SetupOptions["registry"]): Promise<void> {
@@ -14,9 +14,9 @@ export async function planSchemas(planning: Planning, topics: readonly TopicSetu
   if (given === null) return void planning.warnings.push("Schemas are left out, because no schema registry was given");
   const registry = given ?? (schemaRegistry && codecs.find(Boolean)?.open(schemaRegistry));
   if (registry === undefined)
-    return void problems.push(
-      "It has schemas, which need a schema registry. Pass the option registry: setupRegistry(new SchemaRegistry(url)), both from @ottla/schemas. For typed topics, the client's option schemaRegistry is enough",
-    );
+    throw new SetupError("mismatch", [
+      "It has schemas, which need a schema registry. Name it with --registry. In a program, pass the option registry: setupRegistry(new SchemaRegistry(url)), both from @ottla/schemas. For typed topics, the client's option schemaRegistry is enough",
+    ]);
   const distinct = new Map(wanted.map((each) => [JSON.stringify([each.subject, each.schema.schema]), each]));
   for (const { topic, part, schema, subject } of distinct.values()) {
     const found = await registry.plan(subject, schema, call.signal);
