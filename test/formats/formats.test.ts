@@ -93,6 +93,15 @@ describe.concurrent.each(["4", "15", "16-release"])("the open transaction in a d
   });
 });
 
+test("the changes of format 17-changes are still known", async () => {
+  await using copy = await copyOf("17-changes");
+  await using node = await startNode(copy.path);
+  await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  const changes = await ottla.admin().describeChanges({ limit: 1000 });
+  expect(changes.map(({ resourceType }) => resourceType)).toEqual(expect.arrayContaining(["topic", "group", "user", "acl", "subject"]));
+  expect(changes).toContainEqual(expect.objectContaining({ user: "User:ANONYMOUS", item: "alterBalance", after: "rate=123456" }));
+});
+
 test("the balance of format 17-balance is still known", async () => {
   await using copy = await copyOf("17-balance");
   await using node = await startNode(copy.path);
