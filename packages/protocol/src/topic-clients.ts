@@ -18,7 +18,7 @@ export interface TopicClient {
   /** The average over the last 30 to 60 seconds. */
   readonly recordsPerSecond: number | null;
   readonly bytesPerSecond: number | null;
-  /** The time of the last request, even if it found no records. For a group without members, the time of its last commit. */
+  /** The time of the last request, or up to 5 seconds before if it found no records. For a group without members, the time of its last commit. */
   readonly lastSeenMs: number | null;
 }
 

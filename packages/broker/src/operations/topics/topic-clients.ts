@@ -9,6 +9,7 @@ import { hostOf, type Quota, type RequestContext } from "../context.ts";
 export const DEAD_LETTER_CLIENT_ID = "ottla-dead-letters";
 /** A client id may have 32,767 bytes. Longer names than this are cut, to bound the memory. */
 const NAME_MAX = 255;
+const QUIET_PERIOD_MS = 5000;
 
 type KeyFields = [writes: boolean, user: string, clientId: string, host: string, shareGroup: string];
 
@@ -17,6 +18,7 @@ const latestKeys = {
   write: new WeakMap<Quota, { clientId: string; group: string; key: string | null }>(),
   read: new WeakMap<Quota, { clientId: string; group: string; key: string | null }>(),
 };
+const countedPeriods = new WeakMap<Quota, number>();
 
 /**
  * Identifies the sender of a request in `TopicClients`.
@@ -30,6 +32,18 @@ export function clientKey({ quota, principal, clientId, peer }: RequestContext, 
   const key = isBroker(principal) && clientId !== DEAD_LETTER_CLIENT_ID ? null : JSON.stringify(fields);
   keys.set(quota, { clientId, group, key });
   return key;
+}
+
+/**
+ * Whether a fetch should count its client as a reader of its quiet topics. Doing so every time would take 5 % of a fetch of many topics.
+ * It is due for a connection's first fetch in each period, and for a fetch that lasts into a new period, because a connection may have
+ * several fetches at once, for different topics.
+ */
+export function isReaderDue({ quota }: RequestContext, sinceMs: number, nowMs: number): boolean {
+  const period = Math.floor(nowMs / QUIET_PERIOD_MS);
+  if (period === Math.floor(sinceMs / QUIET_PERIOD_MS) && period === countedPeriods.get(quota)) return false;
+  countedPeriods.set(quota, period);
+  return true;
 }
 
 /** Lists the clients that have written to a topic or read from it at this broker.
