@@ -10,6 +10,7 @@ export type { SchemaReference, SchemaSource, SchemaType } from "./formats/schema
 export type { MessageIndexes, UnionBranches } from "./formats/schema.ts";
 export type { RegistryCodecOptions } from "./codecs/registry-codec.ts";
 export { type DecodedValue, type RecordSchema, type SchemaEncoder, SchemaRecords } from "./codecs/schema-records.ts";
+export { setupRegistry } from "./codecs/setup-registry.ts";
 export type { SubjectNameStrategy } from "./codecs/subjects.ts";
 export { SchemaRegistryError } from "./registry/errors.ts";
 export type { RegistryRequest, RegistryResponse, RegistryTransport } from "./registry/http.ts";

@@ -72,6 +72,12 @@ export function protobufUnion(codecs: Readonly<Record<string, Codec<unknown>>>):
         throw new ValueError(`The value is the message "${name.slice(0, 200)}", which protobufUnion() was not given`);
       return member.message.read(bytes, nameEnd + 1);
     },
+    ...(reader.registration && {
+      registration: {
+        ...reader.registration,
+        schemas: (topic, part) => members.flatMap(({ codec }) => codec.registration?.schemas(topic, part) ?? []),
+      },
+    }),
     forTopic(context) {
       const reading = bound(reader, context);
       const writing = new Map(members.map((member) => [member, bound(member.codec, context)]));

@@ -14,6 +14,7 @@ import { SchemaCache } from "../registry/schema-cache.ts";
 import { SchemaRegistry } from "../registry/schema-registry.ts";
 import { SharedRequests } from "../registry/shared-requests.ts";
 import { findOrRegister } from "./registration.ts";
+import { schemaSetupOf, setupRegistry } from "./setup-registry.ts";
 import { type SubjectNameStrategy, subjectNamer } from "./subjects.ts";
 import { afterId, type RecordReader, type ValueFormat } from "./value-format.ts";
 import { idLength, labelOf, readSchemaId, schemaIdHeaders, writeLabel } from "./wire-format.ts";
@@ -70,6 +71,12 @@ export function registryCodec<T, Input>(format: ValueFormat<T, Input>, options: 
     decode: (bytes) => format.read(bytes, 0),
     // Any version of a Protobuf schema reads the bare payload, even after a field is renamed, so stream programs store that.
     ...(format.schema.type !== "PROTOBUF" && { stored: storedValues(format) }),
+    registration: {
+      schemas: (topic, part) => [
+        { ...schemaSetupOf(format.schema, referenceSubjects), subject: settings.subjectOf(topic, part), normalize, idLocation },
+      ],
+      open: (registry) => setupRegistry(new SchemaRegistry(registry)),
+    },
     forTopic: (context) => new RegistryTopicCodec(format, settings, context, context.schemaRegistry && connect(context.schemaRegistry)),
   };
 }

@@ -1,7 +1,7 @@
 import type { SchemaRegistryOptions } from "@ottla/client";
 import { SchemaError } from "../formats/errors.ts";
 import { schemaLimits } from "../formats/limits.ts";
-import type { SchemaReference, SchemaSource, SchemaType } from "../formats/schema.ts";
+import type { CompatibilityPolicy, SchemaReference, SchemaSource, SchemaType } from "../formats/schema.ts";
 import { contextOf, referredSubject } from "./contexts.ts";
 import { isNotRegistered, SchemaRegistryError } from "./errors.ts";
 import { httpTransport, type RegistryRequest, type RegistryTransport, shownUrls } from "./http.ts";
@@ -36,6 +36,11 @@ interface SchemaBody {
   readonly schema: string;
   readonly schemaType?: SchemaType | null;
   readonly references?: readonly SchemaReference[] | null;
+}
+
+interface SubjectConfig {
+  readonly compatibilityLevel?: string;
+  readonly compatibilityPolicy?: CompatibilityPolicy;
 }
 
 interface VersionBody extends SchemaBody {
@@ -161,20 +166,22 @@ export class SchemaRegistry {
     }
     // Some registries compare only with a version that the request names.
     const versions = (await this.versions(subject, options)).toSorted((a, b) => b - a);
-    for (const version of (await this.#level(subject, options)).endsWith("_TRANSITIVE") ? versions : versions.slice(0, 1)) {
+    const isTransitive = (await this.config(subject, options)).compatibilityLevel?.endsWith("_TRANSITIVE") === true;
+    for (const version of isTransitive ? versions : versions.slice(0, 1)) {
       const result = await against(`/${version}`);
       if (!result.isCompatible) return result;
     }
     return { isCompatible: true, messages: [] };
   }
 
-  async #level(subject: string, options: RegistryCallOptions): Promise<string> {
-    const read = (path: string): Promise<{ compatibilityLevel?: string }> => this.call("GET", path, undefined, options);
-    const config = await read(`/config/${encodeURIComponent(subject)}?defaultToGlobal=true`).catch((error: unknown) => {
+  /** The settings that are in force for a subject.
+   * @internal */
+  config(subject: string, options: RegistryCallOptions): Promise<SubjectConfig> {
+    const read = (path: string): Promise<SubjectConfig> => this.call("GET", path, undefined, options);
+    return read(`/config/${encodeURIComponent(subject)}?defaultToGlobal=true`).catch((error: unknown) => {
       if (error instanceof SchemaRegistryError && error.status === 404) return read("/config");
       throw error;
     });
-    return config.compatibilityLevel ?? "";
   }
 
   /** Fetches all that a schema refers to, directly or not.

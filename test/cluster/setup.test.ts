@@ -1,0 +1,193 @@
+import { type Admin, Ottla, type Setup, string, topic } from "@ottla/client";
+import { avro, SchemaRegistry, setupRegistry } from "@ottla/schemas";
+import { run, stream } from "@ottla/streams";
+import { BrokerCluster } from "@ottla/testbed";
+import { mkdtempDisposable } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+
+const id = { name: "id", type: "int" };
+const record = (name: string, ...fields: object[]): { type: "record"; name: string; fields: object[] } => ({
+  type: "record",
+  name,
+  fields,
+});
+const textsOf = async (admin: Admin, setup: Setup): Promise<string[]> => (await admin.planSetup(setup)).changes.map(({ text }) => text);
+
+describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", { tags: "slow" }, (listener) => {
+  let cluster: BrokerCluster;
+  let ottla: Ottla;
+  let admin: Admin;
+  let registry: SchemaRegistry;
+  const ops = { all: ["*"], groups: ["*"], cluster: ["all"] } as const;
+
+  function clientOf(user: string): Ottla {
+    const password = cluster.logins?.passwords[user] ?? "";
+    const schemaRegistry = { url: cluster.schemaRegistry, username: user, password };
+    return new Ottla({
+      bootstrap: cluster[listener],
+      user,
+      password,
+      tls: { ca: cluster.logins?.ca ?? "" },
+      schemaRegistry,
+      logger: false,
+    });
+  }
+
+  beforeAll(async () => {
+    cluster = await BrokerCluster.start(1, {}, { ops, viewer: { describe: ["*"], describeConfigs: ["*"], cluster: ["describe"] } });
+    ottla = clientOf("ops");
+    admin = ottla.admin();
+    registry = new SchemaRegistry({ url: cluster.schemaRegistry, username: "ops", password: cluster.logins?.passwords["ops"] ?? "" });
+  });
+  afterAll(async () => {
+    await ottla.close();
+    await cluster[Symbol.asyncDispose]();
+  });
+
+  test("is applied by several services at once, and compares by meaning", async () => {
+    const orders = topic("orders", avro(record("Order", id)));
+    const setup: Setup = {
+      topics: [{ ...orders, partitions: 2, configs: { "retention.ms": "1d", "cleanup.policy": ["compact", "delete"], preallocate: true } }],
+      users: { shop: { write: [orders], read: ["prices-*"], groups: ["shop"], transactionalIds: ["shop-*"] } },
+      quotas: [{ user: "shop", limits: { producer_byte_rate: "1MB" } }],
+    };
+    expect((await admin.planSetup(setup)).changes.map(({ kind }) => kind).join()).toBe("schema,topic,quota,grant,grant,grant,grant");
+    expect(await admin.listTopics()).not.toContain("orders");
+    await Promise.all([1, 2, 3].map(() => admin.apply(setup)));
+    expect((await admin.apply(setup)).changes).toEqual([]);
+
+    const configs = { "retention.ms": 86_400_000, "cleanup.policy": "delete, compact", preallocate: "TRUE", "segment.ms": null };
+    const schema = JSON.stringify({ fields: [{ type: { type: "int" }, name: "id" }], name: "Order", type: "record" }, null, 2);
+    const respelt: Setup = { topics: [{ name: "orders", configs, value: { type: "AVRO", schema } }] };
+    expect((await admin.planSetup(respelt, { registry: setupRegistry(registry) })).changes).toEqual([]);
+    await expect(admin.planSetup(respelt)).rejects.toThrow("need a schema registry");
+  });
+
+  test("names all that speaks against it, and then changes nothing", async () => {
+    await admin.apply({ topics: [{ ...topic("paid", avro(record("Paid", id))), partitions: 2 }] });
+    const before = await admin.describeSetup({ registry: setupRegistry(registry) });
+    const paid = topic("paid", avro(record("Paid", id, { name: "cents", type: "int" })));
+    const setup: Setup = {
+      topics: ["harmless", { ...paid, partitions: 1, replicationFactor: 3, configs: { "retention.mss": 1 } }],
+      users: { ops: { all: ["*"], cluster: ["describe"] }, ann: { read: ["no such topic"] } },
+    };
+    const problems = ["incompatible", "replication factor 1", "retention.mss", "cannot go down", "No topic can have", "lock you out"];
+    await expect(admin.apply(setup, { confirm: true })).rejects.toMatchObject({
+      reason: "refused",
+      problems: problems.map((text) => expect.stringContaining(text)),
+    });
+    await expect(admin.apply({ cluster: "staging", topics: ["harmless"] })).rejects.toThrow("It is for cluster staging");
+    expect(await admin.describeSetup({ registry: setupRegistry(registry) })).toEqual(before);
+  });
+
+  test.each([
+    [{ topic: [] }, "did you mean topics?"],
+    [{ topics: [{ name: "a", partition: 2 }] }, "did you mean partitions?"],
+    [{ topics: ["a", { name: "a" }] }, 'two entries for topic "a"'],
+    [{ topics: [{ name: "a", configs: { "retention.ms": "6M" } }] }, "a time such as"],
+    [{ topics: [{ name: "a", value: "avro" }] }, "topics[0].value"],
+    [{ users: { ann: { reed: ["a"] } } }, "did you mean read?"],
+    [{ users: { ann: { read: "a" } } }, "must be a list"],
+    [{ users: { ann: { password: "secret" } } }, "passwords stay out"],
+    [{ users: { ann: {}, "User:ann": {} } }, "two entries for User:ann"],
+    [{ quotas: [{ user: "ann", limits: { producer_rate: 1 } }] }, "producer_byte_rate"],
+  ])("refuses the malformed %j", async (setup, message) => {
+    await expect(admin.apply(setup as Setup)).rejects.toMatchObject({ name: "OptionError", message: expect.stringContaining(message) });
+  });
+
+  test("deletes records and moves keys only when confirmed, and does no more than the plan has shown", async () => {
+    const keyed = (...fields: object[]): Setup => ({ topics: [topic("clicks", string(), { key: avro(record("Key", ...fields)) })] });
+    await admin.apply(keyed(id));
+    const shorter: Setup = { topics: [{ name: "clicks", configs: { "retention.ms": "1h" } }] };
+    const whileEmpty = await admin.planSetup(shorter);
+    await ottla.producer().send("clicks", { value: "old", timestamp: Date.now() - 7_200_000 });
+    await expect(admin.apply(shorter, { confirm: whileEmpty })).rejects.toMatchObject({ reason: "changed" });
+
+    const wider: Setup = { topics: [{ name: "clicks", partitions: 2 }] };
+    for (const setup of [shorter, wider, keyed(id, { name: "shop", type: "int", default: 0 })]) {
+      await expect(admin.apply(setup)).rejects.toMatchObject({ reason: "unconfirmed" });
+      const plan = await admin.planSetup(setup);
+      await expect(admin.apply({ ...setup, users: { eve: { read: ["*"] } } }, { confirm: plan })).rejects.toMatchObject({
+        reason: "changed",
+      });
+      expect(await admin.apply(setup, { confirm: plan })).toEqual(plan);
+      expect(await textsOf(admin, setup)).toEqual([]);
+    }
+  });
+
+  test("grants before it revokes, leaves other users alone, and is finished by a second run", async () => {
+    await admin.apply({ users: { bob: { read: ["a"] }, carl: { read: ["a"] } } });
+    const setup: Setup = { users: { bob: { read: ["a*"] } } };
+    const stop = new AbortController();
+    await expect(admin.apply(setup, { signal: stop.signal, onChange: () => stop.abort(new Error("stopped")) })).rejects.toThrow("stopped");
+    expect((await admin.describeSetup()).users?.["bob"]).toEqual({ read: ["a", "a*"] });
+    expect((await admin.apply(setup)).changes).toMatchObject([{ kind: "revoke", text: "Remove the rule: allow bob read topic:a" }]);
+    expect((await admin.describeSetup()).users).toMatchObject({ bob: { read: ["a*"] }, carl: { read: ["a"] } });
+  });
+
+  test("does not lock out its caller, who may still give up what it does not need", async () => {
+    const denial = { operation: "alter", resourceType: "cluster", resource: "kafka-cluster", deny: true } as const;
+    await expect(admin.apply({ users: { "*": { acls: [denial] } } })).rejects.toThrow("lock you out");
+    await expect(admin.apply({ topics: ["mine"], users: { ops: { cluster: ["all"] } } })).rejects.toThrow("describe topic:mine");
+    const fromOneHost: Setup = { users: { "*": { acls: [{ ...denial, host: "10.0.0.7" }] } } };
+    await expect(admin.apply(fromOneHost)).rejects.toMatchObject({ reason: "unconfirmed" });
+    expect(await textsOf(admin, { users: { ops: { all: ["*"], cluster: ["alter"] } } })).toHaveLength(3);
+    await using root = clientOf("ottla-test");
+    expect(await textsOf(root.admin(), { users: { ops: {}, "*": { acls: [denial] } } })).toHaveLength(4);
+  });
+
+  test("can be compared by a user who may not apply it", async () => {
+    await using viewer = clientOf("viewer");
+    expect(await textsOf(viewer.admin(), { topics: ["wish"] })).toEqual(['Create topic "wish"']);
+    await expect(viewer.admin().apply({ topics: ["wish"] })).rejects.toMatchObject({ reason: "refused" });
+  });
+
+  test("finds an incompatible schema whose reference is new too", async () => {
+    const options = { registry: setupRegistry(registry) };
+    const withMoney = (name: string, ...fields: object[]): Setup => {
+      const references = [{ name, type: "AVRO", schema: record(name, id) } as const];
+      return { topics: [{ name: "bills", value: { type: "AVRO", schema: record("Bill", ...fields), references } }] };
+    };
+    const net = { name: "net", type: ["null", "Net"], default: null };
+    await admin.apply(withMoney("Net", net), options);
+    await expect(admin.apply(withMoney("Tax", { name: "tax", type: "Tax" }), options)).rejects.toThrow(/incompatible.*tax/);
+    await expect(admin.apply(withMoney("Tax", { name: "tax", type: "Tux" }), options)).rejects.toThrow("is invalid");
+    expect(await registry.subjects()).not.toContain("Tax");
+    await admin.apply(withMoney("Tax", { name: "tax", type: ["null", "Tax"], default: null }), options);
+    expect(await registry.versions("bills-value")).toEqual([1, 2]);
+  });
+
+  test("is exported without the topics of libraries, and then shows no difference", async () => {
+    await admin.createTopics(["words", "counts", "loyalty-program", "counter-orders", "ottla-dead-letters-x"].map((name) => ({ name })));
+    await using directory = await mkdtempDisposable(join(tmpdir(), "ottla-setup-"));
+    const counts = stream("words", string())
+      .groupBy((word) => word)
+      .count()
+      .to("counts");
+    const login = { user: "ottla-test", password: cluster.logins?.passwords["ottla-test"] ?? "", tls: { ca: cluster.logins?.ca ?? "" } };
+    const names = await admin.listTopics();
+    await using _app = await run(counts, {
+      bootstrap: cluster.bootstrap,
+      ...login,
+      id: "counter",
+      stateDirectory: directory.path,
+      logger: false,
+    });
+    const acls = [
+      { operation: "write", resourceType: "topic", resource: "pay", prefixed: true, deny: true },
+      { operation: "read", resourceType: "group", resource: "ends-with-*" },
+      { operation: "read", resourceType: "topic", resource: "words", host: "10.0.0.0/8" },
+    ] as const;
+    await admin.createAcls(acls.map((acl) => ({ ...acl, principal: "User:CN=odd,O=shop" })));
+    await admin.alterQuotas([{ user: null, clientId: "app", limits: { request_percentage: 12.5 } }]);
+
+    const options = { registry: setupRegistry(registry) };
+    const exported: Setup = JSON.parse(JSON.stringify(await admin.describeSetup(options)));
+    expect((await admin.listTopics()).length).toBeGreaterThan(names.length);
+    expect(exported.topics).toMatchObject(names.filter((name) => name !== "ottla-dead-letters-x").map((name) => ({ name })));
+    expect(exported.users).toMatchObject({ ops, "CN=odd,O=shop": { acls: expect.arrayContaining([...acls]) } });
+    expect(await admin.planSetup(exported, options)).toEqual({ cluster: exported.cluster, changes: [], warnings: [] });
+  });
+});
