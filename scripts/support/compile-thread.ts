@@ -17,7 +17,7 @@ const calls: readonly (readonly [name: string, ...args: unknown[]])[] = [
 
 /** Takes the place of the port through which the thread hears its test. */
 const parentPort = Object.assign(new EventEmitter(), { postMessage: (answer: unknown) => parentPort.emit("answer", answer) });
-const workerData = { brokers: 1, settings: {}, topics: [{ name: topic }], started: new SharedArrayBuffer(65_536) };
+const workerData = { brokers: 1, settings: {}, setup: { topics: [topic] }, started: new SharedArrayBuffer(65_536) };
 const required = createRequire(file);
 const requireHere = (name: string): unknown =>
   name === "node:worker_threads" ? { ...(required(name) as object), parentPort, workerData } : required(name);

@@ -1,7 +1,8 @@
 // The public API of `@ottla/test`, with which applications test their code against a cluster.
 
 export { type AnswerOptions, Cluster, type Login, type Outcome, startCluster, type WaitOptions } from "./cluster.ts";
-export type { AnyTopic, ClusterOptions, Rights, TopicOptions, Users } from "./options.ts";
+export type { AnyTopic, ClusterOptions, TopicOptions, Users } from "./options.ts";
+export type { Rights } from "@ottla/client";
 export type { ImitatedCluster } from "@ottla/testbed";
 export type { EncodeOptions, ReceivedRecord, ReceivedSchema, RecordToSend, TypedRecord } from "./records.ts";
 export type { LinkOptions, TestBroker } from "./test-broker.ts";

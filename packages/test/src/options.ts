@@ -1,6 +1,6 @@
-import type { NewTopic, Topic } from "@ottla/client";
+import type { NewTopic, Rights, Setup, Topic, TopicSetup } from "@ottla/client";
 import type { Settings } from "@ottla/node";
-import type { ImitatedCluster, Rights as NamedRights } from "@ottla/testbed";
+import type { ImitatedCluster } from "@ottla/testbed";
 import type { ThreadData } from "./thread/messages.ts";
 
 export type TopicOptions = Pick<NewTopic, "name" | "partitions" | "replicationFactor" | "configs">;
@@ -8,23 +8,19 @@ export type TopicOptions = Pick<NewTopic, "name" | "partitions" | "replicationFa
 /** A topic by its name, or a typed one that `topic()` of `@ottla/client` has created. */
 export type AnyTopic = string | Topic<unknown, unknown, never, never>;
 
-/** The permissions of a user. `*` stands for every topic or group. */
-export interface Rights extends Pick<NamedRights, "groups"> {
-  readonly read?: readonly AnyTopic[];
-  readonly write?: readonly AnyTopic[];
-}
-
 /** The users of a cluster by their names. */
 export type Users = Readonly<Record<string, Rights>>;
 
-export interface ClusterOptions {
+/** A set-up as `admin.apply` takes it, and the brokers to run it on. The cluster id of the set-up is ignored. */
+export interface ClusterOptions extends Setup {
   /** How many brokers the cluster has, from 1 to 9. 1 by default; with 3 the cluster survives the loss of one. */
   readonly brokers?: number;
   /**
    * Topics to create at the start; others are created when they are first used. A topic has as many partitions as there are brokers, unless
-   * `partitions` says otherwise. For a typed topic that is `{ ...orders, partitions: 1 }`.
+   * `partitions` says otherwise. For a typed topic that is `{ ...orders, partitions: 1 }`. Their schemas are registered.
+   * `replicationFactor` and `min.insync.replicas` are lowered to the number of brokers.
    */
-  readonly topics?: readonly (AnyTopic | TopicOptions)[];
+  readonly topics?: readonly (string | TopicSetup)[];
   /** Settings of the brokers by their dotted names, such as `{ "auto.create.topics.enable": false }`. */
   readonly settings?: Settings;
   /**
@@ -40,7 +36,7 @@ export interface ClusterOptions {
 }
 
 const BROKERS_MAX = 9;
-const optionNames = ["brokers", "topics", "settings", "users", "imitate"];
+const optionNames = ["brokers", "topics", "settings", "users", "quotas", "cluster", "imitate"];
 /** Repeated here, because the test's thread must not load the brokers. */
 const imitatedClusters = Object.keys({
   "kafka-3.6": true,
@@ -59,14 +55,13 @@ export function checkImitated(imitate: ImitatedCluster | null): void {
 /** Validates the options, and fills in their defaults for the thread in which the brokers run.
  * @throws TypeError or RangeError naming the option that is wrong */
 export function threadOptions(options: ClusterOptions): Omit<ThreadData, "started"> {
-  const { brokers = 1, topics = [], settings = {}, users = null, imitate = null } = options;
+  const { brokers = 1, settings = {}, imitate = null } = options;
   const unknown = Object.keys(options).find((name) => !optionNames.includes(name));
   if (unknown !== undefined) throw new TypeError(`A test cluster has no option ${unknown}; the options are ${optionNames.join(", ")}`);
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > BROKERS_MAX)
     throw new RangeError(`Cannot start a cluster with brokers: ${String(brokers)}; the number must be from 1 to ${BROKERS_MAX}`);
   checkImitated(imitate);
-  const named = users && Object.fromEntries(Object.entries(users).map(([user, rights]) => [user, namedRights(rights)]));
-  return { brokers, settings, users: named, imitate, topics: topics.map(newTopic) };
+  return { brokers, settings, imitate, setup: plainSetup(options) };
 }
 
 export function nameOf(topic: AnyTopic): string {
@@ -80,6 +75,13 @@ export function newTopic(topic: AnyTopic | TopicOptions): TopicOptions {
   return rest;
 }
 
-function namedRights({ read = [], write = [], groups = [] }: Rights): NamedRights {
-  return { read: read.map(nameOf), write: write.map(nameOf), groups };
+/** Replaces codecs by their schemas, and typed topics in rights by their names, because functions cannot be posted to another thread. */
+function plainSetup({ topics = [], users, quotas = [] }: Setup): Setup {
+  const plainTopic = (topic: TopicSetup): TopicSetup => {
+    const schemas = (part: "key" | "value", source = topic[part] ?? []): NonNullable<TopicSetup["key"]> =>
+      typeof source === "object" && "decode" in source ? (source.registration?.schemas(topic.name, part) ?? []) : source;
+    return { ...topic, key: schemas("key"), value: schemas("value") };
+  };
+  const named = users && JSON.parse(JSON.stringify(users, (_, value) => (typeof value?.name === "string" ? value.name : value)));
+  return { topics: topics.map((topic) => (typeof topic === "string" ? topic : plainTopic(topic))), quotas, ...(named && { users: named }) };
 }

@@ -1,4 +1,4 @@
-import type { CreatedTopic, NewTopic, OutgoingRecord, RecordMetadata, SchemaRegistryOptions } from "@ottla/client";
+import type { CreatedTopic, NewTopic, OutgoingRecord, RecordMetadata, SchemaRegistryOptions, Setup } from "@ottla/client";
 import type { LinkProfile } from "@ottla/host";
 import type { EncodingOptions } from "@ottla/records";
 import { waitUntilCaughtUp, waitForGroupReady } from "./operations/groups.ts";
@@ -6,6 +6,7 @@ import { CaptureLoader } from "./operations/load.ts";
 import { leaderOf } from "./operations/leaders.ts";
 import { TimeSkipper } from "./operations/pass-time.ts";
 import { decodeRecords, type PlainRecord, waitForTopicRecords, send } from "./operations/records.ts";
+import { applySetup } from "./operations/setup.ts";
 import { registryAccess } from "./operations/schemas.ts";
 import { healBrokers, removeData } from "./reset/reset.ts";
 import { TestChanges } from "./reset/test-changes.ts";
@@ -58,6 +59,12 @@ export class Calls {
     this.#schemas = new TestSchemas(cluster.registry);
     // A test has to register the schemas that its service meets in production, which it often cannot correct.
     cluster.registry.isLenient = true;
+  }
+
+  /** Applies the set-up of the cluster. Its schemas do not count as a test's, so a reset keeps them. */
+  async setUp(setup: Setup): Promise<void> {
+    await applySetup(this.#cluster, setup);
+    await this.#schemas.keepPresent();
   }
 
   createTopics(topics: readonly NewTopic[]): Promise<CreatedTopic[]> {

@@ -3,7 +3,7 @@
 export type { PlainRecord } from "./operations/records.ts";
 export type { AnswerFault } from "./brokers/answer-faults.ts";
 export { BrokerCluster } from "./brokers/broker-cluster.ts";
-export type { Logins, Rights, Users } from "./brokers/cluster-security.ts";
+export type { Logins } from "./brokers/cluster-security.ts";
 export { Gate } from "./brokers/gate.ts";
 export { heldDialledConnection, heldSession } from "./brokers/held-messages.ts";
 export { intercepted } from "./brokers/request-frames.ts";

@@ -5,7 +5,7 @@ import type { AnswerMessage, CallMessage, Started, ThreadData } from "./messages
 
 // The thread in which the brokers of a test run. Nothing that the test does to its own globals, modules or event loop reaches them.
 
-const { brokers, settings, topics, users, imitate, started: startReportBuffer } = workerData as ThreadData;
+const { brokers, settings, setup, imitate, started: startReportBuffer } = workerData as ThreadData;
 
 /** Reports how the start went through shared memory, because the test's thread may be blocked while it waits for the addresses. */
 function reportStart(outcome: Started): void {
@@ -20,13 +20,14 @@ function reportStart(outcome: Started): void {
 
 /** Starts the brokers, and returns the object whose methods the test's thread calls by message. */
 async function start(): Promise<Calls> {
-  const cluster = await BrokerCluster.start(brokers, settings, users, imitate);
-  if (topics.length > 0) await cluster.ottla.admin().createTopics(topics);
-  const { bootstrap, kafkaBootstrap, schemaRegistry, logins } = cluster;
-  reportStart({ bootstrap, kafkaBootstrap, schemaRegistry, logins });
+  const cluster = await BrokerCluster.start(brokers, settings, setup.users ?? null, imitate);
   // In a worker `process.exit` ends only the thread. It is called if the cluster closes late, after it has waited for its last client to
   // disconnect.
-  return new Calls(cluster, () => process.exit());
+  const calls = new Calls(cluster, () => process.exit());
+  await calls.setUp(setup);
+  const { bootstrap, kafkaBootstrap, schemaRegistry, logins } = cluster;
+  reportStart({ bootstrap, kafkaBootstrap, schemaRegistry, logins });
+  return calls;
 }
 
 async function answer(calls: Promise<Calls>, { id, name, args }: CallMessage): Promise<AnswerMessage> {

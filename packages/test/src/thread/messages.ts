@@ -1,14 +1,13 @@
-import type { NewTopic } from "@ottla/client";
+import type { Setup } from "@ottla/client";
 import type { Settings } from "@ottla/node";
-import type { CallName, ImitatedCluster, Logins, Users } from "@ottla/testbed";
+import type { CallName, ImitatedCluster, Logins } from "@ottla/testbed";
 
 /** The `workerData` of the thread in which the brokers run. */
 export interface ThreadData {
   readonly brokers: number;
   readonly settings: Settings;
-  readonly topics: readonly NewTopic[];
-  /** Null for a cluster without authentication and ACLs. */
-  readonly users: Users | null;
+  /** Without codecs. Without `users`, the cluster has no authentication and ACLs. */
+  readonly setup: Setup;
   readonly imitate: ImitatedCluster | null;
   /**
    * The outcome of the start: an int32 that becomes 1 when it is written, an int32 with its length in bytes, then {@link Started} as JSON.

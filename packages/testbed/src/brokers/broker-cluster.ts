@@ -1,4 +1,4 @@
-import { Ottla } from "@ottla/client";
+import { Ottla, type Setup } from "@ottla/client";
 import { nodeHost } from "@ottla/host";
 import type { Settings } from "@ottla/node";
 import { imitatedConnection } from "../imitation/imitated-connection.ts";
@@ -12,7 +12,7 @@ import { OpenClients } from "./open-clients.ts";
 import { PortBlock } from "./port-block.ts";
 import { TestRegistry } from "./test-registry.ts";
 import type { ClientConnections } from "./process-network.ts";
-import { type Logins, ClusterSecurity, type Users } from "./cluster-security.ts";
+import { type Logins, ClusterSecurity } from "./cluster-security.ts";
 
 /** The defaults of test clusters. */
 function testSettings(brokers: number): Settings {
@@ -85,11 +85,11 @@ export class BrokerCluster implements AsyncDisposable {
   static async start(
     count: number,
     settings: Settings,
-    users: Users | null = null,
+    users: NonNullable<Setup["users"]> | null = null,
     imitate: ImitatedCluster | null = null,
   ): Promise<BrokerCluster> {
     const imitation = imitate === null ? null : imitations[imitate];
-    const secured = users === null ? null : await ClusterSecurity.create(users);
+    const secured = users === null ? null : await ClusterSecurity.create(Object.keys(users));
     const ports = await PortBlock.take();
     const faults = new AnswerFaults();
     const fetched = new FetchedPartitions();
@@ -145,7 +145,7 @@ export class BrokerCluster implements AsyncDisposable {
     });
     try {
       await Promise.all([cluster.registry.listen(), ...brokers.map((broker) => broker.start())]);
-      if (secured !== null && secured.acls.length > 0) await cluster.ottla.admin().createAcls(secured.acls);
+      if (users !== null) await cluster.ottla.admin().apply({ users });
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();

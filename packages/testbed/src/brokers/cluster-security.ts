@@ -1,18 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { Authority } from "@ottla/certificates";
-import type { Acl, SecurityOptions } from "@ottla/client";
+import type { SecurityOptions } from "@ottla/client";
 import type { Settings } from "@ottla/node";
-
-/** The permissions of a user. `*` stands for every topic or group. */
-export interface Rights {
-  readonly read?: readonly string[];
-  readonly write?: readonly string[];
-  /** The consumer groups that the user may join. */
-  readonly groups?: readonly string[];
-}
-
-/** The users of a cluster by their names. */
-export type Users = Readonly<Record<string, Rights>>;
 
 /** The credentials with which clients log in. */
 export interface Logins {
@@ -27,21 +16,20 @@ export const ADMINISTRATOR = "ottla-test";
 const CERTIFICATE_DAYS = 1;
 const PASSWORD_BYTES = 12;
 
-/** The certificates, passwords and ACLs that are generated for one test cluster. */
+/** The certificates and passwords that are generated for one test cluster. */
 export class ClusterSecurity {
   readonly logins: Logins;
   readonly #authority: Authority;
-  readonly #users: Users;
 
-  private constructor(authority: Authority, users: Users) {
+  private constructor(authority: Authority, users: readonly string[]) {
     this.#authority = authority;
-    this.#users = users;
-    const names = [ADMINISTRATOR, ...Object.keys(users)];
+    // Everybody, other types of principals and the subjects of certificates have rights, but no password.
+    const names = [ADMINISTRATOR, ...users.map((user) => user.replace(/^User:/, "")).filter((user) => !/^\*$|[:=,]/.test(user))];
     const passwords = Object.fromEntries(names.map((name) => [name, randomBytes(PASSWORD_BYTES).toString("hex")]));
     this.logins = { ca: authority.certificate, passwords };
   }
 
-  static async create(users: Users): Promise<ClusterSecurity> {
+  static async create(users: readonly string[]): Promise<ClusterSecurity> {
     return new ClusterSecurity((await Authority.create()).authority, users);
   }
 
@@ -70,19 +58,5 @@ export class ClusterSecurity {
         .map(([name, password]) => `${name}=${password}`)
         .join(),
     };
-  }
-
-  /** The ACLs that give the users their permissions. */
-  get acls(): Acl[] {
-    return Object.entries(this.#users).flatMap(([name, { read = [], write = [], groups = [] }]) => {
-      const principal = `User:${name}`;
-      const onTopics = (operation: "read" | "write", topics: readonly string[]): Acl[] =>
-        topics.map((resource) => ({ principal, operation, resourceType: "topic", resource }));
-      return [
-        ...onTopics("read", read),
-        ...onTopics("write", write),
-        ...groups.map((resource): Acl => ({ principal, operation: "read", resourceType: "group", resource })),
-      ];
-    });
   }
 }

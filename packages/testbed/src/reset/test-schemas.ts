@@ -30,6 +30,13 @@ export class TestSchemas {
     return this.#registry.wasChanged;
   }
 
+  /** Makes a reset return to what the registry has now. */
+  async keepPresent(): Promise<void> {
+    if (!this.wereChanged) return;
+    this.#registry.wasChanged = false;
+    this.#atStart = await this.#snapshot();
+  }
+
   /** Without this call, a test lasts until the next one starts. */
   async endTest(): Promise<void> {
     this.#atEnd = this.wereChanged ? await this.#snapshot() : this.#atStart;

@@ -1,0 +1,35 @@
+import { Ottla, type Setup, topic } from "@ottla/client";
+import { avro } from "@ottla/schemas";
+import { startCluster } from "@ottla/test";
+import { expect, test } from "vitest";
+
+const orders = topic("orders", avro({ type: "record", name: "Order", fields: [{ name: "id", type: "int" }] }, { autoRegister: false }));
+const setup = {
+  cluster: "the-id-of-production",
+  topics: [{ ...orders, partitions: 2, replicationFactor: 3, configs: { "retention.ms": "7d", "min.insync.replicas": 2 } }],
+  users: { shop: { write: [orders] }, ops: { all: ["*"], cluster: ["all"] }, "*": { describe: ["public-*"] } },
+  quotas: [{ user: "shop", limits: { producer_byte_rate: "10MB" } }],
+} satisfies Setup;
+
+test("one broker takes the set-up of production, and a reset returns to it", { tags: "slow" }, async () => {
+  await using cluster = await startCluster(setup);
+  const { user, password, ca } = cluster.login("ops");
+  const schemaRegistry = { url: cluster.schemaRegistry, username: user, password };
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap, user, password, tls: { ca }, schemaRegistry });
+  const admin = ottla.admin();
+  const started = await admin.describeSetup();
+  expect(started).toMatchObject({
+    topics: [{ name: "orders", partitions: 2, replicationFactor: 1, configs: { "retention.ms": "7d", "min.insync.replicas": "1" } }],
+    users: { shop: { write: ["orders"] }, "*": { describe: ["public-*"] } },
+    quotas: [{ user: "shop", limits: { producer_byte_rate: 10_000_000 } }],
+  });
+
+  await cluster.reset();
+  await admin.apply({ users: { shop: {} }, quotas: [{ user: "shop", limits: { producer_byte_rate: null } }] });
+  await admin.deleteTopics(["orders"]);
+  await cluster.reset();
+  expect(await admin.describeSetup()).toEqual(started);
+  // This codec does not register its schema itself.
+  await ottla.producer().send(orders, { value: { id: 1 } });
+  expect(await cluster.received(orders, 1)).toMatchObject([{ value: { id: 1 } }]);
+});
