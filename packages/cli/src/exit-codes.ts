@@ -7,6 +7,8 @@ export const exitCodes = {
   failed: 1,
   /** The command line, or a setting, is wrong: nothing was done. */
   usage: 2,
+  /** `ottla apply --check` could not compare. For that command, 1 means that it found differences. */
+  checkFailed: 3,
   /** SIGINT or SIGTERM stopped the command gracefully. */
   interrupted: 130,
 } as const;
@@ -21,5 +23,13 @@ export class ExitWithCode extends Error {
     super(`the command has ended with exit code ${code}`);
     this.name = "ExitWithCode";
     this.code = code;
+  }
+}
+
+/** Wraps the error that has ended a check, so that a failure exits with {@link exitCodes.checkFailed}. */
+export class CheckFailedError extends Error {
+  constructor(cause: unknown) {
+    super("the check has failed", { cause });
+    this.name = "CheckFailedError";
   }
 }

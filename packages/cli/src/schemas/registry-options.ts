@@ -61,6 +61,12 @@ export function rejectRegistryFlags(flags: RegistryFlags, reason: string): void 
   rejectWithoutEffect(given, reason);
 }
 
+/** Whether a registry is named, or follows from the bootstrap address. */
+export function hasRegistry(flags: RegistryFlags, cluster: Cluster): boolean {
+  const variables = cluster.registryVariables?.() ?? cluster.context.env;
+  return flags.registry !== undefined || Boolean(variables.OTTLA_SCHEMA_REGISTRY) || localHttpPort(cluster.bootstrap) !== null;
+}
+
 /** A client of the registry that the flags and variables name. The schema libraries are loaded only now.
  * @throws UsageError as {@link registryOptions} */
 export async function openRegistry(flags: RegistryFlags, cluster: ClusterWithTerminal): Promise<SchemaRegistry> {

@@ -4,6 +4,7 @@ import { buffer } from "node:stream/consumers";
 import { decodeText, messageOf } from "@ottla/host";
 import type { RegistrySchema, SchemaReference, SchemaRegistry, SchemaType } from "@ottla/schemas";
 import { type Command, Option } from "commander";
+import type { ParseError } from "jsonc-parser";
 import { UsageError } from "../exit-codes.ts";
 import { collectRepeated } from "../option-values.ts";
 import { parseVersion, requireVersion } from "./subject.ts";
@@ -83,16 +84,7 @@ async function fromJson(source: string, name: string, given: SchemaType | undefi
     }
     const [first] = errors;
     if (first === undefined) throw new UsageError(`${name} is not valid JSON: ${(cause as Error).message}`);
-    const lines = source.slice(0, first.offset).split("\n");
-    const before = source.slice(0, first.offset).trimEnd();
-    const hint = /[\u2018-\u201f\u00a0]/.test(source.slice(first.offset, first.offset + first.length + 1))
-      ? "a typographic quote or space"
-      : before.endsWith(",") && /[\]}]/.test(source.charAt(first.offset))
-        ? "a comma before the closing bracket"
-        : printParseErrorCode(first.error)
-            .replace(/\B[A-Z]/g, " $&")
-            .toLowerCase();
-    throw new UsageError(`${name} is not valid JSON: ${hint} at line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`);
+    throw new UsageError(`${name} is not valid JSON: ${jsonProblem(source, first, printParseErrorCode)}`);
   }
   const keys = (typeof json === "object" && json !== null ? json : {}) as Record<string, unknown>;
   // As a JSON Schema, such a file would be valid and admit any value.
@@ -101,6 +93,20 @@ async function fromJson(source: string, name: string, given: SchemaType | undefi
   const type = given ?? guessType(json, keys);
   if (type === null) throw new UsageError(`Cannot tell the format of ${name}; add --type avro, --type json or --type protobuf`);
   return { type, text };
+}
+
+/** Says what is wrong with a JSON text, and where. */
+export function jsonProblem(source: string, error: ParseError, nameOf: (code: ParseError["error"]) => string): string {
+  const lines = source.slice(0, error.offset).split("\n");
+  const before = source.slice(0, error.offset).trimEnd();
+  const hint = /[\u2018-\u201f\u00a0]/.test(source.slice(error.offset, error.offset + error.length + 1))
+    ? "a typographic quote or space"
+    : before.endsWith(",") && /[\]}]/.test(source.charAt(error.offset))
+      ? "a comma before the closing bracket"
+      : nameOf(error.error)
+          .replace(/\B[A-Z]/g, " $&")
+          .toLowerCase();
+  return `${hint} at line ${lines.length}, column ${(lines.at(-1) ?? "").length + 1}`;
 }
 
 function guessType(json: unknown, keys: Record<string, unknown>): SchemaType | null {

@@ -1,0 +1,119 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { TestNode } from "@ottla/testbed";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { run } from "../program.ts";
+import { OutputClosedError, type Terminal } from "../terminal.ts";
+
+let node: TestNode;
+
+beforeAll(async () => {
+  node = await TestNode.start();
+});
+
+afterAll(() => node[Symbol.asyncDispose]());
+
+interface Outcome {
+  code: number;
+  output: string;
+  errors: string;
+}
+
+async function ottla(args: string[], own: Partial<Terminal> = {}): Promise<Outcome> {
+  const printed = { output: "", errors: "" };
+  const terminal = {
+    interactive: false,
+    write: async (text: string | Uint8Array) => void (printed.output += String(text)),
+    error: (text: string) => void (printed.errors += text),
+    ...own,
+  };
+  const code = await run(args, { terminal, env: { OTTLA_BOOTSTRAP: node.bootstrap.join() }, signal: new AbortController().signal });
+  return { code, ...printed };
+}
+
+/** Saves the set-up, and applies it. */
+async function apply(setup: object | string, flags: string[] = [], terminal: Partial<Terminal> = {}): Promise<Outcome> {
+  const file = join(node.directory, "setup.json");
+  await writeFile(file, typeof setup === "string" || setup instanceof Buffer ? setup : JSON.stringify(setup));
+  return await ottla(["apply", file, ...flags], terminal);
+}
+
+const partitionsOf = async (name: string): Promise<unknown> => (await node.ottla.admin().describeTopics([name]))[0]?.partitions.length;
+const naming = (text: string): unknown => expect.stringContaining(text);
+
+describe("ottla apply", { tags: "slow" }, () => {
+  test("prints what it changes, and a second run changes nothing", async () => {
+    const setup = { topics: [{ name: "orders", partitions: 2, configs: { "retention.ms": "1d" } }] };
+    expect(await apply(setup, ["--check"])).toMatchObject({ code: 1, output: naming("orders"), errors: naming("differs") });
+    expect(await apply(setup)).toMatchObject({ code: 0, output: naming("orders"), errors: "Made 1 change\n" });
+    expect(await partitionsOf("orders")).toBe(2);
+    for (const flags of [[], ["--check"]]) expect(await apply(setup, flags)).toEqual({ code: 0, output: "", errors: naming("agrees") });
+  });
+
+  test("prints one JSON object with --json", async () => {
+    const printed = async (...flags: string[]): Promise<unknown> =>
+      JSON.parse((await apply({ topics: ["json"] }, ["--json", ...flags])).output);
+    const created = { changes: [{ kind: "topic", name: "json" }], problems: [], warnings: [] };
+    expect([await printed("--check"), await printed(), await printed()]).toMatchObject([created, created, { changes: [] }]);
+  });
+
+  test("moves keys only after a confirmation or with --execute", async () => {
+    const withPartitions = (partitions: number): object => ({ topics: [{ name: "keyed", partitions }] });
+    await apply(withPartitions(1));
+    await node.ottla.producer().send("keyed", { key: "ann", value: "1" });
+    expect(await apply(withPartitions(2))).toMatchObject({ code: 1, errors: naming("add --execute") });
+    expect(await apply(withPartitions(2), [], { ask: async () => "" })).toMatchObject({ code: 1, errors: naming("Nothing was changed") });
+    expect(await partitionsOf("keyed")).toBe(1);
+    expect(await apply(withPartitions(2), [], { ask: async () => "y" })).toMatchObject({ code: 0 });
+    expect(await apply(withPartitions(3), ["--execute"])).toMatchObject({ code: 0 });
+    expect(await partitionsOf("keyed")).toBe(3);
+  });
+
+  test("does not make a change that came up while it asked", async () => {
+    const setup = (partitions: number): object => ({ topics: [{ name: "asked", partitions }, "gone"] });
+    await apply(setup(1));
+    await node.ottla.producer().send("asked", { key: "ann", value: "1" });
+    const ask = async (): Promise<string> => (await node.ottla.admin().deleteTopics(["gone"]), "y");
+    expect(await apply(setup(2), [], { ask })).toMatchObject({ code: 1 });
+    expect(await partitionsOf("asked")).toBe(1);
+  });
+
+  test("--check exits with 1 only for differences", async () => {
+    await apply({ topics: [{ name: "wide", partitions: 2 }] });
+    const narrower = { topics: [{ name: "wide", partitions: 1 }, "missing"] };
+    expect(await apply(narrower, ["--check"])).toMatchObject({ code: 1, output: expect.stringMatching(/missing.*wide/s) });
+    const write = (): Promise<void> => Promise.reject(new OutputClosedError(null));
+    expect(await apply(narrower, ["--check"], { write })).toMatchObject({ code: 1 });
+    expect(await apply({ cluster: "staging" }, ["--check"])).toMatchObject({ code: 3, errors: naming("staging") });
+    expect(await apply({ topcs: [] }, ["--check"])).toMatchObject({ code: 2, errors: naming("topcs") });
+    const withSchema = { topics: [{ name: "wide", value: { type: "AVRO", schema: '"string"' } }] };
+    expect(await apply(withSchema, ["--check"])).toMatchObject({ code: 3, errors: naming("--registry") });
+    expect(await apply(withSchema, ["--check", "--no-schemas"])).toMatchObject({ code: 0 });
+  });
+
+  test.each(["utf8", "utf16le"] as const)("reads %s with a byte-order mark, comments and trailing commas", async (encoding) => {
+    const text = `\ufeff{\r\n// The shop's\r\n"topics": ["${encoding}",\r\n]}`;
+    expect(await apply(Buffer.from(text, encoding))).toMatchObject({ code: 0, output: naming(encoding) });
+  });
+
+  test.each([
+    ["", "is empty"],
+    ['{\n"topics": ["a" "b"]}', "comma expected at line 2, column 16"],
+    ['{"users": {"ann": {"read": ["a"]},\n"ann": {}}}', 'has "ann" twice'],
+    ["null", "must be an object"],
+  ])("rejects the file %j", async (text, problem) => {
+    expect(await apply(text)).toMatchObject({ code: 2, errors: naming(problem) });
+  });
+});
+
+test("an exported file agrees with its cluster, until a line is deleted", { tags: "slow" }, async () => {
+  const registry = ["--registry", node.schemaRegistry];
+  const topics = [{ name: "refunds", configs: { "retention.ms": "2d" }, value: { type: "AVRO", schema: '"string"' } }];
+  expect(await apply({ topics, users: { billing: { read: ["audit", "invoices"] } } }, registry)).toMatchObject({ code: 0 });
+  expect(await ottla(["export"])).toMatchObject({ code: 0, errors: naming("--registry") });
+  const { output: file } = await ottla(["export", ...registry]);
+  expect(file).toContain("AVRO");
+  expect(await apply(file, ["--check", ...registry])).toMatchObject({ code: 0 });
+  expect(await apply(file.replace(/.*"invoices".*\n/, ""), registry)).toMatchObject({ code: 0, errors: naming("Made 1 change") });
+  expect(await node.ottla.admin().describeAcls()).toMatchObject({ acls: [{ resource: "audit" }] });
+});

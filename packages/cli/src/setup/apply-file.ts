@@ -1,0 +1,93 @@
+import { type SetupChange, SetupError, type SetupOptions, type SetupPlan } from "@ottla/client";
+import { setupRegistry } from "@ottla/schemas";
+import type { ApplyFlags, SetupFlags } from "../commands/apply.ts";
+import { exitCodes, ExitWithCode } from "../exit-codes.ts";
+import { type ClusterOptions, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
+import { showJson } from "../output/show.ts";
+import { counted } from "../output/size.ts";
+import { hasRegistry, openRegistry, rejectRegistryFlags } from "../schemas/registry-options.ts";
+import { isYes, OutputClosedError } from "../terminal.ts";
+import { readSetup } from "./read-setup.ts";
+
+/** What the command prints. `problems` are the differences that it would refuse to apply. */
+interface Report extends Pick<SetupPlan, "changes" | "warnings"> {
+  readonly problems?: readonly string[];
+}
+
+export async function checkFile(file: string, flags: SetupFlags, context: CommandContext): Promise<void> {
+  const cluster = clusterOptions(flags, context);
+  const setup = await readSetup(file);
+  const options = await setupOptions(flags, cluster);
+  const report: Report = await withClient(cluster, (ottla) => ottla.admin().planSetup(setup, options)).catch((error: unknown) => {
+    if (!(error instanceof SetupError) || error.reason !== "refused") throw error;
+    return { changes: error.changes, problems: error.problems, warnings: [] };
+  });
+  await print(report, cluster);
+  const differences = report.changes.length + (report.problems?.length ?? 0);
+  if (differences === 0) return context.terminal.error(`The cluster agrees with ${file}\n`);
+  context.terminal.error(`The cluster differs from ${file}. Nothing was changed\n`);
+  throw new ExitWithCode(exitCodes.failed);
+}
+
+export async function applyFile(file: string, flags: ApplyFlags, context: CommandContext): Promise<void> {
+  const { terminal } = context;
+  const cluster = clusterOptions(flags, context);
+  const setup = await readSetup(file);
+  const options = await setupOptions(flags, cluster);
+  await withClient(cluster, async (ottla) => {
+    const plan = await ottla.admin().planSetup(setup, options);
+    // A person reads the plan before it is carried out. A program gets the changes that were made.
+    if (!cluster.json) await print(plan, cluster);
+    const made: SetupChange[] = [];
+    try {
+      if (!flags.execute) await confirmRisks(plan, cluster);
+      await ottla.admin().apply(setup, { ...options, confirm: plan, onChange: (change) => void made.push(change) });
+      terminal.error(made.length === 0 ? `The cluster agrees with ${file}\n` : `Made ${counted(made.length, "change")}\n`);
+    } catch (error) {
+      if (made.length > 0) terminal.error(`Stopped after ${counted(made.length, "change")}. The last was: ${made.at(-1)?.text}\n`);
+      throw error;
+    } finally {
+      if (cluster.json) await print({ ...plan, changes: made }, cluster);
+    }
+  });
+}
+
+async function print({ changes, problems = [], warnings }: Report, { json, context: { terminal } }: ClusterOptions): Promise<void> {
+  for (const warning of warnings) terminal.error(`${warning}\n`);
+  const lines = [
+    ...changes.map(({ text, risk }) => (risk === null ? `${text}\n` : `${text}\n  ${risk}\n`)),
+    ...problems.map((text) => `${text}\n`),
+  ];
+  try {
+    await (json ? showJson(terminal, { changes, problems, warnings }) : terminal.write(lines.join("")));
+  } catch (error) {
+    // A closed pipe would end the command here, with the exit code of success.
+    if (!(error instanceof OutputClosedError)) throw error;
+  }
+}
+
+/** @throws Error unless the plan has no risks, or the user accepts them */
+async function confirmRisks({ changes }: SetupPlan, { json, context: { terminal, signal } }: ClusterOptions): Promise<void> {
+  const risks = changes.flatMap(({ risk }) => risk ?? []);
+  if (risks.length === 0) return;
+  if (json || !terminal.showsOutput) terminal.error(`${risks.join("\n")}\n`);
+  if (terminal.ask === undefined) throw new Error("Nothing was changed. To accept these consequences, add --execute");
+  if (!isYes(await terminal.ask("Make these changes? [y/N] ", signal))) throw new Error("Nothing was changed");
+}
+
+export async function exportFile(flags: SetupFlags, context: CommandContext): Promise<void> {
+  const cluster = clusterOptions(flags, context);
+  const options = await setupOptions(flags, cluster);
+  await showJson(context.terminal, await withClient(cluster, (ottla) => ottla.admin().describeSetup(options)));
+  if (options.registry === undefined)
+    context.terminal.error("The file has no schemas. To include them, name the registry with --registry\n");
+}
+
+/** A registry of null leaves the schemas out. Without any, the client rejects a set-up that has schemas. */
+async function setupOptions(flags: SetupFlags, cluster: ClusterOptions): Promise<SetupOptions> {
+  const { signal } = cluster.context;
+  if (flags.schemas)
+    return { signal, registry: hasRegistry(flags, cluster) ? setupRegistry(await openRegistry(flags, cluster)) : undefined };
+  rejectRegistryFlags(flags, "with --no-schemas");
+  return { signal, registry: null };
+}
