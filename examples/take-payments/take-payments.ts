@@ -3,7 +3,8 @@
 //
 //   npx tsx examples/take-payments/take-payments.ts cashier-1
 import { Ottla } from "@ottla/client";
-import { orders, payments, takePayments } from "./cashier.ts";
+import { takePayments } from "./cashier.ts";
+import setup from "./setup.ts";
 
 const stop = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => stop.abort());
@@ -16,6 +17,7 @@ await work(process.argv[2] ?? "cashier-1").catch((error: Error) => {
 async function work(name: string): Promise<void> {
   await using ottla = new Ottla({ bootstrap: process.env.OTTLA_BOOTSTRAP ?? "localhost:9093" });
   await ottla.connect({ timeoutMs: 5_000 });
-  for (const { name } of [orders, payments]) await ottla.admin().createTopic({ name, partitions: 6 }, { ifNotExists: true });
+  // So that the example also runs on a new node, without `ottla apply`.
+  for (const { name, partitions } of setup.topics) await ottla.admin().createTopic({ name, partitions }, { ifNotExists: true });
   await takePayments(ottla, name, stop.signal);
 }
