@@ -80,6 +80,7 @@ ${table(registryOptions)}
 | 0 | Success, including a node that was asked to stop |
 | 1 | The command failed or was rejected |
 | 2 | Invalid command line or setting |
+| 3 | \`ottla apply --check\` failed. For that command, 1 means that it found differences |
 | 130 | Interrupted |
 
 ## Terminal output

@@ -2,6 +2,7 @@ import { version } from "@ottla/protocol";
 import { Command, CommanderError } from "commander";
 import { refusalAdvice } from "./acls/refusal-advice.ts";
 import { aclCommand } from "./commands/acl.ts";
+import { applyCommand, exportCommand } from "./commands/apply.ts";
 import { backupCommand } from "./commands/backup.ts";
 import { benchCommand } from "./commands/bench.ts";
 import { brokerCommand } from "./commands/broker.ts";
@@ -35,7 +36,7 @@ import { streamsCommand } from "./commands/streams.ts";
 import { testCommand } from "./commands/test.ts";
 import { topicCommand } from "./commands/topic.ts";
 import { transactionCommand } from "./commands/transaction.ts";
-import { ExitWithCode, exitCodes, UsageError } from "./exit-codes.ts";
+import { CheckFailedError, ExitWithCode, exitCodes, UsageError } from "./exit-codes.ts";
 import { InterruptedError, interruptSignal } from "./interrupt.ts";
 import type { CommandContext } from "./invocation.ts";
 import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts";
@@ -45,6 +46,7 @@ const commandGroups: Record<string, readonly ((context: CommandContext, program:
   "Run and inspect": [startCommand, clusterCommand, consoleCommand],
   "Topics and records": [topicCommand, produceCommand, consumeCommand, schemaCommand],
   "Groups and transactions": [groupCommand, offsetsCommand, streamsCommand, scheduleCommand, transactionCommand],
+  "The set-up as a file": [applyCommand, exportCommand],
   "Scale and configure": [brokerCommand, partitionCommand, controllerCommand, configCommand, featureCommand],
   Security: [certCommand, userCommand, aclCommand, quotaCommand],
   "Backup and recovery": [backupCommand, restoreCommand, recoverCommand],
@@ -56,6 +58,7 @@ const commandGroups: Record<string, readonly ((context: CommandContext, program:
 /** The last line of the help of commands that are easily mistaken for each other. */
 const seeAlso = new Map([
   ["group", "For a topic's first and next offsets, or those at a time, see `ottla offsets`."],
+  ["export", "To export the records of a topic, see `ottla consume`."],
   ["offsets", "For the committed offsets of a group, see `ottla group`."],
   ["restore", "For damaged records in a node's data directory, see `ottla recover`."],
   ["recover", "To get a cluster or a topic back from the backup, see `ottla restore`."],
@@ -78,11 +81,13 @@ export async function run(argv: readonly string[], given: Partial<CommandContext
   try {
     await program.parseAsync(withPullVersion(argv), { from: "user" });
     return context.signal.aborted ? interruptExitCode : exitCodes.ok;
-  } catch (error) {
+  } catch (thrown) {
+    const error = thrown instanceof CheckFailedError ? thrown.cause : thrown;
     // A command throws `ExitWithCode` to exit with a given code and no message.
     if (error instanceof ExitWithCode) return error.code;
     if (isInterruption(error)) return interruptExitCode;
-    return report(error, argv[0], context.terminal);
+    const code = report(error, argv[0], context.terminal);
+    return code === exitCodes.failed && thrown instanceof CheckFailedError ? exitCodes.checkFailed : code;
   }
 }
 
