@@ -60,3 +60,25 @@ test("with default settings, an erased value of a quiet topic is removed after a
   expect(await values()).toEqual([null]);
   expect(await filesWithSecret(nodes, 1)).toEqual([]);
 });
+
+test("with default settings, the key of a quiet topic's tombstone is removed a week after its value", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { producer, values } = await erase(nodes, [1, 2, 3], {});
+  await nodes.clock.run(producer.send("users", { key: "8", value: "kept" }));
+  await nodes.clock.run(producer.send("users", { key: SECRET, value: null }));
+  const pass = async (ms: number): Promise<void> => {
+    nodes.clock.shiftWall(ms);
+    await nodes.clock.advance(16_000);
+  };
+  await pass(WEEK_MS);
+  await pass(WEEK_MS / 2);
+  expect(await values()).toHaveLength(3);
+  await pass(WEEK_MS / 2);
+  expect((await values()).map(String)).toEqual(["kept"]);
+  for (const nodeId of [1, 2, 3]) expect(await filesWithSecret(nodes, nodeId)).toEqual([]);
+
+  for (const nodeId of [1, 2, 3]) nodes.crash(nodeId);
+  await nodes.start([1, 2, 3]);
+  expect(await nodes.clock.run(producer.send("users", { key: "9", value: "new" }))).toMatchObject({ offset: 4 });
+  expect((await values()).map(String)).toEqual(["kept", "new"]);
+});

@@ -4,7 +4,7 @@ import type { LogCore } from "../log/core.ts";
 import type { LogMaintenance } from "../log/maintenance.ts";
 import { compactedName, MAX_OFFSETS_OF_SEGMENT, type Segment } from "../segment/segment.ts";
 import { compactBatch, type CompactionRules, type Producers } from "./compact-batch.ts";
-import { type CompactableLimits, closedSegments } from "./compactable.ts";
+import { type CompactableLimits, closedSegments, findCompactableRange } from "./compactable.ts";
 import { rescanSegment } from "../log/rescan-segment.ts";
 import { isBadSector } from "../segment/unreadable.ts";
 import { CompactedSegment } from "./compacted-segment.ts";
@@ -111,7 +111,7 @@ export class Compaction {
     const from = compactedTo(core.compaction);
     const segments = closedSegments(core, this.#options);
     const segmentsEnd = segments.at(-1)?.endOffset ?? 0;
-    if (segmentsEnd <= from) return null;
+    if (findCompactableRange(core, this.#options).oldestMs === Infinity) return null;
     // Start tracking truncations, for `#isValid`: the log keeps the lowest offset at which it is truncated from now on.
     core.lowestTruncation = Infinity;
     const firstDirtyOffset = Math.max(from, core.startOffset);

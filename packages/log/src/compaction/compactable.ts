@@ -7,7 +7,7 @@ import { compactedTo, expiredTombstoneBytes } from "./compaction-state.ts";
 export interface CompactableRange {
   /** The first offset with records that were never compacted. */
   readonly from: number;
-  /** Exclusive; not above `from` if there is nothing to do. */
+  /** Exclusive; not above `from` if there are no such records. */
   readonly until: number;
   readonly cleanBytes: number;
   /**
@@ -15,7 +15,10 @@ export interface CompactableRange {
    * one before, and the log would grow under a steady load.
    */
   readonly dirtyBytes: number;
-  /** The wall-clock time of the first append to the dirty part; Infinity if there is none. */
+  /**
+   * The wall-clock time of the first append to the dirty part. If only expired tombstones are dirty, it is the time of the last compaction.
+   * Infinity if nothing is dirty.
+   */
   readonly oldestMs: number;
 }
 
@@ -37,12 +40,15 @@ export function findCompactableRange(core: LogCore, limits: CompactableLimits): 
   const compactedBytes = sum(closed) - sum(dirty);
   // Retention or a truncation may have removed some of them since they were counted.
   const expiredBytes = Math.min(compactedBytes, expiredTombstoneBytes(core.compaction, limits.nowMs, limits.deleteRetentionMs));
+  const until = closed.at(-1)?.endOffset ?? 0;
+  // A tombstone still holds its key, so it must also go from a log that gets no more records.
+  const lastCleaning = until === from && expiredBytes > 0 ? core.compaction.cleanings.at(-1) : undefined;
   return {
     from: Math.max(from, core.startOffset),
-    until: closed.at(-1)?.endOffset ?? 0,
+    until,
     cleanBytes: compactedBytes - expiredBytes,
     dirtyBytes: sum(dirty) + expiredBytes,
-    oldestMs: dirty[0]?.createdMs ?? Infinity,
+    oldestMs: dirty[0]?.createdMs ?? lastCleaning?.timeMs ?? Infinity,
   };
 }
 

@@ -12,15 +12,15 @@ export function isCompacted({ cleanupPolicy }: Pick<TopicSettings, "cleanupPolic
 /**
  * Whether the log needs compaction: its dirty ratio has reached min.cleanable.dirty.ratio, or a record has waited for longer than
  * max.compaction.lag.ms. Unlike in Kafka, expired tombstones count as dirty, so that they cannot pile up and delay their own removal.
+ * In a log without new records, they wait for max.compaction.lag.ms after the last compaction.
  * @returns the dirty ratio, which is the part of the log that was not compacted yet or has expired, from 0 to 1; null if the log needs
  *   no compaction
  */
 export function dirtyRatio(replica: Replica, leader: Leader | null, nowMs: number): number | null {
   const { minCleanableDirtyRatio, maxCompactionLagMs } = replica.settings;
   const { from, until, cleanBytes, dirtyBytes, oldestMs } = replica.log.compactable(compactionLimits(replica, leader, nowMs));
-  if (until <= from) return null;
   const ratio = dirtyBytes / (cleanBytes + dirtyBytes);
-  return ratio >= minCleanableDirtyRatio || nowMs - oldestMs > maxCompactionLagMs ? ratio : null;
+  return (until > from && ratio >= minCleanableDirtyRatio) || nowMs - oldestMs > maxCompactionLagMs ? ratio : null;
 }
 
 /** Compaction stops where the outcome of a transaction is not known, and spares records that are younger than min.compaction.lag.ms. */
