@@ -286,7 +286,7 @@ test.each(["before", "after"])(
     await send("ann", null);
     for (const [n, days] of [0, 0, 40, 0].entries()) {
       await compactAfter(days);
-      // A changelog is compacted only if it gets new records.
+      // New records make the changelog due for compaction.
       await send("eve", String(n));
       await clock.advance(40_000);
     }

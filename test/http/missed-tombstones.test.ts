@@ -51,7 +51,7 @@ beforeAll(async () => {
   await producer.send("users", { key: "ann", value: null });
   await vi.waitFor(
     async () => {
-      // A log is compacted again only if it gets new records.
+      // New records make the log due for compaction.
       await producer.send("users", { key: "zoe", value: "zoe" });
       expect(keysOf(await linesOf("from=beginning"))).not.toContain("ann");
     },

@@ -17,7 +17,7 @@ test("a read fails if a tombstone that it needs is removed after the read was ac
   await producer.send("users", { key: "ann", value: null });
   await vi.waitFor(
     async () => {
-      // A log is compacted again only if it gets new records.
+      // New records make the log due for compaction.
       await producer.send("users", { key: "eve", value: "eve" });
       await expect(planRead(ottla, wanted, signal)).rejects.toThrow("Cannot continue at offset 1");
     },

@@ -17,7 +17,7 @@ test("a read from an offset before a removed tombstone prints the records and a 
   for (const value of ["Ann", null]) await producer.send("users", { key: "ann", value });
   await vi.waitFor(
     async () => {
-      // A log is compacted again only if it gets new records.
+      // New records make the log due for compaction.
       await producer.send("users", { key: "bob", value: "Bob" });
       expect((await consume()).output).not.toContain("ann");
     },
