@@ -1,8 +1,13 @@
+import { join } from "node:path";
 import { type ClusterChange, Ottla } from "@ottla/client";
+import { silentLogger } from "@ottla/host";
+import { Node } from "@ottla/node";
+import kafkajs from "kafkajs";
 import { expect, test } from "vitest";
 import { runCommand } from "../any-kafka/rig/command-scenarios.ts";
 import { securings, startSecured } from "../console/login.test.kit.ts";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+import { CertificateFiles } from "../security/secured-node.test.kit.ts";
 
 const rowOf = ({ resourceType, resource, item, before, after }: ClusterChange) => [`${resourceType} ${resource}`, item, before, after];
 
@@ -106,3 +111,62 @@ test(
     expect(output).not.toContain("orders");
   },
 );
+
+test("over Kafka's protocol, resets and denials reach the history and the log, and secrets reach neither", { tags: "slow" }, async () => {
+  await using files = await CertificateFiles.create();
+  const logged: string[] = [];
+  const log = (fields: object, text: string): void => void logged.push(`${text} ${JSON.stringify(fields)}`);
+  const logger: typeof silentLogger = { debug: log, info: log, warn: log, error: log, child: () => logger };
+  const config = {
+    "data.dir": join(files.directory, "data"),
+    listeners: "127.0.0.1:0",
+    "grpc.listeners": "127.0.0.1:0",
+    "http.listeners": "",
+    "authorizer.class.name": "acl",
+    "super.users": "User:admin",
+    "allow.everyone.if.no.acl.found": "true",
+    "group.initial.rebalance.delay.ms": "0",
+  };
+  await using node = await Node.start({ config, logger });
+  const brokers = node.kafkaBootstrap;
+  await using ottla = new Ottla({ bootstrap: brokers, protocol: "kafka", clientId: "deploy", logger: silentLogger });
+  const admin = ottla.admin();
+  await admin.createTopic({ name: "orders", partitions: 1 });
+  await ottla.producer().sendAll("orders", [{ value: "a" }, { value: "b" }, { value: "c" }]);
+
+  const foreign = new kafkajs.Kafka({ brokers, clientId: "script", logLevel: kafkajs.logLevel.NOTHING });
+  const [consumer, tool] = [foreign.consumer({ groupId: "billing", maxWaitTimeInMs: 10 }), foreign.admin()];
+  await consumer.subscribe({ topic: "orders", fromBeginning: true });
+  await new Promise((resolve) => void consumer.run({ autoCommit: false, eachBatch: async (batch) => resolve(batch) }));
+  // Handlers that finish out of order commit backwards, which is the consumer's own work.
+  for (const offset of ["3", "2", "3"]) await consumer.commitOffsets([{ topic: "orders", partition: 0, offset }]);
+  await consumer.disconnect();
+  await tool.setOffsets({ groupId: "billing", topic: "orders", partitions: [{ partition: 0, offset: "1" }] });
+  await tool.disconnect();
+
+  await admin.setPasswords([{ name: "ann", password: "hunter2" }]);
+  const rule = { principal: "User:*", resourceType: "group", resource: "billing" } as const;
+  await admin.createAcls([
+    { ...rule, operation: "describe" },
+    { ...rule, operation: "describe", resourceType: "cluster", resource: "kafka-cluster" },
+    { ...rule, operation: "describeConfigs", resourceType: "cluster", resource: "kafka-cluster" },
+  ]);
+  const denied = { error: expect.stringContaining("AUTHORIZATION_FAILED") };
+  await expect(admin.commitGroupOffsets("billing", [{ topic: "orders", partition: 0, offset: 0 }])).rejects.toMatchObject(denied);
+  await expect(admin.setPasswords([{ name: "ann", password: "hunter2" }])).rejects.toMatchObject(denied);
+  const set = {
+    "ssl.key.password": "hunter2",
+    "my.plugin.auth": "hunter2",
+    "sasl.oauthbearer.jwks.endpoint.url": "https://ann:hunter2@login.example/keys",
+  };
+  await expect(admin.alterConfigs([{ resource: { broker: 1 }, set }])).rejects.toMatchObject(denied);
+
+  await expect.poll(() => logged.join("\n")).toContain("was denied alterConfigs of cluster: ssl.key.password=");
+  const changes = await admin.describeChanges();
+  expect(changes.filter(({ resource }) => resource === "billing")).toMatchObject([
+    { clientId: "script", item: "offsets", before: "0=3", after: "0=1" },
+    { clientId: "deploy", item: "commitOffsets", denied: true },
+  ]);
+  expect(logged).toContainEqual(expect.stringMatching(/"script" at 127.0.0.1\) changed offsets of group billing: 0=3 -> 0=1 \{"audit":/));
+  expect([...logged, JSON.stringify(changes)].filter((line) => line.includes("hunter2"))).toEqual([]);
+});

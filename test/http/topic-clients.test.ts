@@ -30,11 +30,12 @@ test("an HTTP client is listed with its own user and host, for those who may des
   expect(await send("admin", "admin/createAcls", [[acl]])).toMatchObject(ok);
   expect(await send("ann", "topics/orders/records", [{ value: "x" }])).toMatchObject(ok);
   expect(await send("ann", "topics/orders/records?from=beginning")).toMatchObject(ok);
-  // The console's look at the records is not listed.
+  // Anybody can claim to be the console, so that hides nobody.
   expect(await send("admin", "topics/orders/records?from=beginning&ottla-console")).toMatchObject(ok);
 
   const { result } = JSON.parse((await send("admin", "admin/describeTopicClients", ["orders"])).text) as { result: TopicClients };
   expect(result.clients.map(({ role, user, clientId, host }) => [role, user, clientId, host].join(" ")).sort()).toEqual([
+    "reader User:admin ottla-console 127.0.0.1",
     "reader User:ann http 127.0.0.1",
     "writer User:ann http 127.0.0.1",
   ]);

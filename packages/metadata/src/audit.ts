@@ -5,6 +5,8 @@ import { requiredRights } from "./access/required-rights.ts";
 
 const MAX_NAME_LENGTH = 255;
 const MAX_VALUE_LENGTH = 1000;
+/** The item of an entry that stands for others which the history lacks. Without a resource, those may concern any topic. */
+export const NOT_LISTED = "not listed";
 
 /** Whether only changes need this ACL operation. */
 export function isRightToChange(operation: unknown): boolean {
@@ -48,7 +50,7 @@ function cut(text: string, length = MAX_NAME_LENGTH): string {
 
 export function logAuditEntry(logger: Logger, entry: pb.AuditEntry, note = ""): void {
   const { user, clientId, host, denied, resourceType, resource, item, before, after } = entry;
-  const what = `${item} of ${resourceType} ${resource}`.trim();
+  const what = `${item === resourceType ? "" : `${item} of `}${resourceType} ${resource}`.trim();
   const text = denied ? `was denied ${what}${after && `: ${after}`}` : `changed ${what}: ${before || "none"} -> ${after || "none"}`;
   logger.info({ audit: entry }, escapeControlCharacters(`${user} (client "${clientId}" at ${host}) ${text}${note}`));
 }

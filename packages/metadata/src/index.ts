@@ -2,7 +2,16 @@
 
 export { aclKey, Acls, principalsOf, coversOperation, type AuthorizationRequest } from "./access/acls.ts";
 export { type Requirement, requiredRights } from "./access/required-rights.ts";
-export { type AuditedChange, auditEntry, changingCalls, isRightToChange, logAuditEntry, quotaEntityText, topicOfSubject } from "./audit.ts";
+export {
+  type AuditedChange,
+  auditEntry,
+  changingCalls,
+  isRightToChange,
+  logAuditEntry,
+  NOT_LISTED,
+  quotaEntityText,
+  topicOfSubject,
+} from "./audit.ts";
 export { hasAdministrator } from "./access/administrator.ts";
 export { accessPolicy, decideAccess, decideAll, decideAny, isSuperUser, type AccessPolicy, type Verdict } from "./access/decide.ts";
 export { exactAcl } from "./access/filter.ts";

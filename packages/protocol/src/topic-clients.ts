@@ -25,7 +25,7 @@ export interface TopicClient {
 export interface TopicClients {
   readonly topic: string;
   readonly topicId: string;
-  /** Group members that no broker has seen come first, then the most recently seen clients. Reading in the console is left out. */
+  /** Group members that no broker has seen come first, then the most recently seen clients. */
   readonly clients: readonly TopicClient[];
   /** Brokers forget their clients when they restart, so the list reaches back only to this time. Null if no broker tells, as on Kafka. */
   readonly sinceMs: number | null;

@@ -12,4 +12,10 @@ describeConsole("who changed what", (served) => {
       expect(await shown.innerText()).toMatch(isKafka ? /Apache Kafka keeps none/ : /retention\.ms\s+86400000\s+3600000/);
     }
   });
+
+  test.skipIf(isKafka)("a character that would reorder a row is shown as its escape", async () => {
+    await served.ottla.admin().alterQuotas([{ user: `${uniqueName("ann")}\u202e`, limits: { producer_byte_rate: 1_000_000 } }]);
+    const page = await served.open("changes");
+    expect(await page.getByRole("row").filter({ hasText: "quota user=" }).first().innerText()).toContain("\\u202e");
+  });
 });

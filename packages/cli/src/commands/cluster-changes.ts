@@ -35,8 +35,10 @@ export function clusterChangesCommand(context: CommandContext): Command {
 }
 
 function line({ timeMs, user, clientId, host, denied, resourceType, resource, topic, item, before, after }: ClusterChange): string {
+  const who = user === "" ? "" : `${user} (${clientId || "no client id"} at ${host})  `;
+  const start = `${new Date(timeMs).toISOString()}  ${who}${denied ? "DENIED " : ""}`;
   const about = `${resourceType} ${resource}`.trim() + (resourceType === "group" && topic !== null ? ` in ${topic}` : "");
+  if (item === "not listed") return `${start}${resource === "" ? "" : `${about}: `}not listed: ${after}`;
   const values = denied ? (after ?? "") : `${before ?? "(none)"} -> ${after ?? "(none)"}`;
-  const what = `${denied ? "DENIED " : ""}${about}: ${item}  ${values}`.trimEnd();
-  return `${new Date(timeMs).toISOString()}  ${user} (${clientId || "no client id"} at ${host})  ${what}`;
+  return `${start}${about}: ${item}  ${values}`.trimEnd();
 }

@@ -1,8 +1,7 @@
 import type { SchemaRegistryOptions } from "@ottla/client";
 import { renewingSecurity } from "../connection/resolve-connection.ts";
 import { messageOf } from "@ottla/host";
-import { shellQuote } from "@ottla/protocol";
-import { CONSOLE_CLIENT_ID } from "@ottla/protocol";
+import { CONSOLE_CLIENT_ID, shellQuote } from "@ottla/protocol";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { untilAborted } from "../interrupt.ts";

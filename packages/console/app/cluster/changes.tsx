@@ -6,6 +6,7 @@ import { count, timeText } from "../format.ts";
 import { type Column, SortedTable } from "../sorted-table.tsx";
 import { usePolled } from "../use-polled.ts";
 import { Dated } from "../verdict.tsx";
+import { visibleText } from "../visible-text.ts";
 
 const LIMIT = 250;
 
@@ -46,22 +47,22 @@ export function Changes({ topic = "" }: { topic?: string }): JSX.Element {
 
 const columns: Column<ClusterChange>[] = [
   { title: "Time", sortBy: ({ number }) => number, cell: ({ timeMs }) => <time>{timeText(timeMs)}</time> },
-  { title: "User", sortBy: ({ user }) => user, cell: ({ user }) => user },
-  { title: "Client", hidesOnPhone: true, cell: ({ clientId, host }) => `${clientId} at ${host}` },
+  { title: "User", sortBy: ({ user }) => user, cell: ({ user }) => visibleText(user) },
+  { title: "Client", hidesOnPhone: true, cell: ({ clientId, host }) => (host === "" ? "" : visibleText(`${clientId} at ${host}`)) },
   {
     title: "Resource",
     sortBy: ({ resourceType, resource }) => `${resourceType} ${resource}`,
     cell: ({ resourceType, resource, topic }) =>
-      `${resourceType} ${resource}${resourceType === "group" && topic !== null ? ` in ${topic}` : ""}`,
+      visibleText(`${resourceType} ${resource}${resourceType === "group" && topic !== null ? ` in ${topic}` : ""}`),
   },
   {
     title: "Change",
     cell: ({ item, denied }) => (
       <span class="marked">
-        {item} {denied ? <span class="badge">denied</span> : null}
+        {visibleText(item)} {denied ? <span class="badge">denied</span> : null}
       </span>
     ),
   },
-  { title: "Before", cell: ({ before }) => before },
-  { title: "After", cell: ({ after }) => after },
+  { title: "Before", cell: ({ before }) => visibleText(before ?? "") },
+  { title: "After", cell: ({ after }) => visibleText(after ?? "") },
 ];

@@ -1,11 +1,13 @@
 import { type AuditedChange, auditEntry, changingCalls } from "@ottla/metadata";
-import { NO_OFFSET, type pb, uuidFromBytes } from "@ottla/protocol";
+import { ONLY_FOR, type pb, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { compareFacts } from "./compare-facts.ts";
 import { writeAuditEntries } from "./history.ts";
 
 type Command = Exclude<pb.Command["command"], { case: undefined }>;
 
+/** The assignor of kafkajs, whose admin client joins a group to reset it. */
+const KAFKAJS_ASSIGNOR = "RoundRobinAssigner";
 /** These move the partitions of many topics, so the request says more than a list of its effects. */
 const RECORDED_AS_REQUEST: ReadonlySet<string> = new Set(["alterBalance", "drainBroker", "removeBroker", "abortTransaction"]);
 
@@ -43,19 +45,25 @@ function describeRequest({ case: item, value }: Command): AuditedChange {
 /**
  * Whether a commit is an administrator's. Ottla's admin client says so. In Kafka's protocol, a tool commits just like a consumer that
  * assigns its own partitions. There a commit without leader epoch counts as a reset if it moves backwards, if the group's
- * consumers are members, or if Kafka's admin client sends it.
+ * consumers are members, or if Kafka's admin client sends it. A member's commit counts only if it comes from kafkajs, alone in its group,
+ * and goes back behind an offset from before it joined.
  */
-function isReset({ entry: { state }, member, requester }: Context, command: Command): boolean {
+function isReset({ entry: { state }, member, requester, allowEmptyGroup: isKafkaProtocol }: Context, command: Command): boolean {
   if (command.case === "commitOffsets") return command.value.reset !== undefined;
-  if (command.case !== "commitTopicOffsets" || member || command.value.transaction) return false;
+  if (command.case !== "commitTopicOffsets" || command.value.transaction) return false;
   const { group, topics } = command.value;
-  const isTool = Boolean(state.groups.get(group)?.record.protocolType) || requester?.clientId.startsWith("adminclient-") === true;
-  return topics.some(({ topicId, partitions, offsets, leaderEpochs }) =>
-    offsets.some((offset, at) => {
-      if ((leaderEpochs[at] ?? -1) >= 0) return false;
-      return (
-        isTool || offset === NO_OFFSET || offset < (state.offsets.get(group, uuidFromBytes(topicId), partitions[at] ?? 0)?.offset ?? 0)
-      );
-    }),
-  );
+  const known = state.groups.get(group);
+  if (member && (known?.record.protocol !== KAFKAJS_ASSIGNOR || known.members.size > 1)) return false;
+  const isTool = !member && (Boolean(known?.record.protocolType) || requester?.clientId.startsWith("adminclient-") === true);
+  return topics.some(({ topicId, partitions, offsets, leaderEpochs, metadata }) => {
+    const id = uuidFromBytes(topicId);
+    return offsets.some((offset, at) => {
+      // Over gRPC, only Ottla's consumers get here with their mark.
+      if ((leaderEpochs[at] ?? -1) >= 0 || (!isKafkaProtocol && metadata[at] === ONLY_FOR)) return false;
+      if (isTool) return true;
+      const stored = state.offsets.get(group, id, partitions[at] ?? 0);
+      if (stored === undefined || offset >= stored.offset) return false;
+      return !member || stored.commitTimeMs <= (known?.record.changedMs ?? 0);
+    });
+  });
 }

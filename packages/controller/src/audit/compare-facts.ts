@@ -1,5 +1,5 @@
 import { type AuditedChange, type Change, type Fact, groupSettingOf, quotaEntityText, topicOfSubject } from "@ottla/metadata";
-import { aclAsCommandArguments, pb, resourceTypes, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { aclAsCommandArguments, mirrorSettings, pb, resourceTypes, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { shownSetting } from "@ottla/settings";
 import type { State } from "../state/state.ts";
 
@@ -39,8 +39,8 @@ export function compareFacts(state: State, changes: readonly Change[]): AuditedC
     [...own].flatMap(([part, text]) => (other.get(part) === text ? [] : part === undefined ? text : `${part}=${text}`)).join(", ");
   return [...items.values()]
     .map(({ about, before, after }) => ({ ...about, before: differing(before, after), after: differing(after, before) }))
-    // A group gets a record by itself when its last offset is removed.
-    .filter(({ item, before, after }) => before !== after && !(item === "group" && before === ""));
+    // A group gets a record by itself when its last offset is removed, and a mirror saves its progress all the time.
+    .filter(({ item, before, after }) => before !== after && !(item === "group" && before === "") && item !== mirrorSettings.syncedMs);
 }
 
 /** @param isPair whether the fact exists both before and after the change */

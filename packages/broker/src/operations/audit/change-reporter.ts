@@ -1,4 +1,4 @@
-import { type AuditedChange, auditEntry, isRightToChange, logAuditEntry } from "@ottla/metadata";
+import { type AuditedChange, auditEntry, isRightToChange, logAuditEntry, NOT_LISTED } from "@ottla/metadata";
 import { ANONYMOUS, needsLevel16Forms, type pb } from "@ottla/protocol";
 import type { Denial, RequestingClient } from "../../access/access.ts";
 import type { Components } from "../components.ts";
@@ -7,10 +7,11 @@ import { describeDenial } from "./describe-denial.ts";
 
 /** Long enough for the controllers to restart. */
 const TIMEOUT_MS = 60_000;
-/** In each interval, a broker records this many different denials of each user, for this many users. */
+/** In each interval, a broker records this many different denials of each user, for this many users. All further users count as one. */
 const DENIAL_INTERVAL_MS = 60_000;
 const MAX_DENIALS_PER_USER = 10;
 const MAX_DENIED_USERS = 20;
+const MAX_NAME_LENGTH = 255;
 
 /** Adds to the history of changes what the controllers do not see: denied attempts, and what a broker changes by itself. */
 export class ChangeReporter {
@@ -42,13 +43,13 @@ export class ChangeReporter {
       this.#intervalEndsMs = nowMs + DENIAL_INTERVAL_MS;
     }
     const user = client.principal ?? ANONYMOUS;
-    if (this.#denialsByUser.size >= MAX_DENIED_USERS && !this.#denialsByUser.has(user)) return;
-    const recent = this.#denialsByUser.getOrInsertComputed(user, () => new Set());
+    const hasOwnShare = this.#denialsByUser.size < MAX_DENIED_USERS || this.#denialsByUser.has(user);
+    const recent = this.#denialsByUser.getOrInsertComputed(hasOwnShare ? user : "", () => new Set());
     if (recent.size > MAX_DENIALS_PER_USER) return;
-    const key = JSON.stringify([client.attempt?.call, operation, type, name]);
+    const key = JSON.stringify([user, client.attempt?.call, operation, type, name.slice(0, MAX_NAME_LENGTH)]);
     if (recent.has(key)) return;
     recent.add(key);
-    const tooMany = { resourceType: "cluster", resource: "", item: "not listed", after: "more attempts within a minute" };
+    const tooMany = { resourceType: "cluster", resource: "", item: NOT_LISTED, after: "more attempts within a minute" };
     this.report(client, [{ ...(recent.size > MAX_DENIALS_PER_USER ? tooMany : describeDenial(denial)), denied: true }]);
   }
 }

@@ -1,9 +1,12 @@
-import { requiredRights } from "@ottla/metadata";
+import { NOT_LISTED, requiredRights } from "@ottla/metadata";
 import { CLUSTER_RESOURCE, needsLevel16Forms, type pb, ProtocolError } from "@ottla/protocol";
 import { requireRight } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { relay } from "../relay.ts";
+
+/** The items of topics and groups that tell nothing of their settings. */
+const NO_SETTINGS: ReadonlySet<string> = new Set(["partitions", "replicas", "leaders", "start offsets", "offsets", "group", NOT_LISTED]);
 
 /** Returns a page of the history of changes. The client gets only the entries whose present values it may read too.
  * @throws ProtocolError UNSUPPORTED_VERSION below metadata.version 17, TOPIC_AUTHORIZATION_FAILED */
@@ -19,14 +22,13 @@ export async function describeChanges(
       `Changes are recorded from metadata.version 17 on, and the cluster runs ${image.metadataVersion}; once all nodes are upgraded, run: ottla feature upgrade`,
     );
   if (call.topic !== "") requireRight(components, context, requiredRights.describeChanges, "topic", call.topic);
-  const maySee = ({ resourceType: type, resource, topic, item, denied }: pb.AuditEntry): boolean => {
+  const maySee = ({ resourceType: type, resource, topic, item, denied, after }: pb.AuditEntry): boolean => {
     if (topic !== "" && !access.wouldAllow(context, "describe", "topic", topic)) return false;
     if (type === "transactionalId") return access.wouldAllow(context, "describe", type, resource);
-    // The names of settings have dots.
-    const hasSettings = denied || item === "topic" || item.includes(".");
+    const hasSettings = !NO_SETTINGS.has(item) && !(denied && after === "");
     if (type === "topic" || type === "group")
       return access.wouldAllow(context, hasSettings ? "describeConfigs" : "describe", type, resource);
-    const hasClusterSettings = type === "broker" || type === "quota" || (type === "cluster" && denied);
+    const hasClusterSettings = type === "broker" || type === "quota" || (type === "cluster" && denied && hasSettings);
     return !hasClusterSettings || access.wouldAllow(context, "describeConfigs", "cluster", CLUSTER_RESOURCE);
   };
   const page = await relay(components, context, "describeChanges", call);

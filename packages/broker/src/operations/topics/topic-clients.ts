@@ -25,7 +25,7 @@ const countedPeriods = new WeakMap<Quota, number>();
  * @returns null for a batch that another broker has forwarded: that broker counts it, because it knows the real client
  */
 export function clientKey({ quota, principal, clientId, peer }: RequestContext, role: "write" | "read", group = ""): string | null {
-  const keys = role === "write" ? latestKeys.write : latestKeys.read;
+  const keys = latestKeys[role];
   const latest = keys.get(quota);
   if (latest?.clientId === clientId && latest.group === group) return latest.key;
   const fields: KeyFields = [role === "write", principal ?? "", clientId.slice(0, NAME_MAX), hostOf(peer), group.slice(0, NAME_MAX)];

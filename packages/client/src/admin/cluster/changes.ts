@@ -18,7 +18,7 @@ export interface ClusterChange {
   readonly resource: string;
   /** The topic that the change concerns, also if the resource is a group, an ACL or a subject. */
   readonly topic: string | null;
-  /** What has changed, such as `retention.ms`, or the call that was denied. */
+  /** What has changed, such as `retention.ms`, or the call that was denied. `not listed` stands for entries that are missing. */
   readonly item: string;
   /** Null if there was no value. For a setting, the default applied. */
   readonly before: string | null;

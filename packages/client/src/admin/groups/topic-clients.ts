@@ -1,5 +1,4 @@
 import {
-  CONSOLE_CLIENT_ID,
   type pb,
   ProtocolError,
   type TopicClient,
@@ -36,7 +35,7 @@ export async function describeTopicClients(cluster: Cluster, topic: string, limi
   ]);
   const answers = [...brokers.values()].filter((answer) => answer !== null);
   const omittedMs = Math.max(0, ...answers.map((answer) => answer.omittedMs));
-  const seen = answers.flatMap(({ clients }) => clients).filter(({ writes, clientId }) => writes || clientId !== CONSOLE_CLIENT_ID);
+  const seen = answers.flatMap(({ clients }) => clients);
   const recency = ({ lastSeenMs, host }: TopicClient): number => lastSeenMs ?? (host === null ? 0 : Number.MAX_SAFE_INTEGER);
   return {
     topic,

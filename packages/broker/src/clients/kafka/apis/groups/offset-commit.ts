@@ -36,7 +36,10 @@ export const offsetCommit = defineApi<kafka.OffsetCommitRequest, kafka.OffsetCom
 async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.OffsetCommitRequest>): Promise<kafka.OffsetCommitResponse> {
   const { version, body } = request;
   const { memberId, groupInstanceId, generationIdOrMemberEpoch: generationId } = body;
-  const topics = await commitTopics(broker, groupContext(broker.components, request.context), body.topics, {
+  // A tool resets a group as a non-member and without leader epochs. The history of changes records such a commit if it is denied.
+  const isReset = generationId < 0 && body.topics.every(({ partitions }) => partitions.every((each) => each.committedLeaderEpoch < 0));
+  const context = groupContext(broker.components, request.context);
+  const topics = await commitTopics(broker, isReset ? { ...context, attempt: { call: "commitOffsets" } } : context, body.topics, {
     api: "OffsetCommit",
     version,
     group: body.groupId,

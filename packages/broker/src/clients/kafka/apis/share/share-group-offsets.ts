@@ -105,7 +105,8 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
     const { operations, components } = broker;
     const errors = new ResponseErrors(broker, kafka.apis.alterShareGroupOffsets, version);
     const checked = topics.map(({ topicName, partitions }) => {
-      const refusal = authorizationError(components, context, requiredRights.alterShareOffsets, "topic", topicName);
+      const attempting = { ...context, attempt: { call: "alterShareOffsets" } };
+      const refusal = authorizationError(components, attempting, requiredRights.alterShareOffsets, "topic", topicName);
       const topic = refusal === null ? components.image.topicByName(topicName) : undefined;
       const offsets = partitions.map(({ partitionIndex: partition, startOffset }) => {
         const partitionExists = topic?.partitions[partition] !== undefined;
