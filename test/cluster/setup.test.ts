@@ -5,6 +5,7 @@ import { BrokerCluster } from "@ottla/testbed";
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
 const id = { name: "id", type: "int" };
@@ -21,6 +22,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
   let admin: Admin;
   let registry: SchemaRegistry;
   const ops = { all: ["*"], groups: ["*"], cluster: ["all"] } as const;
+  const viewer = { describe: ["*"], describeConfigs: ["*"], cluster: ["describe"] } as const;
 
   function clientOf(user: string): Ottla {
     const password = cluster.logins?.passwords[user] ?? "";
@@ -36,7 +38,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
   }
 
   beforeAll(async () => {
-    cluster = await BrokerCluster.start(1, {}, { ops, viewer: { describe: ["*"], describeConfigs: ["*"], cluster: ["describe"] } });
+    cluster = await BrokerCluster.start(1, {}, { ops, viewer, stranger: {} });
     ottla = clientOf("ops");
     admin = ottla.admin();
     registry = new SchemaRegistry({ url: cluster.schemaRegistry, username: "ops", password: cluster.logins?.passwords["ops"] ?? "" });
@@ -83,6 +85,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
   });
 
   test.each([
+    [{ cluster: undefined }, "setup.cluster"],
     [{ topic: [] }, "did you mean topics?"],
     [{ topics: [{ name: "a", partition: 2 }] }, "did you mean partitions?"],
     [{ topics: ["a", { name: "a" }] }, 'two entries for topic "a"'],
@@ -144,6 +147,41 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     await expect(viewer.admin().apply({ topics: ["wish"] })).rejects.toMatchObject({ reason: "refused" });
   });
 
+  test("gives a topic its own value where the default is the same, so that a new default does not reach it", async () => {
+    await admin.createTopic({ name: "ledger" });
+    const setup: Setup = { topics: [{ name: "ledger", configs: { "retention.ms": "7d" } }] };
+    expect(await textsOf(admin, setup)).toEqual(['Change topic "ledger": set retention.ms to 7d (was 7d by default)']);
+    await admin.apply(setup);
+    await admin.alterConfigs([{ resource: { broker: "default" }, set: { "log.retention.ms": "1000" } }]);
+    const [described] = await admin.describeConfigs([{ topic: "ledger" }], { names: ["retention.ms"] });
+    await admin.alterConfigs([{ resource: { broker: "default" }, set: { "log.retention.ms": null } }]);
+    expect(described?.configs).toMatchObject([{ value: "604800000" }]);
+    expect(await textsOf(admin, setup)).toEqual([]);
+  });
+
+  test("does not take a topic that its caller cannot see for a missing one", async () => {
+    await admin.apply({ topics: ["hidden"] });
+    await using stranger = clientOf("stranger");
+    await expect(stranger.admin().planSetup({ topics: ["hidden"] })).rejects.toMatchObject({
+      reason: "mismatch",
+      problems: [expect.stringContaining('may not describe topic "hidden"')],
+    });
+  });
+
+  test("compares new schemas of one subject with each other", async () => {
+    const options = { registry: setupRegistry(registry) };
+    const withSecond = (...fields: object[]): Setup => ({
+      topics: [[id], fields].map((own, at) => ({
+        name: `two-${at}`,
+        value: { type: "AVRO", subject: "two", schema: record("R", ...own) },
+      })),
+    });
+    await expect(admin.apply(withSecond({ name: "other", type: "int" }), options)).rejects.toMatchObject({ reason: "refused" });
+    expect(await registry.subjects()).not.toContain("two");
+    await admin.apply(withSecond(id, { name: "other", type: "int", default: 0 }), options);
+    expect(await registry.versions("two")).toEqual([1, 2]);
+  });
+
   test("finds an incompatible schema whose reference is new too", async () => {
     const options = { registry: setupRegistry(registry) };
     const withMoney = (name: string, ...fields: object[]): Setup => {
@@ -178,6 +216,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     const acls = [
       { operation: "write", resourceType: "topic", resource: "pay", prefixed: true, deny: true },
       { operation: "read", resourceType: "group", resource: "ends-with-*" },
+      { operation: "read", resourceType: "group", resource: "line\n*" },
       { operation: "read", resourceType: "topic", resource: "words", host: "10.0.0.0/8" },
     ] as const;
     await admin.createAcls(acls.map((acl) => ({ ...acl, principal: "User:CN=odd,O=shop" })));
@@ -188,6 +227,67 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     expect((await admin.listTopics()).length).toBeGreaterThan(names.length);
     expect(exported.topics).toMatchObject(names.filter((name) => name !== "ottla-dead-letters-x").map((name) => ({ name })));
     expect(exported.users).toMatchObject({ ops, "CN=odd,O=shop": { acls: expect.arrayContaining([...acls]) } });
-    expect(await admin.planSetup(exported, options)).toEqual({ cluster: exported.cluster, changes: [], warnings: [] });
+    expect(await admin.planSetup(exported, options)).toEqual({ cluster: exported.cluster, changes: [], skipped: [], warnings: [] });
+  });
+});
+
+describe("a set-up on a cluster without an authorizer", { tags: "slow" }, () => {
+  let directory: Awaited<ReturnType<typeof mkdtempDisposable>>;
+  let cluster: BrokerCluster;
+  let ottla: Ottla;
+
+  beforeAll(async () => {
+    directory = await mkdtempDisposable(join(tmpdir(), "ottla-setup-"));
+    cluster = await BrokerCluster.start(3, { "remote.storage.url": pathToFileURL(directory.path).href });
+    ottla = new Ottla({ bootstrap: cluster.kafkaBootstrap, logger: false });
+  });
+  afterAll(async () => {
+    await ottla.close();
+    await cluster[Symbol.asyncDispose]();
+    await directory.remove();
+  });
+
+  test("tells of the rights that Kafka's protocol cannot store", async () => {
+    const { skipped } = await ottla.admin().apply({ users: { ann: { read: ["a"] } } });
+    expect(skipped).toEqual([expect.stringContaining("no authorizer")]);
+  });
+
+  test("deletes the records in the object store only when confirmed", async () => {
+    const tiered = (isOn: boolean): Setup => ({
+      topics: [{ name: "archive", configs: { "remote.storage.enable": isOn, "remote.log.delete.on.disable": true } }],
+    });
+    await ottla.admin().apply(tiered(true));
+    await expect(ottla.admin().apply(tiered(false))).rejects.toMatchObject({
+      reason: "unconfirmed",
+      problems: [expect.stringContaining("object store")],
+    });
+  });
+
+  test("does not count a replica that is being moved twice", async () => {
+    const admin = ottla.admin();
+    const { controllerId } = await cluster.ottla.admin().describeCluster();
+    const other = (controllerId % 3) + 1;
+    await admin.createTopic({ name: "moving", assignments: [[other]] });
+    await cluster.ottla.producer().send("moving", { value: "to be copied" });
+    cluster.broker(other).makeUnreachable();
+    await admin.reassignPartitions([{ topic: "moving", partition: 0, replicas: [controllerId] }]);
+    expect(await textsOf(admin, { topics: [{ name: "moving", replicationFactor: 1 }] })).toEqual([]);
+    expect((await admin.describeSetup()).topics).toContainEqual({ name: "moving", partitions: 1, replicationFactor: 1 });
+    expect(await admin.listReassignments()).toHaveLength(1);
+  });
+});
+
+test("where everybody may use what has no rule, the first and the last rule need a confirmation", { tags: "slow" }, async () => {
+  await using cluster = await BrokerCluster.start(1, { "allow.everyone.if.no.acl.found": true }, { ann: {} });
+  const { ca = "", passwords = {} } = cluster.logins ?? {};
+  await using ann = new Ottla({ bootstrap: cluster.kafkaBootstrap, user: "ann", password: passwords["ann"] ?? "", tls: { ca } });
+  await expect(ann.admin().apply({ users: { ci: { cluster: ["describe"] } } })).rejects.toMatchObject({ reason: "unconfirmed" });
+
+  const admin = cluster.ottla.admin();
+  await admin.apply({ users: { bob: { read: ["wages", "news-eu"] }, carl: { read: ["news-*"] } } });
+  await admin.apply({ users: { bob: { read: ["wages"] } } });
+  await expect(admin.apply({ users: { bob: {} } })).rejects.toMatchObject({
+    reason: "unconfirmed",
+    problems: [expect.stringMatching(/topic:wages.*everybody/)],
   });
 });

@@ -33,3 +33,14 @@ test("one broker takes the set-up of production, and a reset returns to it", { t
   await ottla.producer().send(orders, { value: { id: 1 } });
   expect(await cluster.received(orders, 1)).toMatchObject([{ value: { id: 1 } }]);
 });
+
+test("a tiered topic needs no object store, and a user with a colon in its name can log in", { tags: "slow" }, async () => {
+  await using cluster = await startCluster({
+    topics: [{ name: "archive", configs: { "remote.storage.enable": true, "local.retention.ms": "1h" } }],
+    users: { "svc:shop": { write: ["archive"] } },
+  });
+  const { user, password, ca } = cluster.login("svc:shop");
+  await using ottla = new Ottla({ bootstrap: cluster.kafkaBootstrap, user, password, tls: { ca } });
+  await ottla.producer().send("archive", { value: "kept" });
+  expect(await cluster.received("archive", 1)).toHaveLength(1);
+});

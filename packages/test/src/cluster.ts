@@ -239,7 +239,8 @@ export class Cluster implements AsyncDisposable {
   /**
    * Removes all records, open transactions, groups without members and the state of stream applications that have stopped. Ends all faults,
    * and restarts brokers that were killed. Settings, quotas, ACLs, added users and deleted topics become what they were after the previous
-   * reset, or in the set-up. Topics stay. Subjects that are not in the set-up are removed; their ids stay valid, because clients keep them.
+   * reset; the first reset keeps them, so call it before the first test. Topics stay. Subjects that are not in the set-up are removed; their
+   * ids stay valid, because clients keep them.
    */
   async reset(): Promise<void> {
     warnOfUnmetFaults(await this.#brokers.call("dropAnswers"));

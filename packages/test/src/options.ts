@@ -18,7 +18,7 @@ export interface ClusterOptions extends Setup {
   /**
    * Topics to create at the start; others are created when they are first used. A topic has as many partitions as there are brokers, unless
    * `partitions` says otherwise. For a typed topic that is `{ ...orders, partitions: 1 }`. Their schemas are registered.
-   * `replicationFactor` and `min.insync.replicas` are lowered to the number of brokers.
+   * `replicationFactor` and `min.insync.replicas` are lowered to the number of brokers. Without an object store, no topic is tiered.
    */
   readonly topics?: readonly (string | TopicSetup)[];
   /** Settings of the brokers by their dotted names, such as `{ "auto.create.topics.enable": false }`. */
@@ -61,7 +61,7 @@ export function threadOptions(options: ClusterOptions): Omit<ThreadData, "starte
   if (!Number.isInteger(brokers) || brokers < 1 || brokers > BROKERS_MAX)
     throw new RangeError(`Cannot start a cluster with brokers: ${String(brokers)}; the number must be from 1 to ${BROKERS_MAX}`);
   checkImitated(imitate);
-  return { brokers, settings, imitate, setup: plainSetup(options) };
+  return { brokers, settings, imitate, setup: plainSetup(options, brokers, "remote.storage.url" in settings) };
 }
 
 export function nameOf(topic: AnyTopic): string {
@@ -76,12 +76,20 @@ export function newTopic(topic: AnyTopic | TopicOptions): TopicOptions {
 }
 
 /** Replaces codecs by their schemas, and typed topics in rights by their names, because functions cannot be posted to another thread. */
-function plainSetup({ topics = [], users, quotas = [] }: Setup): Setup {
+function plainSetup({ topics = [], users, quotas = [] }: Setup, brokers: number, hasObjectStore: boolean): Setup {
   const plainTopic = (topic: TopicSetup): TopicSetup => {
     const schemas = (part: "key" | "value", source = topic[part] ?? []): NonNullable<TopicSetup["key"]> =>
       typeof source === "object" && "decode" in source ? (source.registration?.schemas(topic.name, part) ?? []) : source;
-    return { ...topic, key: schemas("key"), value: schemas("value") };
+    return { ...fitted(topic, brokers, hasObjectStore), key: schemas("key"), value: schemas("value") };
   };
   const named = users && JSON.parse(JSON.stringify(users, (_, value) => (typeof value?.name === "string" ? value.name : value)));
   return { topics: topics.map((topic) => (typeof topic === "string" ? topic : plainTopic(topic))), quotas, ...(named && { users: named }) };
+}
+
+/** A set-up may have been written for a larger cluster. */
+function fitted(topic: TopicSetup, brokers: number, hasObjectStore: boolean): TopicSetup {
+  const configs = { ...topic.configs };
+  if (Number(configs["min.insync.replicas"]) > brokers) configs["min.insync.replicas"] = brokers;
+  if (!hasObjectStore) delete configs["remote.storage.enable"];
+  return { ...topic, configs, ...((topic.replicationFactor ?? 0) > brokers && { replicationFactor: brokers }) };
 }

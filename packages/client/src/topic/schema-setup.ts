@@ -14,8 +14,14 @@ export interface SchemaSetup {
 
 /** What a set-up needs of a schema registry. `setupRegistry()` of `@ottla/schemas` creates it. */
 export interface SetupRegistry {
-  /** @returns null if the subject has this schema; else whether it would be the first version, and why the registry would refuse it */
-  plan(subject: string, schema: SchemaSetup, signal?: AbortSignal): Promise<{ isFirst: boolean; problems: readonly string[] } | null>;
+  /** @param pending the schemas that will be registered in this subject before this one
+   * @returns null if the subject has this schema; else whether it would be the first version, and why the registry would refuse it */
+  plan(
+    subject: string,
+    schema: SchemaSetup,
+    pending: readonly SchemaSetup[],
+    signal?: AbortSignal,
+  ): Promise<{ isFirst: boolean; problems: readonly string[] } | null>;
   register(subject: string, schema: SchemaSetup, signal?: AbortSignal): Promise<void>;
   /** The latest versions of those of the subjects that exist. */
   latest(subjects: readonly string[], signal?: AbortSignal): Promise<ReadonlyMap<string, SchemaSetup>>;

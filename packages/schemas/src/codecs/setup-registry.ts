@@ -13,7 +13,7 @@ const INVALID_SCHEMA = 422;
 /** Lets a set-up use a registry: `admin.apply(setup, { registry: setupRegistry(new SchemaRegistry(url)) })`. */
 export function setupRegistry(registry: SchemaRegistry): SetupRegistry {
   return {
-    plan: (subject, schema, signal) => plan(registry, subject, schema, signal),
+    plan: (subject, schema, pending, signal) => plan(registry, subject, schema, pending, signal),
     register: async (subject, schema, signal) => void (await find(registry, subject, schema, { autoRegister: true, signal })),
     async latest(subjects, signal) {
       const existing = new Set(await registry.subjects({ signal }));
@@ -49,6 +49,7 @@ async function plan(
   registry: SchemaRegistry,
   subject: string,
   wanted: SchemaSetup,
+  pending: readonly SchemaSetup[],
   signal?: AbortSignal,
 ): ReturnType<SetupRegistry["plan"]> {
   const lookUp = (within: string, schema: SchemaSetup): Promise<SubjectVersion | null> =>
@@ -64,11 +65,11 @@ async function plan(
         { ...reference, normalize: normalize ?? false },
       ];
       const found = await lookUp(within, schema);
-      if (found === null) problems.push(...((await plan(registry, within, schema, signal))?.problems ?? []));
+      if (found === null) problems.push(...((await plan(registry, within, schema, [], signal))?.problems ?? []));
       else references.push(found);
     }
     let messages: readonly string[];
-    if (references.length === (wanted.references ?? []).length) {
+    if (pending.length === 0 && references.length === (wanted.references ?? []).length) {
       // A codec needs its exact spelling in the registry. A schema in a file needs only the same meaning.
       if (normalize === undefined && latest?.type === type && references.length + latest.references.length === 0)
         if (parse(sourceOf(wanted)).normalized() === parse({ ...latest, references: [] }).normalized()) return null;
@@ -79,34 +80,39 @@ async function plan(
       // Some registries do not look at the first schema of a subject before it is registered.
       if (latest === null) parse(sourceOf(wanted));
       messages = checked === null || checked.isCompatible ? [] : [checked.messages.join("; ") || "the registry gives no reason"];
-    } else messages = await compareHere(registry, latest, parse(sourceOf(wanted)), signal);
+    } else messages = await compareHere(registry, subject, pending, parse(sourceOf(wanted)), signal);
     problems.push(...messages.map((message) => `The schema for subject "${subject}" is incompatible: ${message}`));
-    return { isFirst: latest === null, problems };
+    return { isFirst: latest === null && pending.length === 0, problems };
   } catch (error) {
     if (!(error instanceof SchemaError || (error instanceof SchemaRegistryError && error.status === INVALID_SCHEMA))) throw error;
     return { isFirst: true, problems: [`The schema for subject "${subject}" is invalid: ${error.message}`] };
   }
 }
 
-/** A registry cannot check a schema whose references it does not have yet. */
+/** A registry cannot check a schema whose references or predecessors it does not have yet. */
 async function compareHere(
   registry: SchemaRegistry,
-  latest: SubjectVersion | null,
+  subject: string,
+  pending: readonly SchemaSetup[],
   next: ParsedSchema,
   signal?: AbortSignal,
 ): Promise<string[]> {
-  if (latest === null) return [];
-  const { subject } = latest;
+  const earlier = [
+    ...((await registry.versions(subject, { signal }).catch(nullIfNotRegistered)) ?? []).toSorted((a, b) => a - b),
+    ...pending,
+  ];
+  if (earlier.length === 0) return [];
   const { compatibilityLevel: level = "", compatibilityPolicy } = await registry.config(subject, { signal });
+  if (level === "NONE") return [];
   const policy: CompatibilityPolicy = compatibilityPolicy ?? next.defaultPolicy ?? "STRICT";
   const messages: string[] = [];
-  for (const version of level === "NONE"
-    ? []
-    : level.endsWith("_TRANSITIVE")
-      ? await registry.versions(subject, { signal })
-      : [latest.version]) {
-    const old = parse(await registry.withReferences(await registry.version(subject, version, { signal }), { signal }));
-    if (old.type !== next.type) return [`version ${version} has the type ${old.type}`];
+  for (const each of level.endsWith("_TRANSITIVE") ? earlier : earlier.slice(-1)) {
+    const old = parse(
+      typeof each === "number"
+        ? await registry.withReferences(await registry.version(subject, each, { signal }), { signal })
+        : sourceOf(each),
+    );
+    if (old.type !== next.type) return [`an earlier version has the type ${old.type}`];
     if (!level.startsWith("FORWARD")) messages.push(...next.incompatibilities(old, policy).map(({ message }) => message));
     if (!level.startsWith("BACKWARD")) messages.push(...old.incompatibilities(next, policy).map(({ message }) => message));
   }

@@ -23,8 +23,8 @@ export class ClusterSecurity {
 
   private constructor(authority: Authority, users: readonly string[]) {
     this.#authority = authority;
-    // Everybody, other types of principals and the subjects of certificates have rights, but no password.
-    const names = [ADMINISTRATOR, ...users.map((user) => user.replace(/^User:/, "")).filter((user) => !/^\*$|[:=,]/.test(user))];
+    // Everybody and the subjects of certificates have rights, but no password.
+    const names = [ADMINISTRATOR, ...users.map((user) => user.replace(/^User:/, "")).filter((user) => !/^\*$|[=,]/.test(user))];
     const passwords = Object.fromEntries(names.map((name) => [name, randomBytes(PASSWORD_BYTES).toString("hex")]));
     this.logins = { ca: authority.certificate, passwords };
   }

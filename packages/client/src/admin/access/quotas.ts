@@ -39,7 +39,7 @@ export async function alterQuotas(
     validateOnly,
   };
   const { outcomes } = await cluster.call("alterQuotas", { case: "alterQuotas", value }, callLimits);
-  const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the quota of ${describe(value.changes[at]?.entity ?? [])}` }));
+  const named = outcomes.map((outcome, at) => ({ ...outcome, item: `the quota of ${describeTarget(changes[at] ?? {})}` }));
   // "change" is the verb of the error message.
   requireSuccess("change", named, ({ item }) => item);
   if (validateOnly) return;
@@ -69,6 +69,7 @@ function targetOf(entity: readonly pb.QuotaEntity[]): QuotaTarget {
   );
 }
 
-function describe(entity: readonly pb.QuotaEntity[]): string {
-  return entity.map(({ type, name }) => (name === undefined ? `any ${type}` : `${type} "${name}"`)).join(" with ") || "nobody";
+export function describeTarget(target: QuotaTarget): string {
+  const parts = entityOf(target).map(({ type, name }) => (name === undefined ? `any ${type}` : `${type} "${name}"`));
+  return parts.join(" with ") || "nobody";
 }

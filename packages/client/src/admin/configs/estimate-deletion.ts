@@ -156,7 +156,7 @@ async function count(
   return { topic, cause: sums.old >= sums.excess ? "age" : "size", records: sums.either, totalRecords: sums.all };
 }
 
-function nullIfRejected(error: unknown): null {
+export function nullIfRejected(error: unknown): null {
   if (error instanceof ProtocolError) return null;
   throw error;
 }

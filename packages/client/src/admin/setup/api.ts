@@ -19,7 +19,7 @@ export interface TopicSetup {
   readonly name: string;
   readonly partitions?: number;
   readonly replicationFactor?: number;
-  /** Settings under Kafka's names, such as `{ "retention.ms": "7d" }`. Null means the cluster's default. */
+  /** Settings under Kafka's names, such as `{ "retention.ms": "7d" }`. Only null leaves a setting to the cluster's default. */
   readonly configs?: Readonly<Record<string, string | number | boolean | readonly string[] | null>>;
   /** The schema of a codec from `@ottla/schemas` is registered. Other codecs need nothing. */
   readonly key?: Codec<unknown, never> | SchemaSetup | readonly SchemaSetup[];
@@ -52,6 +52,8 @@ export interface SetupPlan {
   readonly cluster: string;
   /** In the order in which they are made. */
   readonly changes: readonly SetupChange[];
+  /** The differences that remain, because this cluster lacks a feature. */
+  readonly skipped: readonly string[];
   /** What could not be compared or checked. */
   readonly warnings: readonly string[];
 }
@@ -62,7 +64,7 @@ export interface SetupChange {
   readonly name: string;
   /** The change as a line to print. */
   readonly text: string;
-  /** Why the change needs a confirmation: it deletes records, moves keys, or may lock out the caller. Otherwise null. */
+  /** Why the change needs a confirmation: it deletes records, moves keys, or may lock out the caller or let everybody in. */
   readonly risk: string | null;
   readonly deletion?: DeletionEstimate;
 }
@@ -81,8 +83,8 @@ export interface ApplyOptions extends SetupOptions {
 }
 
 /**
- * A set-up cannot be applied: it is for another cluster or needs a registry (`mismatch`), the cluster or a rule `refused` a change, a risk
- * is `unconfirmed`, or the plan has `changed` since it was shown.
+ * A set-up cannot be applied: it is for another cluster, needs a registry or has hidden topics (`mismatch`), the cluster or a rule
+ * `refused` a change, a risk is `unconfirmed`, or the plan has `changed` since it was shown.
  */
 export class SetupError extends Error {
   readonly reason: "mismatch" | "refused" | "unconfirmed" | "changed";

@@ -21,8 +21,8 @@ type Client = SetupClient & { readonly admin: Admin; readonly cluster: Cluster }
 /** Implements `Admin.planSetup`. */
 export async function planSetup(client: Client, setup: Setup, options: SetupOptions): Promise<SetupPlan> {
   rejectUnknownOptions("planSetup", options, OPTIONS);
-  const { id, steps, warnings, denied } = await retryRaces(client, options, () => compare(client, setup, options));
-  return { cluster: id, changes: steps.flatMap(({ changes }) => changes), warnings: [...warnings, ...denied] };
+  const { plan, denied } = await retryRaces(client, options, () => compare(client, setup, options));
+  return { ...plan, warnings: [...plan.warnings, ...denied] };
 }
 
 /** Implements `Admin.apply`. */
@@ -32,20 +32,24 @@ export async function applySetup(client: Client, setup: Setup, given: ApplyOptio
   const { confirm = false, onChange, ...options } = given;
   const made: SetupChange[] = [];
   return await retryRaces(client, options, async () => {
-    const { id, steps, warnings, denied } = await compare(client, setup, options);
+    const { plan, steps, denied } = await compare(client, setup, options);
     if (denied.length > 0) throw new SetupError("refused", denied);
-    requireConfirmed({ cluster: id, changes: steps.flatMap(({ changes }) => changes), warnings }, confirm);
+    requireConfirmed(plan, confirm);
     for (const step of steps) {
       await step.run();
       made.push(...step.changes);
       for (const change of step.changes) onChange?.(change);
     }
-    return { cluster: id, changes: made, warnings };
+    return { ...plan, changes: made };
   });
 }
 
 /** @throws SetupError with all that speaks against the set-up */
-async function compare(client: Client, setup: Setup, { registry, ...call }: SetupOptions): Promise<Planning & { readonly id: string }> {
+async function compare(
+  client: Client,
+  setup: Setup,
+  { registry, ...call }: SetupOptions,
+): Promise<Planning & { readonly plan: SetupPlan }> {
   checkShape(setup);
   const topics = (setup.topics ?? []).map((topic) => (typeof topic === "string" ? { name: topic } : topic));
   const names = topics.map(({ name }) => `topic "${name}"`);
@@ -53,7 +57,7 @@ async function compare(client: Client, setup: Setup, { registry, ...call }: Setu
   const id = await clusterIdOf(client.cluster, call);
   if (id !== (setup.cluster ?? id))
     throw new SetupError("mismatch", [`It is for cluster ${setup.cluster}, but this is cluster ${id}. Check the address of the brokers`]);
-  const planning: Planning = { ...client, call, steps: [], problems: [], denied: [], warnings: [] };
+  const planning: Planning = { ...client, clusterId: id, call, steps: [], problems: [], denied: [], skipped: [], warnings: [] };
   // Schemas come before the topics that may demand them, and rights last, so that the caller has its present ones until the end.
   await planSchemas(planning, topics, registry);
   await planTopics(planning, topics);
@@ -61,7 +65,7 @@ async function compare(client: Client, setup: Setup, { registry, ...call }: Setu
   await planUsers(planning, setup.users ?? {}, topics);
   const changes = planning.steps.flatMap((step) => step.changes);
   if (planning.problems.length > 0) throw new SetupError("refused", planning.problems, changes);
-  return { ...planning, id };
+  return { ...planning, plan: { cluster: id, changes, skipped: planning.skipped, warnings: planning.warnings } };
 }
 
 /** Unlike `describeCluster`, this needs no permission. */

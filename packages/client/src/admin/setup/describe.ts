@@ -1,13 +1,12 @@
 import { isMirrorSetting, ownerOfStreamTopic } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
+import { describeTarget } from "../access/quotas.ts";
 import type { Admin } from "../admin.ts";
 import type { ConfigEntry } from "../configs/api.ts";
 import type { Setup, SetupOptions, TopicSetup } from "./api.ts";
 import { clusterIdOf } from "./apply.ts";
-import { describeTarget } from "./quotas.ts";
-import { rightsOf, userOf } from "./rights.ts";
-import { describeSettings, replicationFactorOf } from "./topics.ts";
-import { keyOf } from "./users.ts";
+import { keyOf, rightsOf, userOf } from "./rights.ts";
+import { describeSettings, replicationFactors } from "./topics.ts";
 import { readableValue } from "./values.ts";
 
 /** The topics of brokers, of other registries, and of Ottla's libraries. */
@@ -21,6 +20,7 @@ export async function describeSetup(admin: Admin, cluster: Cluster, { registry, 
   const described = (await admin.describeTopics(undefined, call)).filter(({ name }) => !MADE_BY_ITSELF.test(name));
   const names = described.map(({ name }) => name);
   const entries = await describeSettings(admin, names, call);
+  const factors = await replicationFactors(admin, cluster, described, call);
   const marked = names.filter((name) => STREAM_MARK in ownSettings(entries.get(name)));
   const applications = marked.flatMap((name) => ownerOfStreamTopic(name, "program") ?? []);
   const ofStreams = new Set(marked.filter((name) => applications.some((application) => name.startsWith(`${application}-`))));
@@ -30,11 +30,12 @@ export async function describeSetup(admin: Admin, cluster: Cluster, { registry, 
     const { name } = topic;
     if (ofStreams.has(name)) return [];
     const [configs, key, value] = [ownSettings(entries.get(name)), schemas?.get(`${name}-key`), schemas?.get(`${name}-value`)];
-    const layout = { name, partitions: topic.partitions.length, replicationFactor: replicationFactorOf(topic) };
+    const layout = { name, partitions: topic.partitions.length, replicationFactor: factors.get(name) ?? 1 };
     return [{ ...layout, ...(Object.keys(configs).length > 0 && { configs }), ...(key && { key }), ...(value && { value }) }];
   });
   const { acls } = await admin.describeAcls({}, call);
-  const users = [...Map.groupBy(sortedBy(acls, keyOf), ({ principal }) => userOf(principal))].map(([user, own]) => [user, rightsOf(own)]);
+  const byUser = Map.groupBy(sortedBy(acls, keyOf), ({ principal }) => userOf(principal));
+  const users = [...byUser].flatMap(([user, own]) => (user === null ? [] : [[user, rightsOf(own)]]));
   const quotas = sortedBy(await admin.listQuotas(call), describeTarget);
   // An empty `users` would make a test's cluster demand passwords.
   return { cluster: id, topics, ...(users.length > 0 && { users: Object.fromEntries(users) }), ...(quotas.length > 0 && { quotas }) };

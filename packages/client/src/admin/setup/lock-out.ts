@@ -1,8 +1,13 @@
-// Finds out whether changes of ACLs take away what their author needs to apply the set-up again.
-import { WILDCARD, WILDCARD_PRINCIPAL } from "@ottla/protocol";
+// Finds the changes of ACLs that do more than they say: they lock out their author, or open a resource to everybody.
+import { ANONYMOUS, CLUSTER_RESOURCE, WILDCARD, WILDCARD_PRINCIPAL } from "@ottla/protocol";
 import type { AccessQuestion, Acl } from "../access/api.ts";
+import { nullIfRejected } from "../configs/estimate-deletion.ts";
+import type { TopicSetup } from "./api.ts";
+import type { Planning } from "./planning.ts";
+import { type Rule, wordsOf } from "./rights.ts";
 
-type Rule = Required<Acl>;
+const ADMINISTER = { operation: "alter", resourceType: "cluster", resource: CLUSTER_RESOURCE } as const;
+const OPEN_BY_DEFAULT = "allow.everyone.if.no.acl.found";
 
 /** The operations that an ACL allows along with its own. */
 const implied: Partial<Record<Acl["operation"], Acl["operation"]>> = {
@@ -13,23 +18,91 @@ const implied: Partial<Record<Acl["operation"], Acl["operation"]>> = {
   alterConfigs: "describeConfigs",
 };
 
-/**
- * @param isOrdinary whether the principal is known to be no super user
- * @returns `certain` if the change takes the right away; or else the changed rules that may, depending on the client's address
- */
-export function lossOf(right: AccessQuestion, before: readonly Rule[], after: readonly Rule[], isOrdinary: boolean): "certain" | Rule[] {
+interface RuleChange {
+  readonly before: readonly Rule[];
+  readonly added: readonly Rule[];
+  readonly removed: readonly Rule[];
+  readonly superUsers: readonly string[];
+  readonly topics: readonly TopicSetup[];
+}
+
+/** Refuses what certainly locks out the caller, and returns the risks of the other changed rules. */
+export async function checkRuleChange(planning: Planning, change: RuleChange): Promise<Map<Rule, string>> {
+  const removed = new Set(change.removed);
+  const after = [...change.before.filter((acl) => !removed.has(acl)), ...change.added];
+  const mayBeOpen = await mayBeOpenByDefault(planning);
+  const risks = new Map<Rule, string>();
+  for (const acl of await checkLockOut(planning, change, after, mayBeOpen))
+    risks.set(acl, `Changing "${wordsOf(acl)}" may lock you out: the cluster does not tell whether it applies to you.`);
+  for (const acl of mayBeOpen ? removed : []) {
+    // No name has a NUL, so this one stands for those with the prefix that have no rule of their own.
+    const resource = acl.prefixed ? `${acl.resource}\0` : acl.resource;
+    if (!after.some((other) => isAbout(other, { resourceType: acl.resourceType, resource })))
+      risks.set(acl, `Removing "${wordsOf(acl)}" leaves its resource without a rule. With ${OPEN_BY_DEFAULT}, everybody may then use it.`);
+  }
+  return risks;
+}
+
+/** Apache Kafka shows whether this setting is set, but not its value. */
+async function mayBeOpenByDefault({ admin, call }: Planning): Promise<boolean> {
+  const broker = (await admin.describeCluster(call)).nodes.find((node) => node.broker && !node.fenced)?.nodeId ?? "default";
+  const described = await admin.describeConfigs([{ broker }], { ...call, names: [OPEN_BY_DEFAULT] }).catch(nullIfRejected);
+  return described?.[0]?.configs.some(({ name, value }) => name === OPEN_BY_DEFAULT && value !== "false") ?? true;
+}
+
+/** @returns the changed rules that may take away what the caller needs to apply the set-up again */
+async function checkLockOut(planning: Planning, change: RuleChange, after: readonly Rule[], mayBeOpen: boolean): Promise<Rule[]> {
+  const { admin, cluster, user, call } = planning;
+  const { before, added, superUsers, topics } = change;
+  const told = cluster.isOttla ? await admin.explainAccess({ principal: "", ...ADMINISTER }, { ...call, native: true }) : null;
+  // A rule may know a certificate's subject in Kafka's spelling, which is not the caller's own name.
+  const named = told?.acl?.principal === WILDCARD_PRINCIPAL ? undefined : told?.acl?.principal;
+  const caller = named ?? told?.caller ?? (user === undefined ? (cluster.hasIdentity ? undefined : ANONYMOUS) : `User:${user}`);
+  // Kafka does not tell which principal it makes of a certificate or a token.
+  if (caller === undefined)
+    return [...new Set([...before, ...added].map(({ principal }) => principal)).add(WILDCARD_PRINCIPAL)].flatMap(
+      (principal) => lossOf({ principal, ...ADMINISTER }, before, after, mayBeOpen).rules,
+    );
+  // Only gRPC lists the super users. Otherwise one shows by being allowed without a rule, where a rule is needed.
+  const needsNoRule = told?.allowed === true && told.acl === null;
+  if (superUsers.includes(caller) || (needsNoRule && (!mayBeOpen || before.some((acl) => isAbout(acl, ADMINISTER))))) return [];
+  const isOrdinary = told !== null && (cluster.traits.isAlwaysOttla || !needsNoRule);
+  const onTopics = topics.flatMap(({ name, configs = {} }) =>
+    (["describe", "describeConfigs"] as const)
+      .filter((operation) => operation === "describe" || Object.keys(configs).length > 0)
+      .map((operation) => ({ operation, resourceType: "topic" as const, resource: name })),
+  );
+  const needed: Omit<AccessQuestion, "principal">[] = [ADMINISTER, { ...ADMINISTER, operation: "describe" }, ...onTopics];
+  return needed.flatMap((right) => {
+    const { how, rules } = lossOf({ principal: caller, ...right }, before, after, mayBeOpen);
+    if (how === "perhaps" || (how === "closed" && !isOrdinary)) return rules;
+    const rule = wordsOf({ principal: caller, ...right });
+    planning.problems.push(`It would lock you out: to apply it again you need "${rule}". Add that right, or apply it as another user`);
+    return [];
+  });
+}
+
+/** A right is lost because it is `revoked`, because the first rule has `closed` an open resource, or `perhaps`, depending on the address. */
+interface Loss {
+  readonly how: "revoked" | "closed" | "perhaps";
+  /** The changed rules that cause it. Empty if the right is not lost. */
+  readonly rules: Rule[];
+}
+
+function lossOf(right: AccessQuestion, before: readonly Rule[], after: readonly Rule[], mayBeOpen: boolean): Loss {
   const [old, next] = [before.filter((acl) => isAbout(acl, right)), after.filter((acl) => isAbout(acl, right))];
   const [had, has] = [old.filter((acl) => decides(acl, right)), next.filter((acl) => decides(acl, right))];
   const mayAllow = (acls: Rule[]): boolean => acls.some(({ deny }) => !deny) && !acls.some(({ deny, host }) => deny && host === WILDCARD);
-  // With allow.everyone.if.no.acl.found, the first rule for a resource closes it to all others.
-  const isClosed = isOrdinary && old.length === 0 && next.length > 0;
-  if (!isClosed && !mayAllow(had)) return [];
-  if (!mayAllow(has)) return "certain";
   const staysAllowed = has.some(({ deny, host }) => !deny && host === WILDCARD);
-  return [...has.filter((acl) => acl.deny && !had.includes(acl)), ...had.filter((acl) => !staysAllowed && !acl.deny && !has.includes(acl))];
+  const newDenials = has.filter((acl) => acl.deny && !had.includes(acl));
+  if (mayBeOpen && old.length === 0 && next.length > 0)
+    return { how: mayAllow(has) ? "perhaps" : "closed", rules: staysAllowed ? newDenials : next };
+  if (!mayAllow(had)) return { how: "perhaps", rules: [] };
+  const rules = [...newDenials, ...had.filter((acl) => !staysAllowed && !acl.deny && !has.includes(acl))];
+  return { how: mayAllow(has) ? "perhaps" : "revoked", rules };
 }
 
-function isAbout(acl: Rule, { resourceType, resource }: AccessQuestion): boolean {
+function isAbout(acl: Rule, { resourceType, resource }: Pick<Acl, "resourceType" | "resource">): boolean {
   return (
     acl.resourceType === resourceType && (acl.prefixed ? resource.startsWith(acl.resource) : [WILDCARD, resource].includes(acl.resource))
   );

@@ -15,12 +15,14 @@ export interface SetupClient {
 export interface Planning extends SetupClient {
   readonly admin: Admin;
   readonly cluster: Cluster;
+  readonly clusterId: string;
   readonly call: CallOptions;
   /** Each step makes its changes with one request. */
   readonly steps: { readonly changes: readonly SetupChange[]; run(): Promise<unknown> }[];
   readonly problems: string[];
   /** The changes that the caller may not make. Somebody who may only read can still compare. */
   readonly denied: string[];
+  readonly skipped: string[];
   readonly warnings: string[];
 }
 

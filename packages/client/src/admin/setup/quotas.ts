@@ -1,4 +1,4 @@
-import type { QuotaTarget } from "../access/api.ts";
+import { describeTarget } from "../access/quotas.ts";
 import type { QuotaSetup } from "./api.ts";
 import { rejectRepeated } from "./check-shape.ts";
 import { type Planning, validate } from "./planning.ts";
@@ -23,9 +23,4 @@ export async function planQuotas(planning: Planning, quotas: readonly QuotaSetup
     const text = `Change the quota of ${name}: set ${parts.join(", ")}`;
     planning.steps.push({ changes: [{ kind: "quota", name, text, risk: null }], run: () => admin.alterQuotas(change, call) });
   }
-}
-
-export function describeTarget({ user, clientId, ip }: QuotaTarget): string {
-  const given = Object.entries({ user, "client id": clientId, address: ip }).filter(([, name]) => name !== undefined);
-  return given.map(([type, name]) => (name === null ? `any ${type}` : `${type} "${name}"`)).join(" with ") || "nobody";
 }

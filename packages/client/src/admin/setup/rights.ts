@@ -1,7 +1,10 @@
 // Converts between the rights of a set-up and ACLs.
-import { CLUSTER_RESOURCE, operationsOn, type ResourceType } from "@ottla/protocol";
+import { aclAsCommandArguments, CLUSTER_RESOURCE, operationsOn, type ResourceType } from "@ottla/protocol";
+import { toWire } from "../access/acls.ts";
 import type { Acl } from "../access/api.ts";
 import type { Rights, TopicOperation } from "./api.ts";
+
+export type Rule = Required<Acl>;
 
 /** The fields of {@link Rights} that list names, with what each allows. */
 const lists: readonly (readonly [TopicOperation | "groups" | "transactionalIds", ResourceType, Acl["operation"]])[] = [
@@ -15,12 +18,12 @@ export function principalOf(user: string): string {
   return HAS_TYPE.test(user) ? user : `User:${user}`;
 }
 
-export function userOf(principal: string): string {
-  const user = principal.replace(/^User:/, "");
-  return user === "" || HAS_TYPE.test(user) ? principal : user;
+/** @returns null if a set-up cannot name the principal: Kafka stores `user:ann`, which would be read as the name of a `User` */
+export function userOf(principal: string): string | null {
+  return [principal.replace(/^User:/, ""), principal].find((user) => user !== "" && principalOf(user) === principal) ?? null;
 }
 
-export function aclsOf(user: string, rights: Rights): Required<Acl>[] {
+export function aclsOf(user: string, rights: Rights): Rule[] {
   const named = lists.flatMap(([field, resourceType, operation]) =>
     (rights[field] ?? []).map((item) => {
       const name = typeof item === "string" ? item : item.name;
@@ -39,10 +42,10 @@ export function aclsOf(user: string, rights: Rights): Required<Acl>[] {
 }
 
 /** The reverse of {@link aclsOf}, for the ACLs of one principal. */
-export function rightsOf(acls: readonly Required<Acl>[]): Rights {
+export function rightsOf(acls: readonly Rule[]): Rights {
   const rights: Record<string, unknown[]> = {};
   for (const { operation, resourceType, resource, prefixed, host, deny } of acls) {
-    const isPlain = host === "*" && !deny && (prefixed || !/.\*$/.test(resource));
+    const isPlain = host === "*" && !deny && (prefixed || !/.\*$/s.test(resource));
     const [field] = lists.find((list) => list[1] === resourceType && list[2] === operation) ?? [];
     if (isPlain && field !== undefined) (rights[field] ??= []).push(prefixed ? `${resource}*` : resource);
     else if (isPlain && resourceType === "cluster" && resource === CLUSTER_RESOURCE && !prefixed)
@@ -53,4 +56,12 @@ export function rightsOf(acls: readonly Required<Acl>[]): Rights {
     }
   }
   return rights;
+}
+
+export function keyOf({ principal, resourceType, resource, prefixed, operation, host, deny }: Rule): string {
+  return JSON.stringify([principal, resourceType, resource, prefixed, operation, host, deny]);
+}
+
+export function wordsOf(acl: Acl): string {
+  return aclAsCommandArguments(toWire(acl));
 }

@@ -18,9 +18,12 @@ export async function planSchemas(planning: Planning, topics: readonly TopicSetu
       "It has schemas, which need a schema registry. Name it with --registry. In a program, pass the option registry: setupRegistry(new SchemaRegistry(url)), both from @ottla/schemas. For typed topics, the client's option schemaRegistry is enough",
     ]);
   const distinct = new Map(wanted.map((each) => [JSON.stringify([each.subject, each.schema.schema]), each]));
+  const pending = new Map<string, SchemaSetup[]>();
   for (const { topic, part, schema, subject } of distinct.values()) {
-    const found = await registry.plan(subject, schema, call.signal);
+    const earlier = pending.get(subject) ?? [];
+    const found = await registry.plan(subject, schema, earlier, call.signal);
     if (found === null) continue;
+    if (found.problems.length === 0) pending.set(subject, [...earlier, schema]);
     problems.push(...found.problems);
     const text = `Register ${found.isFirst ? "the first" : "a new"} version of subject "${subject}"`;
     const movesKeys = part === "key" && !found.isFirst && schema.idLocation !== "header";

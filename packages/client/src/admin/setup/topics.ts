@@ -1,27 +1,35 @@
 import { describeDeletion, didYouMean, ProtocolError } from "@ottla/protocol";
 import { splitBySize } from "@ottla/runtime";
+import type { Cluster } from "../../connection/cluster.ts";
+import { AdminError } from "../../errors.ts";
 import type { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
 import type { ConfigEntry } from "../configs/api.ts";
+import { nullIfRejected } from "../configs/estimate-deletion.ts";
+import { keepingSettings } from "../configs/kept-records.ts";
 import type { TopicDescription } from "../topics/api.ts";
-import type { SetupChange, TopicSetup } from "./api.ts";
+import { type SetupChange, SetupError, type TopicSetup } from "./api.ts";
 import { type Planning, validate } from "./planning.ts";
 import { isSameValue, plainValue, readableValue } from "./values.ts";
 
 const TOPICS_PER_REQUEST = 100;
+const TIERING = "remote.storage.enable";
 
 export async function planTopics(planning: Planning, topics: readonly TopicSetup[]): Promise<void> {
-  const { admin, call, problems } = planning;
+  const { admin, cluster, call, problems } = planning;
   const existing = new Map((topics.length === 0 ? [] : await admin.describeTopics(undefined, call)).map((topic) => [topic.name, topic]));
   const configured = topics.filter((topic) => existing.has(topic.name) && settingsOf(topic).length > 0).map(({ name }) => name);
   const entries = await describeSettings(admin, configured, call);
   const missing = topics.filter(({ name }) => !existing.has(name));
+  if (missing.length > 0) await rejectHidden(planning, missing);
+  const withFactor = topics.flatMap(({ name, replicationFactor }) => (replicationFactor === undefined ? [] : (existing.get(name) ?? [])));
+  const factors = await replicationFactors(admin, cluster, withFactor, call);
   for (const some of splitBySize(missing, TOPICS_PER_REQUEST, () => 1)) await planCreation(planning, some);
   for (const topic of topics) {
     const present = existing.get(topic.name);
     if (present === undefined) continue;
-    const factor = replicationFactorOf(present);
-    if (factor !== (topic.replicationFactor ?? factor))
+    const factor = factors.get(topic.name);
+    if (factor !== topic.replicationFactor)
       problems.push(
         `Topic "${topic.name}" has replication factor ${factor}, not ${topic.replicationFactor}. A set-up moves no replicas: correct it, or use \`ottla topic alter\` first`,
       );
@@ -30,9 +38,34 @@ export async function planTopics(planning: Planning, topics: readonly TopicSetup
   }
 }
 
-/** A partition that is being moved has more replicas for a while. */
-export function replicationFactorOf({ partitions }: TopicDescription): number {
-  return partitions.reduce((least, { replicas, removing }) => Math.min(least, replicas.length - removing.length), Infinity);
+/** A list of all topics leaves out those that the caller may not describe. Only a request by name tells them from missing ones. */
+async function rejectHidden({ admin, call }: Planning, unlisted: readonly TopicSetup[]): Promise<void> {
+  const names = unlisted.map(({ name }) => name);
+  await admin.describeTopics(names, call).catch((error: unknown) => {
+    if (!(error instanceof AdminError)) throw error;
+    const hidden = error.failures.filter((failure) => failure.error === "TOPIC_AUTHORIZATION_FAILED");
+    const problems = hidden.map(({ item }) => `You may not describe ${item}. Get that right first, or connect as another user`);
+    if (problems.length > 0) throw new SetupError("mismatch", problems);
+  });
+}
+
+/** By topic. A partition that is being moved has more replicas for a while. */
+export async function replicationFactors(
+  admin: Admin,
+  cluster: Cluster,
+  topics: readonly TopicDescription[],
+  call: CallOptions,
+): Promise<Map<string, number>> {
+  const needsMoves = !cluster.traits.metadataHasMoves && topics.some(({ partitions }) => partitions.every((p) => p.replicas.length > 1));
+  // The moves need a permission on the cluster, which the owner of a few topics lacks.
+  const moves = needsMoves ? await admin.listReassignments(call).catch(nullIfRejected) : null;
+  const movesOf = Map.groupBy(moves ?? [], ({ topic }) => topic);
+  return new Map(
+    topics.map(({ name, partitions }) => {
+      const counts = [...partitions, ...(movesOf.get(name) ?? [])].map(({ replicas, removing }) => replicas.length - removing.length);
+      return [name, counts.reduce((least, count) => Math.min(least, count), Infinity)];
+    }),
+  );
 }
 
 export async function describeSettings(admin: Admin, topics: string[], call: CallOptions): Promise<Map<string, readonly ConfigEntry[]>> {
@@ -69,7 +102,8 @@ async function planSettings(planning: Planning, topic: TopicSetup, entries: read
   const different = settingsOf(topic).filter(([name, value]) => {
     const entry = present.get(name);
     if (entry === undefined && value === null) planning.warnings.push(`Topics have no setting ${name}${didYouMean(name, present.keys())}`);
-    return value === null ? entry?.source === "topic" : !isSameValue(value, entry?.value ?? "");
+    if (value === null) return entry?.source === "topic";
+    return entry === undefined || !isSameValue(value, entry.value ?? "") || needsOwnValue(planning, entry);
   });
   if (different.length === 0) return;
   // A topic's settings change together, because one may be valid only with another.
@@ -77,12 +111,29 @@ async function planSettings(planning: Planning, topic: TopicSetup, entries: read
   const isValid = await validate(planning, admin.alterConfigs(change, { ...call, validateOnly: true }));
   const [deletion] = isValid ? await admin.estimateDeletion(change, call) : [];
   const parts = different.map(([name, value]) => {
-    const old = readableValue(name, present.get(name)?.value || "empty");
+    const entry = present.get(name);
+    const old = `${readableValue(name, entry?.value || "empty")}${entry?.source === "topic" ? "" : " by default"}`;
     return `${name} to ${value === null ? "the default" : readableValue(name, value || "empty")} (was ${old})`;
   });
   const text = `Change topic "${topic.name}": set ${parts.join(", ")}`;
-  const risk = deletion === undefined ? { risk: null } : { risk: describeDeletion(deletion), deletion };
-  planning.steps.push({ changes: [{ kind: "setting", name: topic.name, text, ...risk }], run: () => admin.alterConfigs(change, call) });
+  const endsTiering =
+    isSameValue(present.get(TIERING)?.value ?? "", "true") &&
+    different.some(([name, value]) => name === TIERING && !isSameValue(value ?? "", "true"));
+  const risks = [
+    ...(deletion === undefined ? [] : [describeDeletion(deletion)]),
+    ...(endsTiering ? [`Turning off ${TIERING} deletes the records of topic ${topic.name} that are only in the object store.`] : []),
+  ];
+  planning.steps.push({
+    changes: [{ kind: "setting", name: topic.name, text, risk: risks.join(" ") || null, ...(deletion && { deletion }) }],
+    run: () => admin.alterConfigs(change, call),
+  });
+}
+
+/** A value that only happens to be the default would follow a later change of the default, which may delete records. */
+function needsOwnValue({ clusterId }: Planning, { name, source, readOnly }: ConfigEntry): boolean {
+  // Redpanda reports some of a topic's own values as defaults if they are equal, so setting them would never end the difference.
+  if (clusterId.startsWith("redpanda.") && !keepingSettings.some((keeping) => keeping === name)) return false;
+  return source !== "topic" && source !== "unknown" && !readOnly;
 }
 
 async function planPartitions(planning: Planning, { name, id, partitions }: TopicDescription, total: number): Promise<void> {
