@@ -25,7 +25,7 @@ export function createProject(directory: string): void {
   const files = {
     "package.json": toJson({ name, private: true, type: "module", devDependencies: { "@types/node": nodeTypes, tsx } }),
     "tsconfig.json": toJson({ compilerOptions: { ...compilerOptions, strict: true, skipLibCheck: true, noEmit: true } }),
-    ".gitignore": "node_modules/\nottla-data/\nottla-cluster/\n",
+    ".gitignore": "node_modules/\nottla-data/\nottla-cluster/\ncertificates/\n",
     "shop.ts": firstProgram("README.md"),
   };
   mkdirSync(directory, { recursive: true });

@@ -39,6 +39,9 @@ test.for(MANAGERS)("a new project of $manager runs the README's program, and has
   writeFileSync(join(folder, "shop.ts"), program.replace("localhost:9093", node.bootstrap));
   expect(shell("npx --no tsx shop.ts")).toBe(example?.output);
 
+  // `ottla start --secure` writes the CA's key and the password of admin there.
+  expect(shell("git init -q && git check-ignore certificates/ca-key.pem")).toBe("certificates/ca-key.pem\n");
+
   expect(readdirSync(join(folder, "vendor/ottla")).filter((file) => /-(sql|streams|test|simulator)-/.test(file))).toEqual([]);
   shell(starter(folder, "@ottla/sql @ottla/streams @ottla/test"), root);
   const imports = ["ottla", ...["node", "schemas", "sql", "streams", "test"].map((name) => `@ottla/${name}`)];
