@@ -30,6 +30,14 @@ test("--where prints the records that match all conditions, in any format", asyn
   expect((await consume(...large, "--where", "offset<4", "--format", "%o ")).output).toBe("1 3 ");
 });
 
+test("--where says so if nothing matches, as with a misspelled field", async () => {
+  expect(await consume("orders", "--where", "value.totl>100")).toEqual({
+    code: 0,
+    output: "",
+    errors: "Searched 6 records; none matches --where\n",
+  });
+});
+
 test("--count counts the matches, and a group resumes after the last record that was searched", { tags: "slow" }, async () => {
   const inGroup = ["--group", "large", "--format", "%o "];
   expect((await consume(...large, ...inGroup, "--count", "2")).output).toBe("1 3 ");

@@ -6,7 +6,7 @@ import { readPosition } from "../groups/times.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
 import { collectRepeated, parseWholeNumber } from "../option-values.ts";
 import { ProgressLine } from "../output/progress.ts";
-import { formatCount, formatDuration } from "../output/size.ts";
+import { counted, formatCount, formatDuration } from "../output/size.ts";
 import {
   compileFilter,
   csvFormat,
@@ -210,6 +210,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   const total = expectedTotal(request.isFiltered ? undefined : request.count, recordsAhead);
   using progress = new ProgressLine(terminal, `Reading ${request.topics.join(", ")}`, total);
   let printed = 0;
+  let searched = 0;
   const isDone = (): boolean => ends?.finished === true || printed === request.count;
   if (!isDone()) {
     // `monitorBatches` passes the batches on. While none arrive it checks for lost leaders and deleted records, for which the consumer
@@ -227,6 +228,7 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
       const beforeEnd = batch.records.filter(({ offset }) => offset < end);
       const counts = await request.printer.print(beforeEnd, (request.count ?? Infinity) - printed);
       printed += counts.printed;
+      searched += counts.searched;
       const read = beforeEnd.slice(0, counts.searched);
       progress.add(
         read.length,
@@ -254,7 +256,8 @@ async function consume(ottla: Ottla, request: Request, context: CommandContext):
   request.printer.end();
   // A user whose --count was reached wanted no more records anyway.
   if (readLimit?.openTransaction && printed !== request.count) terminal.error(`${readLimit.openTransaction}\n`);
-  if (terminal.interactive) terminal.error(`${formatCount(printed)} records in ${formatDuration(progress.elapsedMs)}\n`);
+  if (request.isFiltered && printed === 0) terminal.error(`Searched ${counted(searched, "record")}; none matches --where\n`);
+  else if (terminal.interactive) terminal.error(`${formatCount(printed)} records in ${formatDuration(progress.elapsedMs)}\n`);
 }
 
 /**
