@@ -91,6 +91,28 @@ describe("ottla apply", { tags: "slow" }, () => {
     expect(await apply(withSchema, ["--check", "--no-schemas"])).toMatchObject({ code: 0 });
   });
 
+  test("names what the cluster has and the file leaves out", async () => {
+    const quotas = [{ user: "gone", limits: { producer_byte_rate: 1 } }];
+    const users = { stays: { read: ["a"] }, gone: { read: ["a"] } };
+    await apply({ topics: ["a-retired", { name: "a-kept", configs: { "retention.ms": "1h" } }], users, quotas });
+    for (const flags of [[], ["--check"]]) {
+      const { code, errors } = await apply({ topics: ["a-kept"], users: { "User:stays": users.stays }, quotas: [] }, flags);
+      expect(code).toBe(0);
+      expect(errors).toMatch(
+        /topics: a-retired.*\n {2}settings: retention.ms of a-kept\n {2}users with permissions: gone\n {2}quotas: user:gone\n/,
+      );
+    }
+    expect((await apply({ users: { stays: {}, gone: {} } })).errors).not.toContain("a-retired");
+  });
+
+  test.each([
+    ["setup.yaml", "topics: []", "not YAML"],
+    ["exported.ts", '{\n  "topics": []\n}', "export default"],
+  ])("says what to do with %s", async (name, text, advice) => {
+    await writeFile(join(node.directory, name), text);
+    expect(await ottla(["apply", join(node.directory, name)])).toMatchObject({ code: 2, errors: naming(advice) });
+  });
+
   test.each(["utf8", "utf16le"] as const)("reads %s with a byte-order mark, comments and trailing commas", async (encoding) => {
     const text = `\ufeff{\r\n// The shop's\r\n"topics": ["${encoding}",\r\n]}`;
     expect(await apply(Buffer.from(text, encoding))).toMatchObject({ code: 0, output: naming(encoding) });
@@ -116,4 +138,13 @@ test("an exported file agrees with its cluster, until a line is deleted", { tags
   expect(await apply(file, ["--check", ...registry])).toMatchObject({ code: 0 });
   expect(await apply(file.replace(/.*"invoices".*\n/, ""), registry)).toMatchObject({ code: 0, errors: naming("Made 1 change") });
   expect(await node.ottla.admin().describeAcls()).toMatchObject({ acls: [{ resource: "audit" }] });
+});
+
+test("a registry that cannot be reached does not leave the user stuck", { tags: "slow" }, async () => {
+  await using stopped = await TestNode.start();
+  await stopped.stop();
+  const registry = ["--registry", stopped.schemaRegistry];
+  expect(await ottla(["export", ...registry])).toMatchObject({ code: 1, errors: naming("--no-schemas") });
+  const setup = { topics: [{ name: "typed", value: { type: "AVRO", schema: '"string"' } }] };
+  expect(await apply(setup, ["--check", ...registry])).toMatchObject({ code: 3, errors: naming("--no-schemas") });
 });

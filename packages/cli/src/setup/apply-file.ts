@@ -1,5 +1,6 @@
-import { type SetupChange, SetupError, type SetupOptions, type SetupPlan } from "@ottla/client";
-import { setupRegistry } from "@ottla/schemas";
+import { type Admin, type Setup, type SetupChange, SetupError, type SetupOptions, type SetupPlan } from "@ottla/client";
+import { ProtocolError } from "@ottla/protocol";
+import { SchemaRegistryError, setupRegistry } from "@ottla/schemas";
 import type { ApplyFlags, SetupFlags } from "../commands/apply.ts";
 import { exitCodes, ExitWithCode } from "../exit-codes.ts";
 import { type ClusterOptions, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -7,6 +8,7 @@ import { showJson } from "../output/show.ts";
 import { counted } from "../output/size.ts";
 import { hasRegistry, openRegistry, rejectRegistryFlags } from "../schemas/registry-options.ts";
 import { isYes, OutputClosedError } from "../terminal.ts";
+import { leftOutLines } from "./left-out.ts";
 import { readSetup } from "./read-setup.ts";
 
 /** What the command prints. `problems` are the differences that it would refuse to apply. */
@@ -18,11 +20,18 @@ export async function checkFile(file: string, flags: SetupFlags, context: Comman
   const cluster = clusterOptions(flags, context);
   const setup = await readSetup(file);
   const options = await setupOptions(flags, cluster);
-  const report: Report = await withClient(cluster, (ottla) => ottla.admin().planSetup(setup, options)).catch((error: unknown) => {
-    if (!(error instanceof SetupError) || error.reason !== "refused") throw error;
-    return { changes: error.changes, problems: error.problems, warnings: [] };
+  const report = await withClient(cluster, async (ottla) => {
+    const found: Report = await ottla
+      .admin()
+      .planSetup(setup, options)
+      .catch((error: unknown) => {
+        if (!(error instanceof SetupError) || error.reason !== "refused") return rethrowWithAdvice(error);
+        return { changes: error.changes, problems: error.problems, warnings: [] };
+      });
+    await print(found, cluster);
+    await noteLeftOut(ottla.admin(), setup, file, context);
+    return found;
   });
-  await print(report, cluster);
   const differences = report.changes.length + (report.problems?.length ?? 0);
   if (differences === 0) return context.terminal.error(`The cluster agrees with ${file}\n`);
   context.terminal.error(`The cluster differs from ${file}. Nothing was changed\n`);
@@ -35,13 +44,14 @@ export async function applyFile(file: string, flags: ApplyFlags, context: Comman
   const setup = await readSetup(file);
   const options = await setupOptions(flags, cluster);
   await withClient(cluster, async (ottla) => {
-    const plan = await ottla.admin().planSetup(setup, options);
+    const plan = await ottla.admin().planSetup(setup, options).catch(rethrowWithAdvice);
     // A person reads the plan before it is carried out. A program gets the changes that were made.
     if (!cluster.json) await print(plan, cluster);
     const made: SetupChange[] = [];
     try {
       if (!flags.execute) await confirmRisks(plan, cluster);
       await ottla.admin().apply(setup, { ...options, confirm: plan, onChange: (change) => void made.push(change) });
+      await noteLeftOut(ottla.admin(), setup, file, context);
       terminal.error(made.length === 0 ? `The cluster agrees with ${file}\n` : `Made ${counted(made.length, "change")}\n`);
     } catch (error) {
       if (made.length > 0) terminal.error(`Stopped after ${counted(made.length, "change")}. The last was: ${made.at(-1)?.text}\n`);
@@ -66,6 +76,23 @@ async function print({ changes, problems = [], warnings }: Report, { json, conte
   }
 }
 
+async function noteLeftOut(admin: Admin, setup: Setup, file: string, { terminal, signal }: CommandContext): Promise<void> {
+  try {
+    const lines = leftOutLines(setup, await admin.describeSetup({ signal, registry: null }));
+    if (lines.length > 0) terminal.error(`Not in ${file}, and so neither compared nor changed:\n  ${lines.join("\n  ")}\n`);
+  } catch (error) {
+    // Applying a file may need fewer permissions than describing the whole cluster.
+    if (!(error instanceof ProtocolError)) throw error;
+  }
+}
+
+/** For a broker on this machine the registry's address is a guess, and the broker may be a Kafka that has none. */
+function rethrowWithAdvice(error: unknown): never {
+  if (error instanceof SchemaRegistryError)
+    error.message += "\nName another registry with --registry URL, or leave the schemas out with --no-schemas";
+  throw error;
+}
+
 /** @throws Error unless the plan has no risks, or the user accepts them */
 async function confirmRisks({ changes }: SetupPlan, { json, context: { terminal, signal } }: ClusterOptions): Promise<void> {
   const risks = changes.flatMap(({ risk }) => risk ?? []);
@@ -78,7 +105,7 @@ async function confirmRisks({ changes }: SetupPlan, { json, context: { terminal,
 export async function exportFile(flags: SetupFlags, context: CommandContext): Promise<void> {
   const cluster = clusterOptions(flags, context);
   const options = await setupOptions(flags, cluster);
-  await showJson(context.terminal, await withClient(cluster, (ottla) => ottla.admin().describeSetup(options)));
+  await showJson(context.terminal, await withClient(cluster, (ottla) => ottla.admin().describeSetup(options).catch(rethrowWithAdvice)));
   if (options.registry === undefined)
     context.terminal.error("The file has no schemas. To include them, name the registry with --registry\n");
 }

@@ -21,7 +21,10 @@ export async function readSetup(path: string): Promise<Setup> {
     throw new UsageError(`Cannot read ${path}: ${messageOf(error)}`);
   }
   if (text.trim() === "") throw new UsageError(`${path} is empty`);
-  return /\.[cm]?[jt]s$/.test(path) ? await importSetup(path) : parseSetup(text, path);
+  if (/\.ya?ml$/.test(path)) throw new UsageError(`Cannot read ${path}: a set-up is JSON, TypeScript or JavaScript, not YAML`);
+  if (!/\.[cm]?[jt]s$/.test(path)) return parseSetup(text, path);
+  if (/^\s*\{\s*"/.test(text)) throw new UsageError(`${path} holds JSON; rename it to .json, or put "export default" before the first {`);
+  return await importSetup(path);
 }
 
 function parseSetup(text: string, path: string): Setup {

@@ -1,0 +1,41 @@
+import type { QuotaSetup, Setup } from "@ottla/client";
+import { escapeControlCharacters } from "@ottla/protocol";
+
+const NAMES_MAX = 10;
+
+/**
+ * Lists what a cluster has and a file does not name. Without this, "the cluster agrees" would hide a setting that was added by hand, and
+ * a topic or a user that was deleted from the file but is still there. A file without `topics`, `users` or `quotas` leaves those to others.
+ * @param present the cluster's own set-up
+ */
+export function leftOutLines(file: Setup, present: Setup): string[] {
+  const [named, existing] = [settingsByTopic(file), settingsByTopic(present)];
+  const lines = {
+    topics: file.topics && without([...existing.keys()], [...named.keys()]),
+    settings: [...named].flatMap(([topic, settings]) => without(existing.get(topic) ?? [], settings).map((name) => `${name} of ${topic}`)),
+    "users with permissions": file.users && without(usersOf(present), usersOf(file)),
+    quotas: file.quotas && without((present.quotas ?? []).map(targetOf), file.quotas.map(targetOf)),
+  };
+  return Object.entries(lines).flatMap(([kind, names = []]) => {
+    const more = names.length > NAMES_MAX ? `, and ${names.length - NAMES_MAX} more` : "";
+    return names.length === 0 ? [] : escapeControlCharacters(`${kind}: ${names.slice(0, NAMES_MAX).join(", ")}${more}`);
+  });
+}
+
+function without(names: readonly string[], known: readonly string[]): string[] {
+  return [...new Set(names).difference(new Set(known))];
+}
+
+function settingsByTopic({ topics = [] }: Setup): Map<string, string[]> {
+  return new Map(topics.map((topic) => (typeof topic === "string" ? [topic, []] : [topic.name, Object.keys(topic.configs ?? {})])));
+}
+
+function usersOf({ users = {} }: Setup): string[] {
+  return Object.keys(users).map((user) => user.replace(/^User:/, ""));
+}
+
+/** Names a quota as `ottla quota list` does. */
+function targetOf({ user, clientId, ip }: QuotaSetup): string {
+  const parts = Object.entries({ user, client: clientId, ip }).filter(([, name]) => name !== undefined);
+  return parts.map(([type, name]) => `${type}:${name ?? "*"}`).join(" ");
+}
