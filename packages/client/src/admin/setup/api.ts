@@ -67,6 +67,8 @@ export interface SetupChange {
   /** Why the change needs a confirmation: it deletes records, moves keys, or may lock out the caller or let everybody in. */
   readonly risk: string | null;
   readonly deletion?: DeletionEstimate;
+  /** A line for each client that has read or written a topic with a right that this change revokes. Only Ottla tells. */
+  readonly cutOff?: readonly string[];
 }
 
 /** `timeoutMs` limits each request. */

@@ -18,7 +18,7 @@ const implied: Partial<Record<Acl["operation"], Acl["operation"]>> = {
   alterConfigs: "describeConfigs",
 };
 
-interface RuleChange {
+export interface RuleChange {
   readonly before: readonly Rule[];
   readonly added: readonly Rule[];
   readonly removed: readonly Rule[];
@@ -89,7 +89,7 @@ interface Loss {
   readonly rules: Rule[];
 }
 
-function lossOf(right: AccessQuestion, before: readonly Rule[], after: readonly Rule[], mayBeOpen: boolean): Loss {
+export function lossOf(right: AccessQuestion, before: readonly Rule[], after: readonly Rule[], mayBeOpen: boolean): Loss {
   const [old, next] = [before.filter((acl) => isAbout(acl, right)), after.filter((acl) => isAbout(acl, right))];
   const [had, has] = [old.filter((acl) => decides(acl, right)), next.filter((acl) => decides(acl, right))];
   const mayAllow = (acls: Rule[]): boolean => acls.some(({ deny }) => !deny) && !acls.some(({ deny, host }) => deny && host === WILDCARD);
@@ -102,7 +102,7 @@ function lossOf(right: AccessQuestion, before: readonly Rule[], after: readonly 
   return { how: mayAllow(has) ? "perhaps" : "revoked", rules };
 }
 
-function isAbout(acl: Rule, { resourceType, resource }: Pick<Acl, "resourceType" | "resource">): boolean {
+export function isAbout(acl: Rule, { resourceType, resource }: Pick<Acl, "resourceType" | "resource">): boolean {
   return (
     acl.resourceType === resourceType && (acl.prefixed ? resource.startsWith(acl.resource) : [WILDCARD, resource].includes(acl.resource))
   );

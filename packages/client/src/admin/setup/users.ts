@@ -3,6 +3,7 @@ import { messageOf } from "@ottla/runtime";
 import { toWire } from "../access/acls.ts";
 import type { Setup, SetupChange, TopicSetup } from "./api.ts";
 import { rejectRepeated } from "./check-shape.ts";
+import { findCutOff } from "./in-use.ts";
 import { checkRuleChange } from "./lock-out.ts";
 import { type Planning, validate } from "./planning.ts";
 import { aclsOf, keyOf, principalOf, type Rule, wordsOf } from "./rights.ts";
@@ -39,11 +40,13 @@ export async function planUsers(planning: Planning, users: NonNullable<Setup["us
   const mayChange = await validate(planning, admin.deleteAcls([anyChanged], { ...call, validateOnly: true, force: true }));
 
   const risks = enabled && mayChange ? await checkRuleChange(planning, { before, added, removed, superUsers, topics }) : null;
+  const cutOff = enabled ? await findCutOff(planning, { before, added, removed, superUsers }) : null;
   const changeOf = (acl: Rule, isAdded: boolean): SetupChange => ({
     kind: isAdded === acl.deny ? "revoke" : "grant",
     name: acl.principal,
     text: `${isAdded ? "Add" : "Remove"} the rule: ${wordsOf(acl)}`,
     risk: risks?.get(acl) ?? null,
+    ...(cutOff?.has(acl) && { cutOff: cutOff.get(acl) ?? [] }),
   });
   // New rules come first, so that a user whose right is replaced is never without one.
   if (added.length > 0) steps.push({ changes: added.map((acl) => changeOf(acl, true)), run: () => admin.createAcls(added, call) });
