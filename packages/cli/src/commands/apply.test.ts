@@ -1,5 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { Ottla } from "@ottla/client";
 import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../program.ts";
@@ -91,6 +92,12 @@ describe("ottla apply", { tags: "slow" }, () => {
     expect(await apply(withSchema, ["--check", "--no-schemas"])).toMatchObject({ code: 0 });
   });
 
+  test("does not say that a cluster agrees if it cannot take the file's permissions", async () => {
+    const [setup, kafka] = [{ users: { ann: { read: ["a"] } } }, ["--bootstrap", node.kafkaBootstrap.join()]];
+    expect(await apply(setup, ["--check", ...kafka])).toMatchObject({ code: 1, output: naming("no authorizer") });
+    expect(await apply(setup, kafka)).toMatchObject({ code: 0, output: naming("no authorizer"), errors: naming("still differs") });
+  });
+
   test("names what the cluster has and the file leaves out", async () => {
     const quotas = [{ user: "gone", limits: { producer_byte_rate: 1 } }];
     const users = { stays: { read: ["a"] }, gone: { read: ["a"] } };
@@ -147,4 +154,23 @@ test("a registry that cannot be reached does not leave the user stuck", { tags: 
   expect(await ottla(["export", ...registry])).toMatchObject({ code: 1, errors: naming("--no-schemas") });
   const setup = { topics: [{ name: "typed", value: { type: "AVRO", schema: '"string"' } }] };
   expect(await apply(setup, ["--check", ...registry])).toMatchObject({ code: 3, errors: naming("--no-schemas") });
+});
+
+test("revoking a permission that is in use names the client, and asks on a terminal", { tags: "slow" }, async () => {
+  await using secured = await TestNode.start({ "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": true });
+  await using shop = new Ottla({ bootstrap: [...secured.bootstrap], clientId: "shop" });
+  await shop.admin().apply({ topics: ["orders", "idle"] });
+  const connection = ["--bootstrap", secured.bootstrap.join()];
+  const writing = (...write: string[]): object => ({ users: { ANONYMOUS: { write, describe: ["*"], describeConfigs: ["*"] } } });
+  const refusing = { ask: async (): Promise<string> => "n" };
+  await apply(writing("orders", "idle"), connection);
+  await shop.producer().send("orders", { value: "tea" });
+
+  // Nobody uses the first permission, and a prefix replaces the second.
+  expect(await apply(writing("ord*"), connection, refusing)).toMatchObject({ code: 0, output: expect.not.stringContaining("shop") });
+  const output = expect.stringMatching(/Remove the rule.*\n.*orders: writer shop at /);
+  expect(await apply(writing(), ["--check", ...connection])).toMatchObject({ code: 1, output });
+  expect(await apply(writing(), connection, refusing)).toMatchObject({ code: 1, output, errors: naming("Nothing was changed") });
+  // A pipeline must be able to revoke a permission without a flag that also accepts deleted records.
+  expect(await apply(writing(), connection)).toMatchObject({ code: 0, output, errors: naming("Made 1 change") });
 });

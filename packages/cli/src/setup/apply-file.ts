@@ -12,7 +12,7 @@ import { leftOutLines } from "./left-out.ts";
 import { readSetup } from "./read-setup.ts";
 
 /** What the command prints. `problems` are the differences that it would refuse to apply. */
-interface Report extends Pick<SetupPlan, "changes" | "warnings"> {
+interface Report extends Pick<SetupPlan, "changes" | "skipped" | "warnings"> {
   readonly problems?: readonly string[];
 }
 
@@ -26,13 +26,13 @@ export async function checkFile(file: string, flags: SetupFlags, context: Comman
       .planSetup(setup, options)
       .catch((error: unknown) => {
         if (!(error instanceof SetupError) || error.reason !== "refused") return rethrowWithAdvice(error);
-        return { changes: error.changes, problems: error.problems, warnings: [] };
+        return { changes: error.changes, problems: error.problems, skipped: [], warnings: [] };
       });
     await print(found, cluster);
     await noteLeftOut(ottla.admin(), setup, file, context);
     return found;
   });
-  const differences = report.changes.length + (report.problems?.length ?? 0);
+  const differences = report.changes.length + report.skipped.length + (report.problems?.length ?? 0);
   if (differences === 0) return context.terminal.error(`The cluster agrees with ${file}\n`);
   context.terminal.error(`The cluster differs from ${file}. Nothing was changed\n`);
   throw new ExitWithCode(exitCodes.failed);
@@ -52,7 +52,8 @@ export async function applyFile(file: string, flags: ApplyFlags, context: Comman
       if (!flags.execute) await confirmRisks(plan, cluster);
       await ottla.admin().apply(setup, { ...options, confirm: plan, onChange: (change) => void made.push(change) });
       await noteLeftOut(ottla.admin(), setup, file, context);
-      terminal.error(made.length === 0 ? `The cluster agrees with ${file}\n` : `Made ${counted(made.length, "change")}\n`);
+      if (plan.skipped.length > 0) terminal.error(`Made ${counted(made.length, "change")}, but the cluster still differs from ${file}\n`);
+      else terminal.error(made.length === 0 ? `The cluster agrees with ${file}\n` : `Made ${counted(made.length, "change")}\n`);
     } catch (error) {
       if (made.length > 0) terminal.error(`Stopped after ${counted(made.length, "change")}. The last was: ${made.at(-1)?.text}\n`);
       throw error;
@@ -62,18 +63,25 @@ export async function applyFile(file: string, flags: ApplyFlags, context: Comman
   });
 }
 
-async function print({ changes, problems = [], warnings }: Report, { json, context: { terminal } }: ClusterOptions): Promise<void> {
+async function print(
+  { changes, problems = [], skipped, warnings }: Report,
+  { json, context: { terminal } }: ClusterOptions,
+): Promise<void> {
   for (const warning of warnings) terminal.error(`${warning}\n`);
   const lines = [
-    ...changes.map(({ text, risk }) => (risk === null ? `${text}\n` : `${text}\n  ${risk}\n`)),
-    ...problems.map((text) => `${text}\n`),
+    ...changes.map((change) => `${[change.text, ...consequencesOf(change)].join("\n  ")}\n`),
+    ...[...problems, ...skipped].map((text) => `${text}\n`),
   ];
   try {
-    await (json ? showJson(terminal, { changes, problems, warnings }) : terminal.write(lines.join("")));
+    await (json ? showJson(terminal, { changes, problems, skipped, warnings }) : terminal.write(lines.join("")));
   } catch (error) {
     // A closed pipe would end the command here, with the exit code of success.
     if (!(error instanceof OutputClosedError)) throw error;
   }
+}
+
+function consequencesOf({ risk, cutOff = [] }: SetupChange): string[] {
+  return [...(risk === null ? [] : [risk]), ...cutOff.map((client) => `This cuts off a client of ${client}`)];
 }
 
 async function noteLeftOut(admin: Admin, setup: Setup, file: string, { terminal, signal }: CommandContext): Promise<void> {
@@ -93,9 +101,10 @@ function rethrowWithAdvice(error: unknown): never {
   throw error;
 }
 
-/** @throws Error unless the plan has no risks, or the user accepts them */
+/** Without a terminal, a permission is revoked even if it is in use, because that may be the reason to revoke it.
+ * @throws Error unless the plan has no risks, or the user accepts them */
 async function confirmRisks({ changes }: SetupPlan, { json, context: { terminal, signal } }: ClusterOptions): Promise<void> {
-  const risks = changes.flatMap(({ risk }) => risk ?? []);
+  const risks = changes.flatMap((change) => (terminal.ask === undefined ? (change.risk ?? []) : consequencesOf(change)));
   if (risks.length === 0) return;
   if (json || !terminal.showsOutput) terminal.error(`${risks.join("\n")}\n`);
   if (terminal.ask === undefined) throw new Error("Nothing was changed. To accept these consequences, add --execute");
