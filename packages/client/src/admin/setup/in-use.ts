@@ -1,6 +1,7 @@
 // Deleting the wrong line of a set-up stops a running service, so a plan names the clients that a change of rules cuts off.
 import { ANONYMOUS, recentClientLines, type TopicClient } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
+import { dateOf } from "../../schedule/options.ts";
 import { nullIfRejected } from "../configs/estimate-deletion.ts";
 import { isAbout, lossOf, type RuleChange } from "./lock-out.ts";
 import type { Planning } from "./planning.ts";
@@ -40,7 +41,7 @@ export async function findCutOff(
       return how === "revoked" ? rules[0] : undefined;
     };
     for (const [rule, clients] of Map.groupBy(seen.clients, ruleAgainst)) {
-      const lines = recentClientLines({ ...seen, clients }, (ms) => new Date(ms).toISOString()).map((line) => `${resource}: ${line}`);
+      const lines = recentClientLines({ ...seen, clients }, (ms) => dateOf(ms).toISOString()).map((line) => `${resource}: ${line}`);
       if (rule !== undefined) found.set(rule, [...(found.get(rule) ?? []), ...lines].toSorted());
     }
   });
