@@ -1,7 +1,6 @@
 // Deleting the wrong line of a set-up stops a running service, so a plan names the clients that a change of rules cuts off.
 import { ANONYMOUS, recentClientLines, type TopicClient } from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
-import { dateOf } from "../../schedule/options.ts";
 import { nullIfRejected } from "../configs/estimate-deletion.ts";
 import { isAbout, lossOf, type RuleChange } from "./lock-out.ts";
 import type { Planning } from "./planning.ts";
@@ -41,10 +40,15 @@ export async function findCutOff(
       return how === "revoked" ? rules[0] : undefined;
     };
     for (const [rule, clients] of Map.groupBy(seen.clients, ruleAgainst)) {
-      const lines = recentClientLines({ ...seen, clients }, (ms) => dateOf(ms).toISOString()).map((line) => `${resource}: ${line}`);
+      const lines = recentClientLines({ ...seen, clients }, isoTime).map((line) => `${resource}: ${line}`);
       if (rule !== undefined) found.set(rule, [...(found.get(rule) ?? []), ...lines].toSorted());
     }
   });
   if (unknown > 0) warnings.push(`For ${unknown} of ${topics.length} topics, it is unknown whether clients use the revoked permissions`);
   return found;
+}
+
+function isoTime(ms: number): string {
+  // oxlint-disable-next-line no-restricted-globals -- This formats a given time, and reads no clock.
+  return new Date(ms).toISOString();
 }
