@@ -40,7 +40,7 @@ test("a tiered topic needs no object store, and a user with a colon in its name 
     users: { "svc:shop": { write: ["archive"] } },
   });
   const { user, password, ca } = cluster.login("svc:shop");
-  await using ottla = new Ottla({ bootstrap: cluster.kafkaBootstrap, user, password, tls: { ca } });
+  await using ottla = new Ottla({ bootstrap: cluster.kafkaBootstrap, protocol: "kafka", user, password, tls: { ca } });
   await ottla.producer().send("archive", { value: "kept" });
   expect(await cluster.received("archive", 1)).toHaveLength(1);
 });
