@@ -9,7 +9,7 @@ let node: TestNode;
 
 beforeAll(async () => {
   node = await TestNode.start({
-    "sasl.initial.users": "admin=secret,alice=secret,dora=secret,carl=secret",
+    "sasl.initial.users": "admin=secret,alice=secret,dora=secret,carl=secret,ezra=secret",
     "authorizer.class.name": "acl",
     "super.users": "User:admin",
   });
@@ -90,6 +90,12 @@ test("cluster-wide lists warn that topics which the user may not describe are le
     const { code, errors } = await as("dora", ...command.split(" "));
     expect([code, errors]).toEqual([0, expect.stringContaining("Topics that this user may not see are left out: User:dora")]);
   }
+});
+
+test("an export warns that topics which the user may not describe are left out", async () => {
+  await as("admin", "acl", "allow", "ezra", "describe,describe-configs", "cluster");
+  const { code, errors } = await as("ezra", "export", "--no-schemas");
+  expect([code, errors]).toEqual([0, expect.stringContaining("Topics that this user may not see are left out: User:ezra")]);
 });
 
 test("a user who may only read a topic gets its partitions and offsets, and is told what the rest needs", async () => {

@@ -1,6 +1,7 @@
 import { type Admin, type Setup, type SetupChange, SetupError, type SetupOptions, type SetupPlan } from "@ottla/client";
 import { ProtocolError } from "@ottla/protocol";
 import { SchemaRegistryError, setupRegistry } from "@ottla/schemas";
+import { noteHiddenTopics } from "../acls/missing-right.ts";
 import type { ApplyFlags, SetupFlags } from "../commands/apply.ts";
 import { exitCodes, ExitWithCode } from "../exit-codes.ts";
 import { type ClusterOptions, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -114,7 +115,10 @@ async function confirmRisks({ changes }: SetupPlan, { json, context: { terminal,
 export async function exportFile(flags: SetupFlags, context: CommandContext): Promise<void> {
   const cluster = clusterOptions(flags, context);
   const options = await setupOptions(flags, cluster);
-  await showJson(context.terminal, await withClient(cluster, (ottla) => ottla.admin().describeSetup(options).catch(rethrowWithAdvice)));
+  await withClient(cluster, async (ottla) => {
+    await showJson(context.terminal, await ottla.admin().describeSetup(options).catch(rethrowWithAdvice));
+    await noteHiddenTopics(ottla.admin(), context);
+  });
   if (options.registry === undefined)
     context.terminal.error("The file has no schemas. To include them, name the registry with --registry\n");
 }
