@@ -61,11 +61,12 @@ test("after the steps of the manual, no file has the person's key or values", { 
   };
   await skipTo(0);
   await writeFile(join(root, "clock.cjs"), SHIFTED_CLOCK);
-  for (const store of ["shop-1", "shop-2"]) await mkdir(join(root, store));
+  await mkdir(join(root, "store"));
   const env = { NODE_OPTIONS: `--require ${JSON.stringify(join(root, "clock.cjs"))}` };
   const common = { "log.retention.check.interval.ms": "1000", "log.level": "info" };
-  let store = "shop-1";
-  const settings = () => ({ ...common, "remote.backup.interval.ms": "2000", "remote.storage.url": `file://${root}/${store}` });
+  // A restore point expires only when the times of the store's files agree. The test cannot skip those, so the retention is short.
+  const backup = { "remote.backup.interval.ms": "2000", "remote.backup.retention.ms": "14000" };
+  const settings = { ...common, ...backup, "remote.storage.url": `file://${root}/store` };
   await using nodes = await ClusterProcesses.start({ directory: join(root, "main"), env, settings });
   await using standby = await ClusterProcesses.start({ directory: join(root, "standby"), nodes: 1, env, settings: common });
   const { bootstrap } = nodes;
@@ -74,7 +75,7 @@ test("after the steps of the manual, no file has the person's key or values", { 
   const producer = ottla.producer({ compression: "none" });
 
   const shell = async (script: string): Promise<string> => {
-    const local = script.replaceAll('"ann"', `"${KEY}"`).replaceAll(/\/mnt\/backups|\/var\/lib/g, '"$ROOT"');
+    const local = script.replaceAll('"ann"', `"${KEY}"`).replaceAll("/var/lib", '"$ROOT"');
     const variables = { ROOT: root, NODE: process.execPath, COMMAND: command, OTTLA_BOOTSTRAP: bootstrap.join() };
     const whole = `set -euo pipefail\nottla() { "$NODE" "$COMMAND" "$@"; }\n${local}`;
     return (await promisify(execFile)("bash", ["-c", whole], { env: { ...process.env, ...variables } })).stdout;
@@ -86,11 +87,6 @@ test("after the steps of the manual, no file has the person's key or values", { 
   const placesWith = async (text: string): Promise<string[]> =>
     [...new Set((await filesWith(text, root)).map((path) => /^(main\/)?[^/]+/.exec(path)?.[0] ?? path))].sort();
   const logs: string[] = [];
-  const stop = async (nodeId: number): Promise<void> => {
-    const node = nodes.node(nodeId);
-    await nodes.stopNode(nodeId);
-    logs.push(node.errors);
-  };
   const startSales = () => run(topology, { bootstrap, id: "sales", stateDirectory: join(root, "sales"), logger: silentLogger });
 
   // The person's data gets into every place, beside the data of somebody else.
@@ -98,12 +94,14 @@ test("after the steps of the manual, no file has the person's key or values", { 
     [
       { name: "customers", configs: { "cleanup.policy": "compact" } },
       { name: "clicks", configs: { "remote.storage.enable": "true", "local.retention.ms": "3600000" } },
+      { name: "archive", configs: { "remote.storage.enable": "true", "local.retention.ms": "3600000", "retention.ms": "-1" } },
       ...["orders", "countries", "obsolete"].map((name) => ({ name })),
     ].map((topic) => ({ ...topic, partitions: 1 })),
   );
   const order = { key: KEY, value: JSON.stringify({ customer: KEY, text: ORDER }) };
   await producer.send("customers", { key: KEY, value: JSON.stringify({ country: "DE", address: ADDRESS }) });
   await producer.send("customers", { key: "bob", value: '{"country":"FR"}' });
+  await producer.send("archive", { key: "bob", value: "kept" });
   for (const topic of ["orders", "clicks", "obsolete"]) await producer.send(topic, order);
   {
     await using worker = ottla.consumer({ shareGroup: "senders", topics: ["orders"], offsetReset: "earliest" });
@@ -117,7 +115,7 @@ test("after the steps of the manual, no file has the person's key or values", { 
   const clusters = ["--from", bootstrap.join(), "--to", standby.bootstrap.join()];
   const mirror = runInProcess({ bootstrap: [] }, "mirror", "start", ...clusters, "--topics", "customers|orders|ottla-dead-.*|sales-.*");
   await using _ = { [Symbol.asyncDispose]: async () => void (mirror.interrupt(), await mirror.code) };
-  const everywhere = ["main/node-1", "main/node-2", "main/node-3", "sales", "shop-1", "standby"];
+  const everywhere = ["main/node-1", "main/node-2", "main/node-3", "sales", "standby", "store"];
   await expect.poll(() => placesWith(ADDRESS), PATIENCE).toEqual(everywhere);
 
   // The first day, which one node misses.
@@ -133,7 +131,7 @@ test("after the steps of the manual, no file has the person's key or values", { 
     await expect.poll(() => values(topic, mirrored), PATIENCE).toContain("null");
 
   await skipTo(7.05);
-  await expect.poll(() => placesWith(ADDRESS), PATIENCE).toEqual(["sales", "shop-1"]);
+  await expect.poll(() => placesWith(ADDRESS), PATIENCE).toEqual(["sales"]);
   await skipTo(22);
   const [described] = await admin.describeTopics(["sales-orders-by-customers"]);
   const repartition = Buffer.from(described?.id ?? "", "base64url").toString("hex");
@@ -144,22 +142,15 @@ test("after the steps of the manual, no file has the person's key or values", { 
   await sales.close();
   await followNext();
   await using restarted = await startSales();
-  await followNext();
-  await expect.poll(onNodes, PATIENCE).toEqual([]);
-  store = "shop-2";
-  for (const nodeId of nodes.nodeIds) {
-    await stop(nodeId);
-    await nodes.startNode(nodeId);
-  }
-  // The status also warns that the times of the store's files are behind the nodes' clocks.
-  await expect.poll(() => shell("ottla backup status || true"), PATIENCE).toMatch(/^The backup is up to date.*\n.*shop-2/);
-  await followNext();
   expect(scripts).toEqual([]);
+  await expect.poll(() => filesWith(MARKER, root), PATIENCE).toEqual([]);
+  await shell('ottla backup verify --from "file://$ROOT/store"');
 
   await producer.send("orders", { key: "bob", value: '{"customer":"bob"}' });
   await expect.poll(() => values("countries"), PATIENCE).toContain('"FR"');
   await restarted.close();
   expect(await values("customers")).toEqual(['{"country":"FR"}']);
+  expect(await values("archive")).toEqual(["kept"]);
   expect(await filesWith(MARKER, root)).toEqual([]);
   const printed = [...logs, ...[...nodes.running, ...standby.running].map(({ errors }) => errors), ...Object.values(mirror.printed)];
   expect(printed.filter((text) => text.includes(MARKER))).toEqual([]);

@@ -313,7 +313,8 @@ test("a backup that may not be read is not up to date", async () => {
 test("the samples of the regular check reach the last of many small extents", async () => {
   await using at = await Operated.with({ orders: {} }, { "remote.backup.check.interval.ms": 1000, "remote.backup.check.bytes": 2 ** 21 });
   at.bucket().damage((await at.objectsOf("orders")).extents.at(-1)!.key);
-  await at.pass(40_000);
+  // Each check has about one chance in eleven to draw that extent.
+  await at.pass(120_000);
   expect(await at.newest()).toMatchObject({ problems: [] });
 });
 

@@ -76,6 +76,8 @@ export const remoteSabotages = {
   "keep-orphans": [
     { file: COLLECTION, intact: "sweep(store, PACKS, isGarbage, signal)", broken: "sweep(store, PACKS, () => false, signal)" },
   ],
+  /** No leader renews its remote log, so deleted records stay in the store. */
+  "no-renewal": [{ file: "packages/broker/src/remote/renewals.ts", intact: "floor === 0", broken: "true" }],
   /** Every barrier gets a restore point. */
   "upload-while-idle": [
     {

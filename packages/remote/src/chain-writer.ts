@@ -240,7 +240,7 @@ export class ChainWriter {
  * Whether `bytes` is exactly what the extents contain. Comparing sizes is not enough: the extents may have come from another replica, which
  * had different batches of the same size at offsets that were given up.
  */
-function hasBytesOf(extents: readonly pb.Extent[], bytes: Uint8Array): boolean {
+export function hasBytesOf(extents: readonly pb.Extent[], bytes: Uint8Array): boolean {
   let at = 0;
   return extents.every(({ sizeBytes, blob }) => crc32c(bytes.subarray(at, (at += sizeBytes))) === (blob?.crc ?? 0)) && at === bytes.length;
 }

@@ -42,6 +42,7 @@ export { type PointTopic, topicsOf } from "./point-topics.ts";
 export { cutOf, type ListedPoint, listPoints, readPoint, writePoint } from "./points.ts";
 export { openObjectStore } from "./open-store.ts";
 export { coarsened, covers, overlaps, type Ranges, unionOf, without } from "./ranges.ts";
+export { isInOldPack, type Renewal, renewChain, type Renewed } from "./renew.ts";
 export { retryingStore } from "./retrying-store.ts";
 export { type MissingOffsets, Salvage } from "./salvage.ts";
 export { continuesLog, readExtent } from "./source-log.ts";

@@ -1,10 +1,14 @@
-import { assert, formatRange, type pb, uuidToBytes } from "@ottla/protocol";
+import { assert, formatRange, pb, uuidToBytes } from "@ottla/protocol";
 import {
   type ChainContext,
   ChainWriter,
   type EarlierManifests,
+  isInOldPack,
   logPrefix,
   type Manifest,
+  type Renewal,
+  renewChain,
+  type Renewed,
   sizeFrom,
   smallExtentBytes,
   unlessLost,
@@ -46,6 +50,8 @@ export interface UploadGoal {
   readonly isExact: boolean;
   /** The transactions that are open at `endOffset`, if the leader knows them. */
   readonly open?: readonly pb.OpenTransaction[];
+  /** Set if old objects should be replaced, so that the store forgets deleted records (see renewals.ts). Never set for a cut. */
+  readonly renewal?: Renewal;
 }
 
 /** The start offset that a remote log should have now. */
@@ -62,7 +68,7 @@ export function isReached(goal: UploadGoal): boolean {
 }
 
 export function hasWork(goal: UploadGoal, objectBytes: number): boolean {
-  return suspectsOf(goal).length > 0 || hasRecordsToUpload(goal, objectBytes);
+  return goal.renewal !== undefined || suspectsOf(goal).length > 0 || hasRecordsToUpload(goal, objectBytes);
 }
 
 function hasRecordsToUpload(goal: UploadGoal, objectBytes: number): boolean {
@@ -78,6 +84,8 @@ export interface PartitionUpload {
   readonly change: pb.RemoteLogChange;
   /** The manifest that the remote log has once the change is committed; null if the manifest is lost and cannot be replaced. */
   readonly manifest: Manifest | null;
+  /** The offset at which the goal's renewal continues once the change is committed; null if it is complete. */
+  readonly renewsFrom: number | null;
 }
 
 /** Brings a remote log closer to its goal. The change may be committed once the objects are stored.
@@ -87,6 +95,8 @@ export async function uploadPartition(
   known: KnownManifest,
   round: Omit<ChainContext, "log" | "rewrittenTo" | "startOffset" | "prefix"> & {
     readonly earlier: EarlierManifests | null;
+    /** Whether a renewal is under way, which continues the manifest's replacement in a later round. */
+    readonly keepsReplacement: boolean;
     endsEarly(): boolean;
   },
 ): Promise<PartitionUpload> {
@@ -120,9 +130,16 @@ export async function uploadPartition(
     revivedPoint,
   };
   const hasRecords = goal.isExact ? isDiverged || uploadedTo(goal) < goal.endOffset : hasRecordsToUpload(goal, round.objectBytes);
-  if (manifest === null || !(isChanged || hasRecords)) return { change, manifest };
+  if (manifest === null) return { change, manifest, renewsFrom: null };
+  // A renewal waits for a round in which the remote log needs no other correction.
+  const renewal = isChanged || isDiverged || change.resetsStart ? undefined : goal.renewal;
+  const renewed = await renew(goal, renewal, manifest, context);
+  if (renewed.suspect.length > 0) change.damage = { examined: [], lost: [], suspect: renewed.suspect };
+  const isRenewed =
+    renewal !== undefined && (renewed.chain !== manifest.log || renewed.isOutdated || isInOldPack(remote?.upload?.manifest, renewal.floor));
+  if (!(isChanged || hasRecords || isRenewed)) return { change, manifest, renewsFrom: renewed.next };
 
-  let chain = new ChainWriter(context, change.resetsStart ? undefined : manifest.log);
+  let chain = new ChainWriter(context, change.resetsStart ? undefined : renewed.chain);
   if (isDiverged) {
     await chain.dropDiverged();
     environment.logger.error(
@@ -130,7 +147,7 @@ export async function uploadPartition(
       `The object store has committed records of ${name} that the partition's leader has lost. The backup now follows the leader's log from offset ${chain.endOffset} on, so new restore points lack those records. Earlier restore points keep them until they expire; ottla restore can get them back`,
     );
   }
-  const isMatched = await matchTransactions(chain, leader, !isChanged && !isDiverged);
+  const isMatched = await matchTransactions(chain, leader, !isChanged && !isDiverged && renewed.chain === manifest.log);
   await chain.mergeSmall();
   const wantsMore = (): boolean =>
     goal.isExact ? chain.endOffset < goal.endOffset : fillsObject(goal, chain.endOffset, round.objectBytes);
@@ -148,22 +165,34 @@ export async function uploadPartition(
   // page that are below the start offset. A size that is too large is better than an error, which would stop the uploads of new records.
   let sizeBytes = (await unlessLost(sizeFrom(round.read, chain.extents, startOffset))) ?? (await sizeFrom(round.read, chain.extents, 0));
   let replacement: ChainWriter | undefined;
-  if (isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
+  const isOutdated = renewed.isOutdated && isReplaceable(goal);
+  if (isOutdated || isBloated(goal, sizeBytes, round.objectBytes) || holdsSharedObjects(goal, chain, round.objectBytes)) {
     replacement = new ChainWriter(context, isDiverged ? undefined : manifest.replacement);
     await matchTransactions(replacement, leader, true);
-    if (await catchUp(replacement, chain.endOffset)) {
+    if (await catchUp(replacement, chain.endOffset, log)) {
       [chain, replacement] = [replacement, undefined];
       sizeBytes = await sizeFrom(round.read, chain.extents, startOffset);
     }
-  }
+  } else if (round.keepsReplacement && manifest.replacement !== undefined && isReplaceable(goal) && !isDiverged && !change.resetsStart)
+    replacement = new ChainWriter(context, manifest.replacement);
   const next = { log: await chain.finish(), replacement: await replacement?.finish() };
-  const blob = await round.objects.writeManifest(next);
+  // A renewed manifest gets its own object. In a shared object it would have to be renewed again, and an idle cluster would never rest.
+  const [blob] = isRenewed
+    ? await round.objects.writeAlone(context.prefix, [pb.Manifest.encode(next)])
+    : [await round.objects.writeManifest(next)];
   const { endOffset, stableOffset } = chain;
   const committedTo = Math.max(leader.replica.highWatermark, remote?.upload?.endOffset ?? 0, startOffset);
   assert(endOffset <= committedTo, `the upload of ${name} ends at ${endOffset}, beyond the committed offset ${committedTo} (B7)`);
   const version = (remote?.upload?.version ?? 0) + 1;
   const upload = { version, manifest: blob, endOffset, stableOffset, lastEpoch: chain.extents.at(-1)?.lastEpoch ?? -1, sizeBytes };
-  return { change: { ...change, upload }, manifest: next };
+  return { change: { ...change, upload }, manifest: next, renewsFrom: next.replacement === undefined ? renewed.next : 0 };
+}
+
+/** Takes the next step of a renewal. A replacement that has begun is finished first, because it renews all extents. */
+async function renew(goal: UploadGoal, renewal: Renewal | undefined, manifest: Manifest, context: ChainContext): Promise<Renewed> {
+  if (renewal === undefined) return { chain: manifest.log, next: goal.renewal?.from ?? null, isOutdated: false, suspect: [] };
+  if (manifest.replacement !== undefined) return { chain: manifest.log, next: 0, isOutdated: true, suspect: [] };
+  return await renewChain(manifest.log, renewal, isReplaceable(goal), context);
 }
 
 /**
@@ -191,10 +220,15 @@ async function matchTransactions(chain: ChainWriter, { replica, startOffset }: L
  * Continues the replacement, which is a new upload of a compacted log from its start.
  * @returns whether the replacement has reached `endOffset`
  */
-async function catchUp(replacement: ChainWriter, endOffset: number): Promise<boolean> {
+async function catchUp(replacement: ChainWriter, endOffset: number, log: ChainContext["log"]): Promise<boolean> {
   if (replacement.endOffset > endOffset || replacement.hasMissedTombstones) replacement.clear();
   for (let count = 0; count < EXTENTS_PER_ROUND && replacement.endOffset < endOffset; count++) {
-    if (!(await replacement.append(endOffset)) || replacement.hasMissedTombstones) replacement.clear();
+    const from = replacement.endOffset;
+    const isAppended = await replacement.append(endOffset);
+    // A pending restore point may need records that the log has deleted meanwhile, and only the earlier upload has them.
+    const lacksRecords = from < log.startOffset;
+    if (!isAppended || lacksRecords || replacement.hasMissedTombstones) replacement.clear();
+    if (lacksRecords) return false;
   }
   return replacement.endOffset === endOffset;
 }

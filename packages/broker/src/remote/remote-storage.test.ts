@@ -27,7 +27,8 @@ async function behindTheBarrier(config = testConfig(), backlog = 0) {
     image.apply({ ...delta, records: records.map((record) => ({ record })) });
     storage.onImageChanged();
   };
-  const backup = (barrier: number) => ({ case: "backup", value: { storeId, barrier, pending: barrier > 0 } as pb.BackupRecord }) as const;
+  const backup = (barrier: number) =>
+    ({ case: "backup", value: { storeId, barrier, pending: barrier > 0, floor: 0 } as pb.BackupRecord }) as const;
   const reports: pb.ReportBackupCommand["report"][] = [];
   const controllers = {
     isReachable: true,

@@ -130,7 +130,8 @@ export class RemoteStorage implements BackupHolds {
     const { backup } = image;
     if (backup === null || backup.suspended) return this.#pauseMs;
     const cuts = this.#cuts;
-    const goals = this.#goals();
+    const hadCuts = cuts?.isPending === true;
+    const goals = hadCuts ? this.#goals() : this.#uploader.renewals.addTo(this.#goals(), backup);
     if (cuts?.isPending !== true && this.#changedAfter < backup.barrier && !goals.every(isReached)) {
       this.#changedAfter = backup.barrier;
       void this.#report({ barrier: backup.barrier, report: { case: "changed", value: true } });
@@ -145,6 +146,8 @@ export class RemoteStorage implements BackupHolds {
     if (found !== null) cuts?.giveUp(found);
     await this.#cuts?.review();
     if (this.#cuts?.isPending === true) return CHECK_CUTS_EVERY_MS;
+    // Renewals run only between barriers, and a slow backup begins the next barrier without a pause.
+    if (hadCuts && found === null) return CHECK_CUTS_EVERY_MS;
     const isBehind =
       due.length > 0 && found === null && this.#goals().some((goal) => hasWork(goal, BACKLOG_OBJECTS * config.remoteStorageObjectBytes));
     return isBehind ? CHECK_CUTS_EVERY_MS : this.#pauseMs;

@@ -12,6 +12,7 @@ import {
 } from "@ottla/remote";
 import type { Leader } from "../partition/leader/leader.ts";
 import { type PartitionUpload, type UploadGoal, uploadPartition } from "./partition-upload.ts";
+import { Renewals } from "./renewals.ts";
 import { type KnownManifest, lostManifestError, suspectsOf } from "./repair.ts";
 
 /** A round is committed with one command to the controllers. These limits keep a round short, so that a failure wastes little work. */
@@ -42,6 +43,7 @@ export interface UploadFailure {
 
 /** Uploads partitions in rounds, one round at a time. The partitions of a round share objects, and one command that commits them. */
 export class Uploader {
+  readonly renewals: Renewals = new Renewals();
   readonly #options: UploaderOptions;
   readonly #read: BlobReader;
   /** The last manifest that each leader has read or committed. */
@@ -95,13 +97,21 @@ export class Uploader {
         await uploadSlots.run(async () => {
           if (manifest === null || outage !== null || objects.sizeBytes >= OBJECTS_PER_ROUND * objectBytes || endsEarly()) return;
           this.#turns.set(leader, this.#round);
-          const done = await uploadPartition(goal, manifest, { objects, objectBytes, clock, read: this.#read, earlier, endsEarly });
+          const keepsReplacement = this.renewals.isUnderWay(leader);
+          const round = { objects, objectBytes, clock, read: this.#read, earlier, keepsReplacement, endsEarly };
+          const done = await uploadPartition(goal, manifest, round);
+          const { upload: uploaded, damage } = done.change;
           if (done.manifest === null) failures.push({ goal, error: lostManifestError(goal) });
-          if (done.manifest !== null || done.change.damage !== undefined) uploads.push({ goal, ...done });
+          // A renewal that has found nothing to do has nothing to commit.
+          if (goal.renewal !== undefined && uploaded === undefined && damage === undefined) this.renewals.onProgress(goal, done.renewsFrom);
+          else if (done.manifest !== null || damage !== undefined) uploads.push({ goal, ...done });
         });
       } catch (error) {
         if (signal.aborted || error instanceof ObjectStoreError) outage ??= error;
-        else failures.push({ goal, error });
+        else {
+          failures.push({ goal, error });
+          this.renewals.onFailed(goal);
+        }
       }
     };
     await Promise.all(goals.map(upload));
@@ -115,10 +125,12 @@ export class Uploader {
       uploadedBytes: objects.sizeBytes,
       changes: uploads.map(({ change }) => change),
     });
-    for (const [at, { goal, change, manifest }] of uploads.entries()) {
+    for (const [at, { goal, change, manifest, renewsFrom }] of uploads.entries()) {
       const { errorCode = 0, errorMessage } = outcomes[at] ?? {};
       if (errorCode !== 0) failures.push({ goal, error: new Error(errorMessage) });
       else if (change.upload !== undefined && manifest !== null) this.#remember(goal.leader, change.upload, manifest);
+      if (change.damage !== undefined) this.renewals.onFailed(goal);
+      else if (errorCode === 0) this.renewals.onProgress(goal, renewsFrom);
     }
     return failures;
   }

@@ -34,7 +34,7 @@ export const remoteStorageSettings = {
   remoteBackupRetentionMs: long({
     default: 7 * 24 * 3_600_000,
     min: 1000,
-    doc: "How far back the cluster can be restored. Deleted records and topics stay in the object store for at least this long.",
+    doc: "How far back the cluster can be restored. Deleted records and topics stay in the object store for at least this long, and for up to two and a half times as long.",
   }),
   remoteBackupCheckIntervalMs: long({
     default: 6 * 3_600_000,

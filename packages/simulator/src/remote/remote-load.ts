@@ -175,7 +175,7 @@ export class RemoteLoad {
     if (this.backup === null) this.#copyBackup();
   }
 
-  /** Called when all load has ended. Reads the tiered topics, and waits until uploads have ceased (B12) and orphans are gone (B11). */
+  /** Called when all load has ended. Reads the tiered topics, and waits until uploads have ceased (B12) and the store is clean (B11, B19). */
   async finish(): Promise<void> {
     const { health, scenario, driver, remote } = this.#options;
     const { checks } = this;
@@ -198,6 +198,8 @@ export class RemoteLoad {
     if (!collects || this.#mayBeBlocked) return;
     const isCollected = (): boolean => checks.points.size === 1 && checks.orphans().length === 0;
     await health.until("B11", SETTLED_WITHIN_MS, "the last upload", isCollected, "expired points or orphans are still in the store");
+    const hasForgotten = (): boolean => isCollected() && !checks.mayKeepDeletedRecords();
+    await health.until("B19", SETTLED_WITHIN_MS, "the last collection", hasForgotten, "the store still has objects with deleted records");
   }
 
   #copyBackup(): void {

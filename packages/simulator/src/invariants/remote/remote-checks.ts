@@ -25,7 +25,7 @@ export interface StoredPoint {
   readonly keys: ReadonlySet<string>;
 }
 
-/** Checks each change of the object store, and what the controllers commit about it (B1 to B11 and B17 of docs/internals/invariants.md). */
+/** Checks each change of the object store, and what the controllers commit about it (see docs/internals/invariants.md). */
 export class RemoteChecks {
   readonly objects = new StoredObjects();
   /** By key. */
@@ -99,6 +99,17 @@ export class RemoteChecks {
     const oldest = Math.min(...points.map(({ point }) => point.barrier));
     return [...this.objects.byKey.keys()].filter(
       (key) => Number(/^(?:packs|logs\/.*)\/(\d+)-/.exec(key)?.[1]) < oldest && !points.some(({ keys }) => keys.has(key)),
+    );
+  }
+
+  /** Whether a restore point needs a shared object, or an object with a batch below the start of its log (B19). */
+  mayKeepDeletedRecords(): boolean {
+    return [...this.points.values()].some(
+      ({ point, keys }) =>
+        [...keys].some((key) => key.startsWith("packs/")) ||
+        point.partitions.some(
+          ({ upload, cut }) => this.objects.content("a restore point", upload, cut?.startOffset ?? 0).hasEarlierBatches,
+        ),
     );
   }
 

@@ -11,6 +11,8 @@ export interface RemoteContent {
   /** The keys of the objects that it needs. */
   readonly keys: ReadonlySet<string>;
   readonly batches: readonly WrittenBatch[];
+  /** Whether those objects also have batches below the offset. */
+  readonly hasEarlierBatches: boolean;
   readonly endOffset: number;
 }
 
@@ -41,7 +43,9 @@ export class StoredObjects {
       });
     const { log, replacement } = pb.Manifest.decode(read(upload?.manifest));
     batchesOf(replacement?.extents);
-    return { keys, batches: batchesOf(log?.extents).filter(({ lastOffset }) => lastOffset >= from), endOffset: log?.endOffset ?? 0 };
+    const all = batchesOf(log?.extents);
+    const batches = all.filter(({ lastOffset }) => lastOffset >= from);
+    return { keys, batches, hasEarlierBatches: batches.length < all.length, endOffset: log?.endOffset ?? 0 };
   }
 
   #parse(id: string, bytes: Uint8Array): readonly WrittenBatch[] {
