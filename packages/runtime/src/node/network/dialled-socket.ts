@@ -154,7 +154,12 @@ export class DialledSocket implements DialledConnection {
   }
 
   #connect({ host, port }: Address, onOpen: () => void): net.Socket {
-    if (!canReadIntoBuffers) return net.connect({ host, port }, onOpen).on("data", (bytes: Uint8Array) => this.#copy(bytes));
+    return this.#reading((how) => net.connect({ host, port, ...how }, onOpen));
+  }
+
+  /** Opens a socket that reads directly into the buffer of the incoming message, which saves a copy and a buffer for each read. */
+  #reading<Socket extends net.Socket>(connect: (how: { readonly onread?: net.OnReadOpts }) => Socket): Socket {
+    if (!canReadIntoBuffers) return connect({}).on("data", (bytes: Uint8Array) => this.#copy(bytes));
     const onread = {
       buffer: () => this.#assembler.readBuffer,
       callback: (bytes: number, into: Uint8Array): boolean => {
@@ -165,19 +170,20 @@ export class DialledSocket implements DialledConnection {
         return true;
       },
     };
-    return net.connect({ host, port, onread }, onOpen);
+    return connect({ onread });
   }
 
   #connectTls({ host, port }: Address, { serverName = host, keys: currentKeys, onCertified }: DialTls, onOpen: () => void): net.Socket {
     const keys: TlsKeys = currentKeys();
-    const socket = tls.connect({
+    const options: tls.ConnectionOptions = {
       host,
       port,
       ...(net.isIP(serverName) === 0 ? { servername: serverName } : {}),
       checkServerIdentity: (_host, certificate) => tls.checkServerIdentity(serverName, certificate),
       secureContext: secureContext(keys),
       ...(this.#options.offerHttp2 === true ? { ALPNProtocols: ["h2"] } : {}),
-    });
+    };
+    const socket = this.#reading((how) => tls.connect({ ...options, ...how }));
     socket.once("connect", () => {
       this.#phase = "handshaking";
       this.#options.onProgress?.();
@@ -190,7 +196,7 @@ export class DialledSocket implements DialledConnection {
         onOpen();
       }
     });
-    return socket.on("data", (bytes: Uint8Array) => this.#copy(bytes));
+    return socket;
   }
 
   #copy(bytes: Uint8Array): void {
