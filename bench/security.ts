@@ -1,7 +1,8 @@
-// What TLS, rules and logins cost Kafka's clients, on one node. kcat, and with --kafka-libs Java's producer, write and read 1 KiB records
-// through a plain and an encrypted listener of the same node, and of Kafka; then through a node with 10 000 access rules. At last 1 000
-// clients log in at once after a restart, each as another user, while a further client sends requests.
-// --rounds N  --kafka-libs DIR; in the environment: RECORDS=1000000, CLIENTS=1000, PARTS=tls,rules,logins
+// What TLS, rules and logins cost Kafka's clients, on one node. kcat writes and reads 1 KiB records through a plain and an encrypted
+// listener of a node and, with --kafka-libs, of Kafka, both syncing before they acknowledge. The part `java` also writes with Java's
+// producer. Then kcat uses a node with 10 000 access rules, which does not sync. At last 1 000 clients log in at once after a restart, each
+// as another user, while a further client sends requests.
+// --rounds N  --kafka-libs DIR; in the environment: RECORDS=300000, CLIENTS=1000, PARTS=tls,java,rules,logins
 import { spawnSync } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,10 +10,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
 import { kafka as protocol } from "@ottla/protocol";
 import { command, NodeProcess } from "../test/rigs/node-process.ts";
+import { freePorts } from "../test/rigs/ports.ts";
 import { KafkaWire } from "../test/compat/rig/wire.ts";
 import { loginsAtOnce } from "./support/logins.ts";
 import { cpuSeconds } from "./support/kafka-subject.ts";
-import { createKafkaTopic } from "./support/kafka-topic.ts";
+import { createKafkaTopic, withTopic } from "./support/kafka-topic.ts";
 import { produceToKafka } from "./support/kafka-load.ts";
 import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
 import { kcatConsume, kcatProduce, linesOf1KiB } from "./support/librdkafka.ts";
@@ -20,24 +22,39 @@ import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
 
 const { rounds, kafkaLibs, directory } = await benchOptions();
-const records = Number(process.env["RECORDS"] ?? 1_000_000);
+const records = Number(process.env["RECORDS"] ?? 300_000);
 const clients = Number(process.env["CLIENTS"] ?? 1000);
-const parts = (process.env["PARTS"] ?? "tls,rules,logins").split(",");
+const parts = (process.env["PARTS"] ?? "tls,java,rules,logins").split(",");
 const rules = 10_000;
+/** These rounds do not count. After only one, Kafka's JVM is still getting faster. */
+const warmUpRounds = 3;
 const certificates = join(directory, "certificates");
 const [authority, certificate] = [join(certificates, "ca.pem"), join(certificates, "node-1.pem")];
 const encrypted = ["security.protocol=ssl", `ssl.ca.location=${authority}`];
 const encryptedJava = ["security.protocol=SSL", "ssl.truststore.type=PEM", `ssl.truststore.location=${authority}`];
 
+/** kcat knows that a partition has ended only when a fetch comes back empty, which takes half a second by default. */
+const shortFetchWait = "fetch.wait.max.ms=10";
+
+/** The figures of each round. */
 interface Run {
   readonly produced: number[];
   readonly consumed: number[];
   /** The same as `produced`, with Java's producer. */
   readonly producedByJava: number[];
-  /** Processor time of the node for a million records produced. */
-  readonly cpu: number[];
+  /** Processor time of the server, in milliseconds for each MB. */
+  readonly producingCpu: number[];
+  readonly consumingCpu: number[];
 }
-const run = (): Run => ({ produced: [], consumed: [], producedByJava: [], cpu: [] });
+const run = (): Run => ({ produced: [], consumed: [], producedByJava: [], producingCpu: [], consumingCpu: [] });
+
+/** A server with a plain and an encrypted listener. */
+interface Server {
+  readonly name: string;
+  readonly pid: number;
+  readonly addresses: { readonly plain: string; readonly tls: string };
+  readonly figures: { readonly plain: Run; readonly tls: Run };
+}
 
 console.log(machine());
 const made = spawnSync(process.execPath, [command, "cert", "create", "--dir", certificates, "--node", "1=127.0.0.1"], { encoding: "utf8" });
@@ -48,31 +65,52 @@ if (parts.includes("rules")) await measureRules();
 if (parts.includes("logins")) await measureLogins();
 
 async function measureTls(): Promise<void> {
-  const figures = { Ottla: { plain: run(), tls: run() }, Kafka: { plain: run(), tls: run() } };
+  await using running = new AsyncDisposableStack();
+  const servers = await startServers(running);
+  // The servers take turns at going first, so that neither always inherits the other's writes to the disk.
+  for (let round = 0; round < warmUpRounds + rounds; round += 1) {
+    for (const listener of ["plain", "tls"] as const)
+      for (const server of round % 2 === 0 ? servers : servers.toReversed())
+        await loadListener(server, listener, round, round < warmUpRounds ? run() : server.figures[listener]);
+  }
+  for (const { name, figures } of servers) {
+    report(`${name}, plain`, figures.plain);
+    report(`${name}, TLS`, figures.tls);
+    compare(`${name} with TLS, of its speed without`, figures.tls, figures.plain);
+  }
+  const [ottla, kafka] = servers;
+  if (ottla && kafka) compare("Ottla with TLS, of Kafka's speed with TLS", ottla.figures.tls, kafka.figures.tls);
+}
+
+/** Starts a node, and Kafka if its jars are given. Both sync before they acknowledge. */
+async function startServers(running: AsyncDisposableStack): Promise<Server[]> {
+  const server = (name: string, pid: number, plain: string, tls: string): Server => ({
+    name,
+    pid,
+    addresses: { plain, tls },
+    figures: { plain: run(), tls: run() },
+  });
   const keys = { "ssl.keystore.type": "PEM", "ssl.keystore.location": certificate };
-  for (let round = 0; round < rounds; round += 1) {
-    const node = await startNode(`tls-${round}`, { ...keys, listeners: "PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0" });
-    const [plain = "", tls = ""] = node.kafkaBootstrap;
-    await load(node.pid, plain, "plain", [], figures.Ottla.plain);
-    await load(node.pid, tls, "tls", encrypted, figures.Ottla.tls);
-    await loadByJava(plain, tls, figures.Ottla);
-    await stop(node, `tls-${round}`);
-    if (!kafkaLibs) continue;
-    const secured = "127.0.0.1:19700";
-    const kafka = await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true, secured, settings: keys });
-    await load(kafka.pid, kafka.bootstrap, "plain", [], figures.Kafka.plain);
-    await load(kafka.pid, secured, "tls", encrypted, figures.Kafka.tls);
-    await loadByJava(kafka.bootstrap, secured, figures.Kafka);
-    await kafka.kill();
-  }
-  for (const [who, { plain, tls }] of Object.entries(figures)) {
-    if (plain.produced.length === 0) continue;
-    report(`${who}, plain`, plain);
-    report(`${who}, TLS`, tls);
-    console.log(ratio(`${who}: produced with TLS, of the speed without`, tls.produced, plain.produced));
-    console.log(ratio(`${who}: consumed with TLS, of the speed without`, tls.consumed, plain.consumed));
-    if (kafkaLibs) console.log(ratio(`${who}: produced by Java with TLS, of the speed without`, tls.producedByJava, plain.producedByJava));
-  }
+  const node = await startNode("tls", { ...keys, "log.flush.policy": "commit", listeners: "PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0" });
+  running.defer(() => stop(node, "tls"));
+  const [plain = "", tls = ""] = node.kafkaBootstrap;
+  const ottla = server("Ottla", node.pid, plain, tls);
+  if (!kafkaLibs) return [ottla];
+  const [securedPort, ...ports] = await freePorts(3);
+  const secured = `127.0.0.1:${securedPort}`;
+  const settings = { ...keys, "log.flush.interval.messages": "1" };
+  const kafka = running.use(await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true, ports, secured, settings }));
+  return [ottla, server("Kafka", kafka.pid, kafka.bootstrap, secured)];
+}
+
+async function loadListener({ pid, addresses }: Server, listener: "plain" | "tls", round: number, into: Run): Promise<void> {
+  const isTls = listener === "tls";
+  await withTopic(addresses.plain, `${listener}-${round}`, async (topic) => {
+    await load(pid, addresses[listener], topic, isTls ? encrypted : [], into);
+    if (!kafkaLibs || !parts.includes("java")) return;
+    const task = { topic, records, warmup: records / 2, lingerMs: 5, properties: isTls ? encryptedJava : [] };
+    into.producedByJava.push((await produceToKafka(kafkaLibs, addresses[listener], task)).recordsPerSecond);
+  });
 }
 
 /** Measures a node that has the rules, first without an authorizer and then with it. */
@@ -82,16 +120,17 @@ async function measureRules(): Promise<void> {
     const name = `rules-${round}`;
     const open = await startNode(name, {});
     await writeRules(open);
-    await load(open.pid, open.kafkaBootstrap[0] ?? "", "off", [], off);
-    await createKafkaTopic(open.kafkaBootstrap[0] ?? "", "bench-on", 6, {});
+    for (const topic of ["off-warm-up", "off", "on-warm-up", "on"])
+      await createKafkaTopic(open.kafkaBootstrap[0] ?? "", `bench-${topic}`, 6, {});
+    await warmUpAndLoad(open, "bench-off", off);
     await open.stop();
     const asking = await startNode(name, { "authorizer.class.name": "acl" });
-    await load(asking.pid, asking.kafkaBootstrap[0] ?? "", "on", [], on);
+    await warmUpAndLoad(asking, "bench-on", on);
     await stop(asking, name);
   }
   report("without an authorizer", off);
   report(`with ${rules} rules`, on);
-  console.log(ratio("processor time with rules, of that without", on.cpu, off.cpu));
+  console.log(ratio("processor time with rules, of that without", on.producingCpu, off.producingCpu));
   console.log(ratio("consumed with rules, of the speed without", on.consumed, off.consumed));
 }
 
@@ -163,23 +202,20 @@ function requestMeanwhile(bootstrap: string): () => Promise<number> {
   };
 }
 
-/** Writes and reads with kcat: one run that does not count, then one that does. */
-async function load(pid: number, bootstrap: string, name: string, extra: readonly string[], into: Run): Promise<void> {
-  const topic = `bench-${name}`;
-  if (extra.length === 0 && name !== "on") await createKafkaTopic(bootstrap, topic, 6, {});
-  await kcatProduce(bootstrap, topic, lines, records, extra);
-  const before = await cpuSeconds([pid]);
-  into.produced.push(await kcatProduce(bootstrap, topic, lines, records, extra));
-  into.cpu.push((((await cpuSeconds([pid])) - before) / records) * 1e6);
-  into.consumed.push(await kcatConsume(bootstrap, topic, 2 * records, extra));
+async function warmUpAndLoad({ pid, kafkaBootstrap: [bootstrap = ""] }: NodeProcess, topic: string, into: Run): Promise<void> {
+  await load(pid, bootstrap, `${topic}-warm-up`, [], run());
+  await load(pid, bootstrap, topic, [], into);
 }
 
-/** Writes with Java's producer through both listeners, each time to the same topic. */
-async function loadByJava(plain: string, tls: string, into: { readonly plain: Run; readonly tls: Run }): Promise<void> {
-  if (!kafkaLibs) return;
-  const task = { topic: "bench-plain", records, warmup: records / 2, lingerMs: 5 };
-  into.plain.producedByJava.push((await produceToKafka(kafkaLibs, plain, task)).recordsPerSecond);
-  into.tls.producedByJava.push((await produceToKafka(kafkaLibs, tls, { ...task, properties: encryptedJava })).recordsPerSecond);
+/** Writes to an empty topic with kcat, and reads it back. */
+async function load(pid: number, bootstrap: string, topic: string, extra: readonly string[], into: Run): Promise<void> {
+  const cpuMsPerMb = async (): Promise<number> => (1000 * (await cpuSeconds([pid]))) / ((records * 1024) / 1e6);
+  const atStart = await cpuMsPerMb();
+  into.produced.push(await kcatProduce(bootstrap, topic, lines, records, extra));
+  const between = await cpuMsPerMb();
+  into.consumed.push(await kcatConsume(bootstrap, topic, records, [shortFetchWait, ...extra]));
+  into.producingCpu.push(between - atStart);
+  into.consumingCpu.push((await cpuMsPerMb()) - between);
 }
 
 function startNode(name: string, settings: Readonly<Record<string, string>>): Promise<NodeProcess> {
@@ -194,8 +230,16 @@ async function stop(node: NodeProcess, name: string): Promise<void> {
   await rm(join(directory, name), { recursive: true });
 }
 
-function report(what: string, { produced, consumed, cpu }: Run): void {
+function report(what: string, { produced, consumed, producedByJava, producingCpu, consumingCpu }: Run): void {
   console.log(line(`${what}: produced`, produced, "records/s"));
   console.log(line(`${what}: consumed`, consumed, "records/s"));
-  console.log(line(`${what}: processor time of the node`, cpu, "s per million records", 2));
+  if (producedByJava.length > 0) console.log(line(`${what}: produced by Java`, producedByJava, "records/s"));
+  console.log(line(`${what}: the server's processor time for what kcat produced`, producingCpu, "ms per MB", 2));
+  console.log(line(`${what}: the server's processor time for what kcat consumed`, consumingCpu, "ms per MB", 2));
+}
+
+function compare(what: string, one: Run, other: Run): void {
+  console.log(ratio(`${what}: produced`, one.produced, other.produced));
+  console.log(ratio(`${what}: consumed`, one.consumed, other.consumed));
+  if (one.producedByJava.length > 0) console.log(ratio(`${what}: produced by Java`, one.producedByJava, other.producedByJava));
 }
