@@ -6,7 +6,7 @@ import { writeGenerated } from "./support/write-generated.ts";
 
 const REGISTRY_GROUP = "Options for the schema registry:";
 
-const program = createProgram({
+const program = await createProgram({
   terminal: { interactive: false, write: async () => {}, error: () => {} },
   env: {},
   signal: new AbortController().signal,

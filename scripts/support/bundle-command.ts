@@ -2,6 +2,7 @@ import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, type BuildOptions, type Plugin } from "esbuild";
+import { directImports } from "./direct-imports.ts";
 import { embeddedFiles } from "./embedded-files.ts";
 import { licencesOfBuild } from "./licences.ts";
 
@@ -41,18 +42,19 @@ export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Pr
   // A process keeps the whole source in memory, so comments and indentation are left out. Names stay, for stack traces.
   const compact = { minifySyntax: true, minifyWhitespace: true, lineLimit: 200 };
   const shared = { ...bundled, ...compact, sourcemap: "linked", legalComments: "linked", absWorkingDir: root } satisfies BuildOptions;
-  const bundle = async (source: string, file: string, own: Plugin[] = []): Promise<void> => {
+  const bundle = async (source: string, file: string, used: Plugin[] = bundled.plugins): Promise<void> => {
     const { metafile } = await build({
       ...shared,
       entryPoints: [source],
       outfile: file,
-      plugins: [...own, ...bundled.plugins],
+      plugins: used,
       metafile: true,
     });
     await appendFile(`${file}.LEGAL.txt`, await licencesOfBuild(metafile));
   };
   await Promise.all([
-    bundle("packages/cli/src/main.ts", outfile, plugins),
+    // The first plugin that loads a file decides its text, and `directImports` loads any.
+    bundle("packages/cli/src/main.ts", outfile, [...plugins, ...bundled.plugins, directImports()]),
     bundle(readingWorker, join(dirname(outfile), "reading-worker.cjs")),
     bundle(registryWorker, join(dirname(outfile), "registry-worker.cjs")),
     // The launcher needs the limit before it loads the command.

@@ -7,13 +7,13 @@ import { type Node, parseSync, Visitor } from "oxc-parser";
 import { expect, test } from "vitest";
 import { createProgram } from "../../packages/cli/src/program.ts";
 
-type Command = ReturnType<typeof createProgram>;
+type Command = Awaited<ReturnType<typeof createProgram>>;
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** Stands for a part of a message that is computed. */
 const VALUE = "VALUE";
 
-const program = createProgram({
+const program = await createProgram({
   terminal: { interactive: false, write: async () => {}, error: () => {} },
   env: {},
   signal: new AbortController().signal,

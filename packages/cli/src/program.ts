@@ -1,59 +1,80 @@
 import { version } from "@ottla/protocol";
 import { Command, CommanderError } from "commander";
 import { refusalAdvice } from "./acls/refusal-advice.ts";
-import { aclCommand } from "./commands/acl.ts";
-import { applyCommand, exportCommand } from "./commands/apply.ts";
-import { backupCommand } from "./commands/backup.ts";
-import { benchCommand } from "./commands/bench.ts";
-import { brokerCommand } from "./commands/broker.ts";
-import { captureCommand } from "./commands/capture.ts";
-import { certCommand } from "./commands/cert.ts";
-import { clusterCommand } from "./commands/cluster.ts";
-import { completeCommand } from "./commands/complete.ts";
-import { completionCommand } from "./commands/completion.ts";
-import { configCommand } from "./commands/config.ts";
-import { consoleCommand } from "./commands/console.ts";
-import { consumeCommand } from "./commands/consume.ts";
-import { contextCommand } from "./commands/context.ts";
-import { controllerCommand } from "./commands/controller.ts";
-import { debugCommand } from "./commands/debug.ts";
-import { featureCommand } from "./commands/feature.ts";
-import { groupCommand } from "./commands/group.ts";
-import { kafkaCommand } from "./commands/kafka.ts";
-import { mirrorCommand } from "./commands/mirror.ts";
-import { offsetsCommand } from "./commands/offsets.ts";
-import { partitionCommand } from "./commands/partition.ts";
-import { produceCommand } from "./commands/produce.ts";
-import { userCommand } from "./commands/user.ts";
-import { quotaCommand } from "./commands/quota.ts";
-import { recoverCommand } from "./commands/recover.ts";
-import { restoreCommand } from "./commands/restore.ts";
-import { withPullVersion } from "./commands/schema-pull.ts";
-import { scheduleCommand } from "./commands/schedule.ts";
-import { schemaCommand } from "./commands/schema.ts";
-import { startCommand } from "./commands/start.ts";
-import { streamsCommand } from "./commands/streams.ts";
-import { testCommand } from "./commands/test.ts";
-import { topicCommand } from "./commands/topic.ts";
-import { transactionCommand } from "./commands/transaction.ts";
 import { CheckFailedError, ExitWithCode, exitCodes, UsageError } from "./exit-codes.ts";
 import { InterruptedError, interruptSignal } from "./interrupt.ts";
 import type { CommandContext } from "./invocation.ts";
 import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts";
 
-/** The commands by task, in the order of `ottla --help`. */
-const commandGroups: Record<string, readonly ((context: CommandContext, program: Command) => Command)[]> = {
-  "Run and inspect": [startCommand, clusterCommand, consoleCommand],
-  "Topics and records": [topicCommand, produceCommand, consumeCommand, schemaCommand],
-  "Groups and transactions": [groupCommand, offsetsCommand, streamsCommand, scheduleCommand, transactionCommand],
-  "The set-up as a file": [applyCommand, exportCommand],
-  "Scale and configure": [brokerCommand, partitionCommand, controllerCommand, configCommand, featureCommand],
-  Security: [certCommand, userCommand, aclCommand, quotaCommand],
-  "Backup and recovery": [backupCommand, restoreCommand, recoverCommand],
-  "Move between clusters": [mirrorCommand],
-  "Test and debug": [testCommand, captureCommand, benchCommand, debugCommand],
-  "Setup and help": [contextCommand, completionCommand],
+/** Imports the module of a command, and returns the function that creates the command. */
+type CommandLoader = () => Promise<(context: CommandContext, program: Command) => Command>;
+
+/** The commands by task and name, in the order of `ottla --help`. */
+const commandGroups: Record<string, Record<string, CommandLoader>> = {
+  "Run and inspect": {
+    start: async () => (await import("./commands/start.ts")).startCommand,
+    cluster: async () => (await import("./commands/cluster.ts")).clusterCommand,
+    console: async () => (await import("./commands/console.ts")).consoleCommand,
+  },
+  "Topics and records": {
+    topic: async () => (await import("./commands/topic.ts")).topicCommand,
+    produce: async () => (await import("./commands/produce.ts")).produceCommand,
+    consume: async () => (await import("./commands/consume.ts")).consumeCommand,
+    schema: async () => (await import("./commands/schema.ts")).schemaCommand,
+  },
+  "Groups and transactions": {
+    group: async () => (await import("./commands/group.ts")).groupCommand,
+    offsets: async () => (await import("./commands/offsets.ts")).offsetsCommand,
+    streams: async () => (await import("./commands/streams.ts")).streamsCommand,
+    schedule: async () => (await import("./commands/schedule.ts")).scheduleCommand,
+    transaction: async () => (await import("./commands/transaction.ts")).transactionCommand,
+  },
+  "The set-up as a file": {
+    apply: async () => (await import("./commands/apply.ts")).applyCommand,
+    export: async () => (await import("./commands/apply.ts")).exportCommand,
+  },
+  "Scale and configure": {
+    broker: async () => (await import("./commands/broker.ts")).brokerCommand,
+    partition: async () => (await import("./commands/partition.ts")).partitionCommand,
+    controller: async () => (await import("./commands/controller.ts")).controllerCommand,
+    config: async () => (await import("./commands/config.ts")).configCommand,
+    feature: async () => (await import("./commands/feature.ts")).featureCommand,
+  },
+  Security: {
+    cert: async () => (await import("./commands/cert.ts")).certCommand,
+    user: async () => (await import("./commands/user.ts")).userCommand,
+    acl: async () => (await import("./commands/acl.ts")).aclCommand,
+    quota: async () => (await import("./commands/quota.ts")).quotaCommand,
+  },
+  "Backup and recovery": {
+    backup: async () => (await import("./commands/backup.ts")).backupCommand,
+    restore: async () => (await import("./commands/restore.ts")).restoreCommand,
+    recover: async () => (await import("./commands/recover.ts")).recoverCommand,
+  },
+  "Move between clusters": {
+    mirror: async () => (await import("./commands/mirror.ts")).mirrorCommand,
+  },
+  "Test and debug": {
+    test: async () => (await import("./commands/test.ts")).testCommand,
+    capture: async () => (await import("./commands/capture.ts")).captureCommand,
+    bench: async () => (await import("./commands/bench.ts")).benchCommand,
+    debug: async () => (await import("./commands/debug.ts")).debugCommand,
+  },
+  "Setup and help": {
+    context: async () => (await import("./commands/context.ts")).contextCommand,
+    completion: async () => (await import("./commands/completion.ts")).completionCommand,
+  },
 };
+
+/** The commands that `ottla --help` leaves out. */
+const hiddenCommands: Record<string, CommandLoader> = {
+  // The shell scripts that `ottla completion` prints call `ottla complete`.
+  complete: async () => (await import("./commands/complete.ts")).completeCommand,
+  // Runs Ottla's versions of Kafka's tools, as in `ottla kafka kafka-topics --list`.
+  kafka: async () => (await import("./commands/kafka.ts")).kafkaCommand,
+};
+
+const commandNames: readonly string[] = [...Object.values(commandGroups), hiddenCommands].flatMap((commands) => Object.keys(commands));
 
 /** The last line of the help of commands that are easily mistaken for each other. */
 const seeAlso = new Map([
@@ -77,7 +98,7 @@ export async function run(argv: readonly string[], given: Partial<CommandContext
       interruptExitCode = exitCodes.ok;
     },
   };
-  const program = createProgram(context);
+  const program = await createProgram(context, commandsNeededBy(argv));
   try {
     await program.parseAsync(withPullVersion(argv), { from: "user" });
     return context.signal.aborted ? interruptExitCode : exitCodes.ok;
@@ -91,7 +112,23 @@ export async function run(argv: readonly string[], given: Partial<CommandContext
   }
 }
 
-export function createProgram(context: CommandContext): Command {
+/**
+ * A command line that starts with a command needs only that one. The help, the suggestion for a mistyped command and the completion of
+ * words need them all.
+ */
+function commandsNeededBy([first = "", second]: readonly string[]): readonly string[] {
+  if (first === "--version" || first === "-V") return [];
+  const completesWords = first === "completion" || (first === "complete" && second === "line");
+  return commandNames.includes(first) && !completesWords ? [first] : commandNames;
+}
+
+/** Commander gives `--version` to the program wherever it stands, which would print Ottla's version and succeed. */
+function withPullVersion(argv: readonly string[]): readonly string[] {
+  return argv[0] === "schema" && argv[1] === "pull" ? argv.map((word) => word.replace(/^--version(?==|$)/, "--schema-version")) : argv;
+}
+
+/** @param names the commands to load */
+export async function createProgram(context: CommandContext, names: readonly string[] = commandNames): Promise<Command> {
   const program = new Command("ottla")
     .description("The Kafka you can npm install: a replicated, partitioned log")
     .version(version)
@@ -107,18 +144,19 @@ export function createProgram(context: CommandContext): Command {
       "after",
       "\nStart a node with `ottla start`, then in another terminal:\n  ottla topic create orders\n  echo hello | ottla produce orders\n  ottla consume orders\n\nExit codes: 0 done (for a node: shut down cleanly), 1 refused or failed, 2 wrong command line or setting, 130 interrupted.",
     );
+  const add = async (commands: Record<string, CommandLoader>, hidden: boolean): Promise<void> => {
+    for (const [name, load] of Object.entries(commands))
+      if (names.includes(name)) program.addCommand((await load())(context, program), { hidden });
+  };
   for (const [heading, commands] of Object.entries(commandGroups)) {
     program.commandsGroup(`${heading}:`);
-    for (const createCommand of commands) program.addCommand(createCommand(context, program));
+    await add(commands, false);
   }
   for (const command of program.commands) {
     const hint = seeAlso.get(command.name());
     if (hint !== undefined) command.addHelpText("after", `\n${hint}`);
   }
-  // The shell scripts that `ottla completion` prints call `ottla complete`.
-  program.addCommand(completeCommand(context, program), { hidden: true });
-  // Runs Ottla's versions of Kafka's tools, as in `ottla kafka kafka-topics --list`.
-  program.addCommand(kafkaCommand(context), { hidden: true });
+  await add(hiddenCommands, true);
   // Commander's `addCommand` does not pass `exitOverride` and `configureOutput` on, so copy them to both levels of subcommands.
   for (const command of [...program.commands, ...program.commands.flatMap((one) => one.commands)]) command.copyInheritedSettings(program);
   // Puts Commander's own `help` into the last group. Before the copy, the subcommands would inherit that heading.

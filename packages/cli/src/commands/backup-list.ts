@@ -1,7 +1,7 @@
 import { uuidToText } from "@ottla/protocol";
-import { type PointName, readPoint, topicsOf } from "@ottla/remote";
+import type { PointName } from "@ottla/remote";
 import { Command, Option } from "commander";
-import { type BackupSource, openSource, pointOption, type SourceFlags, withSourceOptions } from "../backup/source.ts";
+import { type BackupSource, pointOption, type SourceFlags, withSourceOptions } from "../backup/source.ts";
 import type { CommandContext } from "../invocation.ts";
 import { parseWholeNumber } from "../option-values.ts";
 import { printItems } from "../output/show.ts";
@@ -35,6 +35,7 @@ export function backupListCommand(context: CommandContext): Command {
     .addHelpText("after", help)
     .action(async (flags: ListFlags) => {
       const limit = parseWholeNumber("--limit", flags.limit, 1);
+      const { openSource } = await import("../backup/open-source.ts");
       using source = openSource(flags, context);
       const { all, newest } = await source.points();
       if (flags.topics) return await listTopics(source, newest, flags.json, context);
@@ -56,6 +57,7 @@ async function listTopics(
   json: boolean,
   { terminal, signal }: CommandContext,
 ): Promise<void> {
+  const { readPoint, topicsOf } = await import("@ottla/remote");
   const topics = topicsOf(await readPoint(store, codecs, point, signal)).map(({ name, id, partitions }) => ({
     name,
     id: uuidToText(id),

@@ -1,6 +1,6 @@
-import { BackupError, type VerificationProblem, type PointName, type Verification, verify } from "@ottla/remote";
+import { BackupError, type VerificationProblem, type PointName, type Verification } from "@ottla/remote";
 import { Command, Option } from "commander";
-import { openSource, pointOption, type SourceFlags, withSourceOptions } from "../backup/source.ts";
+import { pointOption, type SourceFlags, withSourceOptions } from "../backup/source.ts";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import type { CommandContext } from "../invocation.ts";
 import { ProgressLine } from "../output/progress.ts";
@@ -28,6 +28,8 @@ export function backupVerifyCommand(context: CommandContext): Command {
     .addHelpText("after", help)
     .action(async (flags: SourceFlags & { all: boolean; json: boolean }) => {
       const { terminal, signal } = context;
+      const { verify } = await import("@ottla/remote");
+      const { openSource } = await import("../backup/open-source.ts");
       using source = openSource(flags, context);
       const { store, codecs } = source;
       using progress = new ProgressLine(terminal, "Verifying");

@@ -13,7 +13,6 @@ import { CHECK_SILENCE_MS } from "../open-socket.ts";
 import { printItems } from "../output/show.ts";
 import { unreachableBrokerAdvice, type AdvertisedBroker, type CheckedAddress, duplicateAdvice, bootstrapAdvice } from "./check-advice.ts";
 import { checkInternalListener } from "./check-internal-listeners.ts";
-import { checkKafka } from "./check-kafka.ts";
 
 /** No address has answered over gRPC by then, so the command only looks for a better message before it fails. */
 const DETECTION_SILENCE_MS = 1_000;
@@ -85,6 +84,7 @@ async function checkAll(given: ClusterOptions, allListeners: boolean, signal: Ab
       }));
   });
   const brokers = await Promise.all(advertised.map((broker) => checkBroker(cluster, first.address, broker, advertised, signal)));
+  const { checkKafka } = await import("./check-kafka.ts");
   const kafkaListeners = await checkKafka(advertised, first.address, cluster, signal);
   // With --all-listeners, also check the listeners for other nodes and for health and metrics. The result is null for a listener that is
   // not checked.

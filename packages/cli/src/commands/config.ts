@@ -1,5 +1,4 @@
 import type { ConfigEntry, ConfigResource, GroupConfigEntry, Ottla } from "@ottla/client";
-import { describeNodeConfig, loadNodeConfig } from "@ottla/settings";
 import { Command } from "commander";
 import { confirmDeletion, EXECUTE_HELP } from "../confirm-deletion.ts";
 import { UsageError } from "../exit-codes.ts";
@@ -27,6 +26,7 @@ function listCommand({ terminal }: CommandContext): Command {
     .description("every setting that a node accepts, with its default and meaning")
     .option("--json", "print JSON, for programs", false)
     .action(async ({ json }: { json: boolean }) => {
+      const { describeNodeConfig, loadNodeConfig } = await import("@ottla/settings");
       const settings = describeNodeConfig(loadNodeConfig({})).map(({ name, value, documentation }) => ({
         name,
         default: value ?? null,

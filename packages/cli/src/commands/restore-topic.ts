@@ -1,8 +1,9 @@
 import { shellQuote } from "@ottla/protocol";
 import { checkTopicName } from "@ottla/settings";
 import { missingLines } from "../restore/missing.ts";
-import type { RestoredTopic } from "../restore/restore-topic.ts";
-import { openSource, type SourceFlags } from "../backup/source.ts";
+import { type RestoredTopic, restoreTopic } from "../restore/restore-topic.ts";
+import { openSource } from "../backup/open-source.ts";
+import type { SourceFlags } from "../backup/source.ts";
 import { UsageError } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
@@ -15,13 +16,6 @@ export interface RestoreTopicFlags extends ClusterFlags, SourceFlags {
   readonly acceptLoss: boolean;
 }
 
-export const restoreTopicHelp = `
-With --topic, the committed records of one topic are copied into a new topic of a running cluster, from the newest restore point that has
-it, so also if it was deleted since. Partitions, order, keys, values, headers and timestamps stay; offsets begin at 0. The new topic keeps
-its records until you set a retention. If the copy is interrupted, the same command continues it.
-  ottla restore --from s3://backups/shop --topic orders --as orders-restored
-  ottla restore --from s3://backups/shop --topic orders --as orders-at-2 --until 2026-03-01T02:00Z`;
-
 export async function runRestoreTopic(flags: RestoreTopicFlags, context: CommandContext): Promise<void> {
   const { topic, as } = flags;
   if (as === undefined) throw new UsageError(`--topic needs the name of the new topic, such as --as ${shellQuote(`${topic}-restored`)}`);
@@ -29,7 +23,6 @@ export async function runRestoreTopic(flags: RestoreTopicFlags, context: Command
   const cluster = clusterOptions(flags, context);
   using source = openSource(flags, context);
   // It loads the client, which other commands do without.
-  const { restoreTopic } = await import("../restore/restore-topic.ts");
   const restored = await withClient(cluster, (ottla) =>
     restoreTopic({ ottla, source, topic, as, hasUntil: (flags.until ?? flags.point) !== undefined, acceptLoss: flags.acceptLoss, context }),
   );

@@ -4,8 +4,7 @@ import { pointChoice, pointOption } from "../backup/source.ts";
 import { UsageError } from "../exit-codes.ts";
 import { parseTime } from "../groups/times.ts";
 import { type ClusterFlags, type CommandContext, withClusterOptions } from "../invocation.ts";
-import { type ClusterRestoreOptions, restoreIntoDirectory } from "../restore/restore-cluster.ts";
-import { restoreTopicHelp, runRestoreTopic } from "./restore-topic.ts";
+import type { ClusterRestoreOptions } from "../restore/restore-cluster.ts";
 
 interface Options extends Omit<ClusterRestoreOptions, "choice">, ClusterFlags {
   readonly point?: string;
@@ -17,6 +16,13 @@ interface Options extends Omit<ClusterRestoreOptions, "choice">, ClusterFlags {
 /** The options for a whole cluster, and those for both uses. All others go with --topic. */
 const CLUSTER_OPTIONS: readonly string[] = ["--data-dir", "--brokers", "--remote-storage-url", "--config"];
 const SHARED_OPTIONS: readonly string[] = ["--from", "--until", "--point", "--accept-loss", "--json"];
+
+const restoreTopicHelp = `
+With --topic, the committed records of one topic are copied into a new topic of a running cluster, from the newest restore point that has
+it, so also if it was deleted since. Partitions, order, keys, values, headers and timestamps stay; offsets begin at 0. The new topic keeps
+its records until you set a retention. If the copy is interrupted, the same command continues it.
+  ottla restore --from s3://backups/shop --topic orders --as orders-restored
+  ottla restore --from s3://backups/shop --topic orders --as orders-at-2 --until 2026-03-01T02:00Z`;
 
 export function restoreCommand(context: CommandContext): Command {
   const command = new Command("restore")
@@ -52,8 +58,13 @@ export function restoreCommand(context: CommandContext): Command {
       const until = options.until === undefined ? undefined : parseTime("--until", options.until);
       if (until !== undefined) context.terminal.error(`Looking for the newest restore point at or before ${until.interpretation}\n`);
       try {
-        if (topic !== undefined) await runRestoreTopic({ ...options, topic }, context);
-        else await restoreIntoDirectory(settings, { ...options, choice: pointChoice(options) }, context);
+        if (topic !== undefined) {
+          const { runRestoreTopic } = await import("./restore-topic.ts");
+          await runRestoreTopic({ ...options, topic }, context);
+        } else {
+          const { restoreIntoDirectory } = await import("../restore/restore-cluster.ts");
+          await restoreIntoDirectory(settings, { ...options, choice: pointChoice(options) }, context);
+        }
       } catch (error) {
         if (isDamage(error))
           context.terminal.error(

@@ -44,11 +44,6 @@ export function pullCommand(context: CommandContext): Command {
   return withSubjectOptions(command);
 }
 
-/** Commander gives `--version` to the program wherever it stands, which would print Ottla's version and succeed. */
-export function withPullVersion(argv: readonly string[]): readonly string[] {
-  return argv[0] === "schema" && argv[1] === "pull" ? argv.map((word) => word.replace(/^--version(?==|$)/, "--schema-version")) : argv;
-}
-
 async function pull(named: string | undefined, flags: PullFlags, context: CommandContext): Promise<void> {
   const { signal, terminal } = context;
   const { out, check } = flags;

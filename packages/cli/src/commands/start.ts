@@ -11,7 +11,7 @@ import {
   speaksTls,
 } from "@ottla/settings";
 import { Command } from "commander";
-import { messageOf, nodeHost } from "@ottla/host";
+import { messageOf } from "@ottla/host";
 import { backupLine } from "../backup/banner.ts";
 import { exitCodes } from "../exit-codes.ts";
 import { tuneHeap } from "../heap-tuning.ts";
@@ -68,6 +68,7 @@ export function startCommand(context: CommandContext & { readonly companion?: Co
       const { loaded, environment } = options.secure
         ? await (await import("../certificates/secured-node.ts")).secureNode(load, resolve("certificates"))
         : { loaded: await load(), environment: {} };
+      const { nodeHost } = await import("@ottla/host");
       const { Node } = await import("@ottla/node");
       const { createLogger, createQuietStartLogger } = await import("../log-lines.ts");
       const { logger, endStart } = options.json

@@ -1,7 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Admin, Ottla } from "@ottla/client";
-import { checkReplay } from "@ottla/client/internal";
 import { ProtocolError, streamTopic } from "@ottla/protocol";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
@@ -64,6 +63,7 @@ function deletingCommand(action: keyof typeof actions, context: CommandContext):
       if (action === "reset" && options.force !== true) {
         const inputs = (await admin.fetchGroupOffsets(id, [], { signal })).filter(({ topic }) => !topics.includes(topic));
         const offsets = inputs.map(({ topic, partition }) => ({ topic, partition, offset: 0 }));
+        const { checkReplay } = await import("@ottla/client/internal");
         await checkReplay(ottla.context, { group: id, offsets, howToForce: "add --force" }, { signal });
       }
       const settings = action === "remove" ? await groupSettings(admin, id, signal) : [];

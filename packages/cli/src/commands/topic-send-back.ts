@@ -1,5 +1,4 @@
 import { COPY_STAYS_NOTICE } from "@ottla/protocol";
-import { sendBack } from "@ottla/records";
 import { Command } from "commander";
 import { ExitWithCode, exitCodes } from "../exit-codes.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
@@ -25,6 +24,7 @@ export function sendBackCommand(context: CommandContext): Command {
       const cluster = clusterOptions(options, context);
       const { signal, terminal } = context;
       const { record, again, force } = options;
+      const { sendBack } = await import("@ottla/records");
       const { sent, sentBefore, skipped, lost, risks } = await withClient(cluster, (ottla) =>
         sendBack(ottla, topic, { records: record.length === 0 ? undefined : record, again, force, signal }),
       );

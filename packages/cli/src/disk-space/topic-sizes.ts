@@ -1,5 +1,4 @@
 import type { Admin, LogDirDescription, Ottla, TopicDescription } from "@ottla/client";
-import { isDenied } from "@ottla/client/internal";
 import { ProtocolError } from "@ottla/protocol";
 
 /** A list of topics must not wait long for a broker that is down. */
@@ -20,6 +19,7 @@ export async function withSizes(
   topics: readonly TopicDescription[],
   signal: AbortSignal,
 ): Promise<{ topics: (TopicDescription & TopicSize)[]; notes: string[] }> {
+  const { isDenied } = await import("@ottla/client/internal");
   const silenceMs = (await ottla.protocol()) === "kafka" ? KAFKA_SILENCE_MS : SILENCE_MS;
   const lacksPermission = topics.length > 0 && (await isDenied(ottla.context.cluster, { operation: "describe" }, signal));
   const nodeIds = lacksPermission ? [] : [...new Set(topics.flatMap(brokersOf))].toSorted((a, b) => a - b);

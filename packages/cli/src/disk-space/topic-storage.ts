@@ -1,7 +1,7 @@
 // Collects what the brokers know about the files of one topic. If a broker does not provide its information, we put the reason into
 // `unknown` instead of throwing an error, because the user must still be able to delete records.
 import type { Ottla, TopicDescription } from "@ottla/client";
-import { describeSegments, isDenied } from "@ottla/client/internal";
+import { describeSegments } from "@ottla/client/internal";
 import { type pb, ProtocolError } from "@ottla/protocol";
 import { listedOffsets } from "../described-topics.ts";
 import { minFreeBytesOf } from "./min-free-bytes.ts";
@@ -67,6 +67,7 @@ export async function fetchTopicStorage(ottla: Ottla, topic: TopicDescription, s
 
 /** @returns null if the cluster does not show the settings to this user */
 export async function fetchTopicSettings(ottla: Ottla, topic: string, signal: AbortSignal): Promise<TopicSettings | null> {
+  const { isDenied } = await import("@ottla/client/internal");
   if (await isDenied(ottla.context.cluster, { operation: "describeConfigs", topic }, signal)) return null;
   try {
     const [described] = await ottla.admin().describeConfigs([{ topic }], { signal, silenceMs: BROKER_SILENCE_MS });
@@ -92,6 +93,7 @@ export function isTiered(settings: TopicSettings): boolean {
 async function brokerReports(ottla: Ottla, { name, partitions }: TopicDescription, signal: AbortSignal): Promise<BrokerReport[]> {
   if ((await ottla.protocol()) === "kafka")
     return [{ unknown: "the Kafka protocol does not describe segments (Ottla does on its gRPC listener, port 9093 by default)" }];
+  const { isDenied } = await import("@ottla/client/internal");
   const [hidesSegments, hidesSettings] = await Promise.all([
     isDenied(ottla.context.cluster, { operation: "describe" }, signal),
     isDenied(ottla.context.cluster, { operation: "describeConfigs" }, signal),
