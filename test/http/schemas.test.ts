@@ -139,3 +139,17 @@ test("a decoded record that is written again keeps the branches of its Avro unio
   await register("no-unions", "int");
   expect(await post("unions", "encode&key-schema=no-unions", line)).toMatchObject({ written: 1 });
 });
+
+test("the request after a new version of a schema is encoded by it, and the one after its deletion is rejected", async () => {
+  const body = '{"id":1,"item":"tea"}';
+  const first = await register("changing-value");
+  await post("changing", "encode&partition=0", body);
+  const second = await register("changing-value", { ...order, fields: [...order.fields, { name: "cents", type: "int", default: 7 }] });
+  await post("changing", "encode&partition=0", body);
+  expect(await read("changing", "decode")).toMatchObject([
+    { valueSchema: { id: first } },
+    { valueSchema: { id: second }, value: { cents: 7 } },
+  ]);
+  await registry.call("DELETE", "/subjects/changing-value");
+  expect(await post("changing", "encode", body)).toMatchObject({ status: 400, written: 0 });
+});

@@ -19,7 +19,7 @@ export interface Caller {
   /** Creates a network whose connections to the brokers have the permissions and quotas of this user. */
   network(): Network;
   /** Missing in a node, whose network finds the brokers and vouches for the user. */
-  readonly remote?: RemoteCluster;
+  readonly remote?: RemoteCluster | undefined;
   /** @throws ProtocolError TOPIC_AUTHORIZATION_FAILED */
   requirePermission(operation: "read" | "write", topic: string): void;
   /** Checks the permission on the cluster that a call of client.proto needs, if any.
@@ -40,7 +40,7 @@ export interface Caller {
 }
 
 /** A client of the cluster that acts for one caller. */
-export interface ConnectedClient extends Disposable, Pick<Caller, "countWork" | "requirePermission" | "registry" | "remote"> {
+export interface ConnectedClient extends Disposable, Pick<Caller, "key" | "countWork" | "requirePermission" | "registry" | "remote"> {
   readonly ottla: Ottla;
   readonly producer: Producer;
   readonly network: Network;
@@ -96,21 +96,23 @@ export class ClientPool {
     acquired.idle?.cancel();
     const owner = ownerOf(caller);
     const bodyMemory = this.#budget.open(owner);
+    const release = (): void => {
+      bodyMemory[Symbol.dispose]();
+      this.#release(caller.key, acquired, clock);
+    };
     return {
       ottla,
       producer,
       network,
-      ...(caller.remote !== undefined && { remote: caller.remote }),
+      key: caller.key,
+      remote: caller.remote,
       owner,
       bodyMemory,
       maxMessageBytes: this.#maxMessageBytes,
       requirePermission: (operation, topic) => caller.requirePermission(operation, topic),
       countWork: (ms) => caller.countWork(ms),
       registry: (method, path, body, signal) => caller.registry(method, path, body, signal),
-      [Symbol.dispose]: () => {
-        bodyMemory[Symbol.dispose]();
-        this.#release(caller.key, acquired, clock);
-      },
+      [Symbol.dispose]: release,
     };
   }
 

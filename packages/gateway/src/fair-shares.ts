@@ -48,6 +48,8 @@ export class FairShares {
   /** Counts an amount until the result is disposed. */
   hold(owner: string, amount: number): Disposable {
     this.add(owner, amount);
-    return { [Symbol.dispose]: () => this.add(owner, -amount) };
+    // V8 is slow to name a function after a computed key.
+    const release = (): void => this.add(owner, -amount);
+    return { [Symbol.dispose]: release };
   }
 }

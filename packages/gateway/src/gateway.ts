@@ -74,6 +74,8 @@ const MAX_REQUESTS = 200;
 const MAX_FOLLOWING_REQUESTS = 120;
 /** The connection is closed if a request body stalls for this long. */
 const BODY_TIMEOUT_MS = 60_000;
+/** Every request ends with this reason, so none pays for a stack trace. */
+const CLIENT_GONE = new Error("the client has gone");
 
 const LOGIN_PATH = /^\/api\/log(in|out)$/;
 const ADMIN_PATH = /^\/api\/admin\/([^/]+)$/;
@@ -166,7 +168,7 @@ export class Gateway {
   async #answer(received: GatewayRequest): Promise<void> {
     const { request, response, url } = received;
     const ended = new AbortController();
-    response.once("close", () => ended.abort(new Error("the client has gone")));
+    response.once("close", () => ended.abort(CLIENT_GONE));
     const { signal } = ended;
     using _closing = forwardAbort(this.#closed.signal, ended);
     if (request.method === "POST" && LOGIN_PATH.test(url.pathname))

@@ -55,7 +55,8 @@ export function csvReader(
   };
   return async function* read(source, text) {
     // Reads ahead to the end of the first row, to detect the delimiter.
-    const [beginning, all] = await peek(text, isFirstRowIncomplete);
+    const all = await peek(text, isFirstRowIncomplete);
+    const { beginning } = all;
     const layout = detectCsvLayout(beginning, source, { delimiter, hasNames: columns !== undefined, hasQuotes });
     const warnOfQuotes = (line: number): void =>
       warn(

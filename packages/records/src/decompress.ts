@@ -21,14 +21,14 @@ const compressions: readonly Compression[] = [
 ];
 
 /** The first bytes of .xls, which earlier versions of Excel write. */
-const XLS = Buffer.from([0xd0, 0xcf, 0x11, 0xe0, 0xa1, 0xb1, 0x1a, 0xe1]);
+const XLS = [0xd0, 0xcf, 0x11, 0xe0, 0xa1, 0xb1, 0x1a, 0xe1];
 /** The files of .xlsx and .ods are zip archives with these names near their beginning. */
 const SPREADSHEET_PARTS = ["xl/", "opendocument.spreadsheet"];
 
 function isSpreadsheet(beginning: Buffer): boolean {
   return (
-    beginning.subarray(0, XLS.length).equals(XLS) ||
-    (beginning.subarray(0, 2).toString() === "PK" && SPREADSHEET_PARTS.some((part) => beginning.includes(part)))
+    XLS.every((byte, at) => beginning[at] === byte) ||
+    (beginning.toString("latin1", 0, 2) === "PK" && SPREADSHEET_PARTS.some((part) => beginning.includes(part)))
   );
 }
 
@@ -39,21 +39,22 @@ function matches(bytes: Buffer, { magic }: Compression): boolean {
 /** Decompresses gzip, and passes uncompressed input on as it is.
  * @param name the name of the input in error messages
  * @throws InputError for input in another compression, whose bytes would otherwise be sent as lines */
-export async function* decompress(input: AsyncIterable<Buffer>, name: string): AsyncIterable<Buffer> {
+export async function decompress(input: AsyncIterable<Buffer>, name: string): Promise<AsyncIterable<Buffer>> {
   // Reads ahead as long as the bytes so far are an incomplete magic number.
-  const [beginning, all] = await peek(input, (bytes) =>
+  const all = await peek(input, (bytes) =>
     compressions.some((compression) => bytes.length < compression.magic.length && matches(bytes, compression)),
   );
+  const { beginning } = all;
   if (isSpreadsheet(beginning))
     throw new InputError(
       `Cannot read ${name}: it is a spreadsheet workbook. Export the sheet as CSV (UTF-8), or convert the first sheet with: soffice --headless --convert-to csv FILE. Then: ottla produce TOPIC --format csv --file FILE.csv`,
     );
   const compression = compressions.find((one) => beginning.length >= one.magic.length && matches(beginning, one));
-  if (compression === undefined) return yield* all;
+  if (compression === undefined) return all;
   if (compression !== gzip)
     throw new InputError(
       `Cannot read ${name}: it is compressed with ${compression.name}; decompress it first: ${compression.command} FILE | ottla produce …`,
     );
   // The reader of the stream gets its errors; the callback of `pipeline` need not handle them.
-  yield* pipeline(Readable.from(all), createGunzip(), () => {});
+  return pipeline(Readable.from(all), createGunzip(), () => {});
 }

@@ -33,7 +33,7 @@ async function* admitted(inputs: AsyncIterator<InputRecord>, target: ImportTarge
   try {
     const { held, next } = await lookAhead(inputs, options);
     await target.admit(held);
-    yield* held.splice(0).map((input) => target.placed(input));
+    for (const input of held.splice(0).map((each) => target.placed(each))) yield input;
     for (let result = await next; result.done !== true; result = await inputs.next()) {
       if (!target.fits(result.value)) await target.admit([result.value]);
       yield target.placed(result.value);

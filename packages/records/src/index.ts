@@ -34,7 +34,7 @@ export { isRereadable, throwIfStdinIsDirectory, type Source, type SourceBytes, S
 export { findStartOffsets } from "./start-offsets.ts";
 export { recordCheckOf } from "./record-check.ts";
 export { RecordDecoder } from "./record-decoder.ts";
-export { RecordEncoder } from "./record-encoder.ts";
+export { type LoadEncoder, RecordEncoder } from "./record-encoder.ts";
 export { recordJson, recordJsonPieces } from "./record-json.ts";
 export { sizeOf } from "./record-size.ts";
 export { UnsentLines } from "./unsent-lines.ts";

@@ -37,7 +37,7 @@ export interface InputFormat {
   /** Whether the records are then encoded by schema. */
   readonly encodes?: boolean;
   /** For input from a sender that is not trusted with the memory of this process. */
-  readonly guard?: InputGuard;
+  readonly guard?: InputGuard | undefined;
 }
 
 export interface InputGuard {
@@ -250,12 +250,11 @@ function toOutgoingRecord(own: ParsedRecord, format: InputFormat, source: Source
     throw new InputError(
       advice`${option("partition", partition)} has no effect on ${nameOf(source)}, line ${line}, which names partition ${ownPartition}; leave out the option, or add ${option("repartition")}`,
     );
-  return {
-    value: own.value,
-    ...(own.key === undefined ? {} : { key: own.key }),
-    ...(own.timestamp === undefined || format.timestamps === "now" ? {} : { timestamp: own.timestamp }),
-    ...(own.deliverAt === undefined ? {} : { deliverAt: own.deliverAt }),
-    ...(headers.length > 0 ? { headers } : {}),
-    ...(partition === undefined ? {} : { partition }),
-  };
+  const record: { -readonly [Field in keyof OutgoingRecord]: OutgoingRecord[Field] } = { value: own.value };
+  if (own.key !== undefined) record.key = own.key;
+  if (own.timestamp !== undefined && format.timestamps !== "now") record.timestamp = own.timestamp;
+  if (own.deliverAt !== undefined) record.deliverAt = own.deliverAt;
+  if (headers.length > 0) record.headers = headers;
+  if (partition !== undefined) record.partition = partition;
+  return record;
 }

@@ -11,6 +11,14 @@ import { advice, option } from "./advice.ts";
 
 type Reading = "values" | "records" | "guessed-records";
 
+/** Parses the values of all sources of one input. */
+interface ValueParser {
+  readonly takesEnvelopes: boolean;
+  onEnvelope(): void;
+  parse(json: Buffer, place: string): ParsedRecord | null;
+  skip(json: Buffer, place: () => string): void;
+}
+
 /**
  * Reads JSON values that each begin on a line of their own, or a single list of them. Accepts everything that `ottla consume --format json`
  * prints. A value is either a whole record, such as `{"key": …, "value": …}`, or only the value of a record.
@@ -43,40 +51,45 @@ export function jsonReader(format: "json" | "json-records" | "json-values", opti
     skippedPlace = null;
     return decided === "values" ? { value: inOneLine(json.toString().trim()) } : parseRecord(json, place, decided === "guessed-records");
   };
-  const parseDocument = (document: JsonDocument): ParsedRecord | null => {
-    if (document.kind === "malformed") throw document.error();
-    return document.kind === "blank" ? null : parse(document.bytes, lineLocation(document));
-  };
-  return async function* read(source, text): AsyncIterable<UnparsedRecord> {
-    // Each item of a list counts as at least one line. Otherwise `--lines` could not tell apart the items that share a line.
-    let counted = 0;
-    /** How many more lines have been counted than the text has. */
-    let extraLines = 0;
-    // An envelope is looked for in the first value, and in later ones only if that was one.
-    let mayBeEnvelope = format !== "json-values";
-    for await (const document of jsonDocuments(source, text)) {
-      let list = document.kind === "list" ? document.bytes : null;
-      if (document.kind === "value" && mayBeEnvelope) {
-        list = envelopedRecords(document.bytes);
-        mayBeEnvelope = list !== null;
-        if (mayBeEnvelope) decided ??= "records";
-      }
-      if (list === null) {
-        counted = document.number + extraLines;
-        const skipDocument = (): void => (document.kind === "value" ? skip(document.bytes, () => lineLocation(document)) : undefined);
-        yield { line: counted, parse: () => parseDocument(document), skip: skipDocument };
-        continue;
-      }
-      const extraLinesBefore = extraLines;
-      for (const { json, number, item } of itemsOf(list, document)) {
-        const sharesLine = number + extraLinesBefore <= counted;
-        counted = sharesLine ? counted + 1 : number + extraLinesBefore;
-        extraLines = counted - number;
-        const place = (): string => `${lineLocation({ source, number })}${sharesLine ? `, item ${item}` : ""}`;
-        yield { line: counted, sharesLine, place, parse: () => parse(json, place()), skip: () => skip(json, place) };
-      }
+  const parser = { takesEnvelopes: format !== "json-values", onEnvelope: () => void (decided ??= "records"), parse, skip };
+  return (source, text) => entriesOf(source, text, parser);
+}
+
+function parseDocument(document: JsonDocument, parser: ValueParser): ParsedRecord | null {
+  if (document.kind === "malformed") throw document.error();
+  return document.kind === "blank" ? null : parser.parse(document.bytes, lineLocation(document));
+}
+
+/** This is no closure of its reader, because V8 builds a prototype and a hidden class for each generator function that is created. */
+async function* entriesOf(source: string, text: AsyncIterable<Buffer>, parser: ValueParser): AsyncIterable<UnparsedRecord> {
+  // Each item of a list counts as at least one line. Otherwise `--lines` could not tell apart the items that share a line.
+  let counted = 0;
+  /** How many more lines have been counted than the text has. */
+  let extraLines = 0;
+  // An envelope is looked for in the first value, and in later ones only if that was one.
+  let mayBeEnvelope = parser.takesEnvelopes;
+  for await (const document of jsonDocuments(source, text)) {
+    let list = document.kind === "list" ? document.bytes : null;
+    if (document.kind === "value" && mayBeEnvelope) {
+      list = envelopedRecords(document.bytes);
+      mayBeEnvelope = list !== null;
+      if (mayBeEnvelope) parser.onEnvelope();
     }
-  };
+    if (list === null) {
+      counted = document.number + extraLines;
+      const skipDocument = (): void => (document.kind === "value" ? parser.skip(document.bytes, () => lineLocation(document)) : undefined);
+      yield { line: counted, parse: () => parseDocument(document, parser), skip: skipDocument };
+      continue;
+    }
+    const extraLinesBefore = extraLines;
+    for (const { json, number, item } of itemsOf(list, document)) {
+      const sharesLine = number + extraLinesBefore <= counted;
+      counted = sharesLine ? counted + 1 : number + extraLinesBefore;
+      extraLines = counted - number;
+      const place = (): string => `${lineLocation({ source, number })}${sharesLine ? `, item ${item}` : ""}`;
+      yield { line: counted, sharesLine, place, parse: () => parser.parse(json, place()), skip: () => parser.skip(json, place) };
+    }
+  }
 }
 
 /** How to read an input that begins with this JSON.

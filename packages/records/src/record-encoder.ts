@@ -17,34 +17,52 @@ type Schemas = typeof import("@ottla/schemas") & typeof import("@ottla/schemas/i
 type NumberOf = Parameters<ChosenEncoder["fromCells"]>[1];
 type HeaderPair = readonly [string, string | Uint8Array | null];
 
+/** As `SchemaRecords.encoder`, with arguments that are plain data. */
+export type LoadEncoder = (
+  which: Parameters<SchemaRecords["encoder"]>[0],
+  options: { readonly message: string | undefined; readonly headerOf: RecordPart | undefined },
+) => Promise<ChosenEncoder>;
+
 const MAX_ENCODERS = 1000;
+
+let libraries: Promise<Schemas> | undefined;
+
+function loadSchemas(): Promise<Schemas> {
+  return (libraries ??= Promise.all([import("@ottla/schemas"), import("@ottla/schemas/internal")]).then(([api, internal]) => ({
+    ...api,
+    ...internal,
+  })));
+}
 
 /** Validates the keys and values of input records against schemas, and encodes them. */
 export class RecordEncoder {
   readonly #schemas: Schemas;
-  readonly #records: SchemaRecords;
+  readonly #loadEncoder: LoadEncoder;
   readonly #topic: string;
   readonly #encoding: Encoding;
-  readonly #signal: AbortSignal;
   /** Null for a subject that does not exist. */
   readonly #encoders = new BoundedMap<string, ChosenEncoder | null>(MAX_ENCODERS);
 
   /** Loads the schema libraries, and the schemas that the user has named.
    * @throws UsageError for one that does not exist; SchemaRegistryError */
   static async open(registry: SchemaRegistry, topic: string, encoding: Encoding, signal: AbortSignal): Promise<RecordEncoder> {
-    const schemas = { ...(await import("@ottla/schemas")), ...(await import("@ottla/schemas/internal")) };
-    const encoder = new RecordEncoder(schemas, registry, topic, encoding, signal);
+    const records = new (await loadSchemas()).SchemaRecords(registry);
+    return RecordEncoder.openWith((which, options) => records.encoder(which, { ...options, signal }), topic, encoding);
+  }
+
+  /** Like {@link open}, for a caller that has its own way to get schemas. */
+  static async openWith(load: LoadEncoder, topic: string, encoding: Encoding): Promise<RecordEncoder> {
+    const encoder = new RecordEncoder(await loadSchemas(), load, topic, encoding);
     for (const part of ["key", "value"] as const)
       if (encoding[part].schema !== null) await encoder.#encoderFor(part, "text", encoding.idsInHeaders, "");
     return encoder;
   }
 
-  private constructor(schemas: Schemas, registry: SchemaRegistry, topic: string, encoding: Encoding, signal: AbortSignal) {
+  private constructor(schemas: Schemas, load: LoadEncoder, topic: string, encoding: Encoding) {
     this.#schemas = schemas;
-    this.#records = new schemas.SchemaRecords(registry);
+    this.#loadEncoder = load;
     this.#topic = topic;
     this.#encoding = encoding;
-    this.#signal = signal;
   }
 
   /** Null keys and values stay null.
@@ -108,7 +126,7 @@ export class RecordEncoder {
     let encoder = this.#encoders.get(key);
     if (encoder !== undefined) return encoder;
     try {
-      encoder = await this.#records.encoder({ subject, ...which }, { message, headerOf, signal: this.#signal });
+      encoder = await this.#loadEncoder({ subject, ...which }, { message, headerOf });
     } catch (error) {
       if (error instanceof this.#schemas.SchemaError) throw new UsageError(`Cannot use ${described(which)}: ${error.message}`);
       if (!this.#schemas.isNotRegistered(error)) throw error;

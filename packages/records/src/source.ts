@@ -1,6 +1,5 @@
 import { createReadStream, fstatSync } from "node:fs";
 import { stat } from "node:fs/promises";
-import type { Readable } from "node:stream";
 import { messageOf } from "@ottla/host";
 import { InputError } from "./errors.ts";
 import { decompress } from "./decompress.ts";
@@ -10,13 +9,16 @@ import { toUtf8 } from "./text-encoding.ts";
 /** The name of standard input on the command line. */
 export const STANDARD_INPUT = "-";
 
+/** What a source needs of a stream. `destroy` must end a read that is waiting, with an error. */
+type ByteStream = AsyncIterable<Buffer> & { destroy(): void };
+
 /** A source that is a stream instead of a file. */
 export interface SourceBytes {
   /** The name of the source in error messages. */
   readonly name: string;
-  readonly bytes: Readable;
+  readonly bytes: ByteStream;
   /** Opens the bytes for a second pass; missing if they can be read only once. */
-  readonly reopen?: () => Readable;
+  readonly reopen?: () => ByteStream;
 }
 
 /** A path, - for standard input, or bytes. */
@@ -39,10 +41,10 @@ export async function isRereadable(source: Source): Promise<boolean> {
 export async function* readText(source: Source, format: InputFormat, signal: AbortSignal): AsyncIterable<Buffer> {
   if (signal.aborted) return;
   const input = open(source);
-  const stop = (): void => void input.destroy();
+  const stop = (): void => input.destroy();
   signal.addEventListener("abort", stop, { once: true });
   try {
-    yield* toUtf8(decompress(input, nameOf(source)), format, nameOf(source));
+    yield* await toUtf8(await decompress(input, nameOf(source)), format, nameOf(source));
   } catch (error) {
     if (signal.aborted) return;
     if (error instanceof InputError) throw error;
@@ -59,7 +61,7 @@ export function throwIfStdinIsDirectory(): void {
   if (fstatSync(0).isDirectory()) throw new InputError("Standard input is a folder; name the files in it with --file");
 }
 
-function open(source: Source): Readable {
+function open(source: Source): ByteStream {
   if (typeof source !== "string") return source.bytes;
   return source === STANDARD_INPUT ? process.stdin : createReadStream(source);
 }

@@ -25,13 +25,14 @@ const UTF8_MARK_BYTES = 3;
  * unchecked, because each format checks its own lines.
  * @throws InputError if the input is not valid in its encoding, or if CSV or JSON begins with a line that is not text
  */
-export async function* toUtf8(
+export async function toUtf8(
   input: AsyncIterable<Buffer>,
   { format, encoding: named }: Pick<InputFormat, "format" | "encoding">,
   sourceName: string,
-): AsyncIterable<Buffer> {
+): Promise<AsyncIterable<Buffer>> {
   // No byte-order mark contains ASCII, so a short line that somebody types does not wait for more input.
-  const [beginning, all] = await peek(input, (bytes) => bytes.length < UTF8_MARK_BYTES && bytes.every((byte) => byte > 0x7f));
+  const all = await peek(input, (bytes) => bytes.length < UTF8_MARK_BYTES && bytes.every((byte) => byte > 0x7f));
+  const { beginning } = all;
   const marked = getBOMEncoding(beginning);
   const encoding = marked ?? named ?? "utf-8";
   const zeroAt = beginning.indexOf(0);
@@ -39,14 +40,12 @@ export async function* toUtf8(
     throw new InputError(
       advice`Cannot read ${sourceName}: its first line has zero bytes; save it as UTF-8, or name its encoding, such as ${option("encoding", "utf-16le")}`,
     );
-  if (encoding === "utf-8") {
-    let skip = marked === null ? 0 : UTF8_MARK_BYTES;
-    for await (const chunk of all) {
-      yield chunk.subarray(skip);
-      skip = 0;
-    }
-    return;
-  }
+  if (encoding !== "utf-8") return converted(all, encoding, sourceName);
+  if (marked !== null) all.beginning = beginning.subarray(UTF8_MARK_BYTES);
+  return all;
+}
+
+async function* converted(all: AsyncIterable<Buffer>, encoding: string, sourceName: string): AsyncIterable<Buffer> {
   const decoder = new TextDecoder(encoding, { fatal: true });
   const convert = (chunk?: Buffer): Buffer => {
     try {

@@ -3,7 +3,7 @@ export { schemaLimits } from "./formats/limits.ts";
 export type { CompatibilityPolicy, Incompatibility, ParsedSchema, ParseOptions, SchemaField } from "./formats/schema.ts";
 export { generateTypes, parseSchema } from "./formats/parse.ts";
 export type { GeneratedTypes } from "./formats/schema.ts";
-export type { ChosenEncoder } from "./codecs/schema-records.ts";
+export { type ChosenEncoder, SchemaEncoders } from "./codecs/schema-records.ts";
 export { isNotRegistered } from "./registry/errors.ts";
 export { httpTransport } from "./registry/http.ts";
 export { stripJsonComments } from "./formats/schema-file-text.ts";

@@ -29,34 +29,47 @@ export class BodyBudget {
   }
 
   open(owner: string): BodyMemory {
-    let ownBytes = 0;
-    const { limit } = this.#bytes;
-    const requests = this.#requests;
+    return new Share(owner, this.#bytes, this.#requests);
+  }
+}
+
+class Share implements BodyMemory {
+  readonly #owner: string;
+  readonly #bytes: FairShares;
+  readonly #requests: FairShares;
+  #ownBytes = 0;
+
+  constructor(owner: string, bytes: FairShares, requests: FairShares) {
+    this.#owner = owner;
+    this.#bytes = bytes;
+    this.#requests = requests;
     requests.add(owner, 1);
-    return {
-      get parts() {
-        return requests.owners * requests.of(owner);
-      },
-      reserve: (bytes) => {
-        const more = bytes - FREE_BYTES - ownBytes;
-        if (more <= 0) return;
-        if (ownBytes + more > limit)
-          throw new ProtocolError(
-            "MESSAGE_TOO_LARGE",
-            `This request needs ${bytes} bytes of memory, and this node has ${limit} for request bodies; send smaller requests or one record per line, or give the node more memory`,
-          );
-        if (!this.#bytes.hasRoom(owner, more))
-          throw new ProtocolError(
-            "BROKER_NOT_AVAILABLE",
-            `This node holds at most ${limit} bytes of a user's request bodies at a time, less while other users send some, and has no room for this one; try again, or send smaller requests`,
-          );
-        ownBytes += more;
-        this.#bytes.add(owner, more);
-      },
-      [Symbol.dispose]: () => {
-        this.#bytes.add(owner, -ownBytes);
-        requests.add(owner, -1);
-      },
-    };
+  }
+
+  get parts(): number {
+    return this.#requests.owners * this.#requests.of(this.#owner);
+  }
+
+  reserve(bytes: number): void {
+    const more = bytes - FREE_BYTES - this.#ownBytes;
+    if (more <= 0) return;
+    const { limit } = this.#bytes;
+    if (this.#ownBytes + more > limit)
+      throw new ProtocolError(
+        "MESSAGE_TOO_LARGE",
+        `This request needs ${bytes} bytes of memory, and this node has ${limit} for request bodies; send smaller requests or one record per line, or give the node more memory`,
+      );
+    if (!this.#bytes.hasRoom(this.#owner, more))
+      throw new ProtocolError(
+        "BROKER_NOT_AVAILABLE",
+        `This node holds at most ${limit} bytes of a user's request bodies at a time, less while other users send some, and has no room for this one; try again, or send smaller requests`,
+      );
+    this.#ownBytes += more;
+    this.#bytes.add(this.#owner, more);
+  }
+
+  [Symbol.dispose](): void {
+    this.#bytes.add(this.#owner, -this.#ownBytes);
+    this.#requests.add(this.#owner, -1);
   }
 }

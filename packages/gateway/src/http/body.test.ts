@@ -2,7 +2,8 @@ import { once } from "node:events";
 import { createServer, IncomingMessage, request as httpRequest, type ServerResponse } from "node:http";
 import { type AddressInfo, Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { bodyOf, closeIfBodyStalls, readJsonBody } from "./body.ts";
+import { closeIfBodyStalls, readJsonBody } from "./body.ts";
+import { RequestBody } from "./request-body.ts";
 
 test("a body is not waited for when its sender has gone before anybody reads it", async () => {
   const request = new IncomingMessage(new Socket());
@@ -24,7 +25,7 @@ async function post(bytes: number) {
   sender.write("x".repeat(bytes));
   const [request, response] = (await once(server, "request")) as [IncomingMessage, ServerResponse];
   closeIfBodyStalls(request, response, SILENCE_MS);
-  return { sender, request, response, body: bodyOf(request, new AbortController().signal) };
+  return { sender, request, response, body: new RequestBody(request, new AbortController().signal) };
 }
 
 test("the idle timeout does not end a request whose body the server has paused, and restarts when reading resumes", async () => {
@@ -34,7 +35,7 @@ test("the idle timeout does not end a request whose body the server has paused, 
   response.emit("timeout");
   const setTimeout = vi.spyOn(response, "setTimeout");
   let bytes = 0;
-  for await (const chunk of body as AsyncIterable<Buffer>) bytes += chunk.length;
+  for await (const chunk of body) bytes += chunk.length;
   expect(bytes).toBe(1_000_000);
   expect(setTimeout).toHaveBeenCalledWith(SILENCE_MS);
   expect(setTimeout).toHaveBeenLastCalledWith(0);
@@ -44,4 +45,19 @@ test("a sender that is silent in the middle of its body loses its connection", a
   const { sender, response } = await post(1);
   response.emit("timeout");
   await expect(once(sender, "response")).rejects.toThrow("socket hang up");
+});
+
+test("a body that is cut off ends with an error, and never like a whole one", async () => {
+  const { sender, body } = await post(1);
+  expect(await body.next()).toMatchObject({ value: Buffer.from("x") });
+  sender.destroy();
+  await expect(body.next()).rejects.toThrow("aborted");
+});
+
+test("a body that is destroyed fails its reader, and the rest of it is dropped so that the sender can finish", async () => {
+  const { sender, request, body } = await post(1_000_000);
+  sender.end();
+  await expect.poll(() => request.isPaused()).toBe(true);
+  body.destroy();
+  await Promise.all([once(request, "end"), expect(body.next()).rejects.toThrow("was closed")]);
 });

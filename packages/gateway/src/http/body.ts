@@ -1,10 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Readable } from "node:stream";
-import { getBOMEncoding, onAbort } from "@ottla/host";
+import { getBOMEncoding } from "@ottla/host";
 import { limits, ProtocolError } from "@ottla/protocol";
 import { GrowingBuffer, JsonChecker } from "@ottla/records";
 import type { BodyMemory } from "./body-budget.ts";
-import { createDecoder } from "./content-coding.ts";
+import { RequestBody } from "./request-body.ts";
 
 /** The largest JSON document that is accepted as a request body. */
 const MAX_JSON_BYTES = 16 << 20;
@@ -14,30 +13,12 @@ const VALUE_BYTES = 600;
 const MAX_RESERVED_BYTES = 128 << 20;
 
 /**
- * Returns the decompressed body of a request as a stream of its own. Destroying that stream leaves the connection open, which still has to
- * carry the response.
- * @param signal destroys the stream with its reason, because the rest of a body may take hours to arrive
- * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE; the signal's reason if it has already aborted
- */
-export function bodyOf(request: IncomingMessage, signal: AbortSignal): Readable {
-  signal.throwIfAborted();
-  const body = request.pipe(createDecoder(request.headers["content-encoding"] ?? ""));
-  // A reader of the stream still gets the error. Without this listener, an error while there is no reader would crash the process.
-  body.on("error", () => {});
-  request.once("error", (error) => body.destroy(error));
-  body.once(
-    "close",
-    onAbort(signal, () => body.destroy(signal.reason as Error)),
-  );
-  // Some clients read the response only after they have sent everything, so the rest of the body is read and dropped.
-  return body.once("close", () => request.resume());
-}
-
-/**
  * Destroys the connection if the request body stalls for `silenceMs`. The timeout does not apply while this node has paused the body
  * (backpressure).
  */
 export function closeIfBodyStalls(request: IncomingMessage, response: ServerResponse, silenceMs: number): void {
+  // A small body has mostly arrived with its headers, and needs no timer.
+  if (request.readableLength === Number(request.headers["content-length"])) return;
   const restart = (): void => void response.setTimeout(silenceMs);
   response.setTimeout(silenceMs, () => {
     if (!request.isPaused()) response.destroy();
@@ -60,7 +41,7 @@ export async function readJsonBody(
   maxBytes = MAX_JSON_BYTES,
 ): Promise<unknown> {
   const body = new GrowingBuffer();
-  for await (const chunk of bodyOf(request, signal) as AsyncIterable<Buffer>) {
+  for await (const chunk of new RequestBody(request, signal)) {
     if (body.length + chunk.length > maxBytes) throw new ProtocolError("INVALID_REQUEST", `The request is larger than ${maxBytes} bytes`);
     memory?.reserve(body.length + chunk.length);
     body.append(chunk);

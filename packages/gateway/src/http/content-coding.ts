@@ -1,12 +1,10 @@
-import { PassThrough, type Transform } from "node:stream";
+import type { Transform } from "node:stream";
 import { createBrotliDecompress, createGunzip, createInflate } from "node:zlib";
 import { isEarlierRelease } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 
 /** The decompressor for each content coding of RFC 9110. */
 const decoders: Readonly<Record<string, () => Transform>> = {
-  "": () => new PassThrough(),
-  identity: () => new PassThrough(),
   gzip: createGunzip,
   "x-gzip": createGunzip,
   deflate: createInflate,
@@ -20,7 +18,11 @@ const decoders: Readonly<Record<string, () => Transform>> = {
  */
 const BROTLI_FIXED_RELEASE = "26.12.1";
 
-/** Creates the decompressor for a request's content-encoding header.
+export function isCompressed(contentEncoding: string): boolean {
+  return contentEncoding !== "" && contentEncoding.toLowerCase() !== "identity";
+}
+
+/** Creates the decompressor for the content-encoding header of a request that {@link isCompressed}.
  * @throws ProtocolError UNSUPPORTED_COMPRESSION_TYPE */
 export function createDecoder(contentEncoding: string, nodeVersion = process.versions.node): Transform {
   const coding = contentEncoding.toLowerCase();

@@ -102,7 +102,10 @@ export function reply(response: ServerResponse, status: number, body: unknown): 
 }
 
 export function replyWithJson(response: ServerResponse, status: number, json: string): void {
-  response.writeHead(status, { "content-type": "application/json", "cache-control": "no-store" }).end(`${json}\n`);
+  const text = `${json}\n`;
+  response
+    .writeHead(status, { "content-type": "application/json", "content-length": Buffer.byteLength(text), "cache-control": "no-store" })
+    .end(text);
 }
 
 export function fail(response: ServerResponse, { status, error, message }: Failure, more: object = {}): void {

@@ -1,23 +1,34 @@
-// The worker thread asks the schema registry through the main thread, which knows who the user is. Each request is a session with one frame
-// each way.
+// The worker thread asks the schema registry through the main thread, which knows who the user is. Each call for a read is a session with
+// one frame each way.
 import { messageOf, NetworkError, type Session } from "@ottla/host";
-import type { RegistryRequest, RegistryTransport } from "@ottla/schemas";
+import type { RegistryRequest, RegistryResponse, RegistryTransport } from "@ottla/schemas";
 import type { Caller } from "../callers.ts";
 import { failureOf } from "../http/reply.ts";
 
 const UNAVAILABLE = 503;
+
+/** Makes a call for the worker. Every error becomes a response. */
+export async function askRegistry(
+  registry: Caller["registry"],
+  { method, path, body }: RegistryRequest,
+  signal: AbortSignal,
+): Promise<RegistryResponse> {
+  try {
+    const response = await registry(method, path, body === undefined ? undefined : JSON.parse(body), signal);
+    return { status: response.status, body: JSON.stringify(response.body ?? null) };
+  } catch (error) {
+    const status = failureOf(error)?.status ?? UNAVAILABLE;
+    return { status, body: JSON.stringify({ error_code: status, message: messageOf(error) }) };
+  }
+}
 
 /** Answers the request of a session in the main thread.
  * @throws unexpected errors */
 export async function answerRegistryRequest(session: Session, registry: Caller["registry"], signal: AbortSignal): Promise<void> {
   try {
     for await (const frame of session.frames) {
-      const { method, path, body }: RegistryRequest = JSON.parse(Buffer.from(frame).toString());
-      const response = await registry(method, path, body === undefined ? undefined : JSON.parse(body), signal).catch((error: unknown) => {
-        const status = failureOf(error)?.status ?? UNAVAILABLE;
-        return { status, body: { error_code: status, message: messageOf(error) } };
-      });
-      await session.send([Buffer.from(`${response.status}${JSON.stringify(response.body ?? null)}`)]);
+      const { status, body } = await askRegistry(registry, JSON.parse(Buffer.from(frame).toString()), signal);
+      await session.send([Buffer.from(`${status}${body}`)]);
       break;
     }
   } catch (error) {

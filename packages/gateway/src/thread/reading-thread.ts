@@ -1,18 +1,19 @@
 import type { Worker } from "node:worker_threads";
 import { acceptAtPort, type Clock, delay, type Network, NetworkError, onAbort, type Session, ThreadFile, type Timer } from "@ottla/host";
-import { type ErrorName, ProtocolError } from "@ottla/protocol";
+import { ProtocolError } from "@ottla/protocol";
+import type { InputRecord } from "@ottla/records";
 import type { ConnectedClient, RemoteCluster } from "../callers.ts";
-import { encodeThrough, type ThreadEncoder } from "../writing/encoding-session.ts";
+import { EncodingClient, type EncodingUser } from "../writing/encoding-client.ts";
+import type { EncodingTask } from "../writing/encoding-messages.ts";
 import {
   OUTPUT_SERVICE,
   type ReadingTask,
-  UNEXPECTED_ERROR_CODE,
+  errorOf,
   CPU_TIME_SERVICE,
-  type EncodingTask,
   type PostedCluster,
   REGISTRY_SERVICE,
-  type TaskMessage,
   type ThreadMemory,
+  type WorkerMessage,
 } from "./reading-task.ts";
 import { answerRegistryRequest } from "../registry/registry-relay.ts";
 
@@ -28,6 +29,12 @@ export interface TaskUser extends Pick<ConnectedClient, "network" | "registry" |
   readonly signal: AbortSignal;
 }
 
+/** Encodes the records of one request. */
+interface ThreadEncoder extends Disposable {
+  /** See {@link EncodingClient.encodeAll}. */
+  encodeAll(inputs: AsyncIterable<InputRecord>): AsyncIterable<InputRecord>;
+}
+
 /**
  * A worker thread for requests that read many records or use schemas, so that decoding, validating, filtering and JSON encoding do not
  * block the node's event loop. It starts with the first such request, and ends after IDLE_MS without one.
@@ -37,6 +44,7 @@ export class ReadingThread {
   readonly #onFailure: (error: unknown) => void;
   readonly #memory: ThreadMemory | undefined;
   #worker: Worker | null = null;
+  #encoding: EncodingClient | null = null;
   #tasks = 0;
   #idle: Timer | null = null;
 
@@ -52,33 +60,12 @@ export class ReadingThread {
 
   /** Has the worker read the requested records, and writes them to the output.
    * @throws ProtocolError, or the reason of the signal */
-  read(task: ReadingTask, user: TaskUser, write: (text: Uint8Array) => Promise<void>): Promise<void> {
-    return this.#run(task, user, async (session) => {
-      for await (const text of session.frames) await write(text);
-    });
-  }
-
-  /** Has the worker encode records until the result is disposed. */
-  async encoder(task: EncodingTask, user: TaskUser): Promise<ThreadEncoder> {
-    let onOpened = (_: Session): void => {};
-    const opened = new Promise<Session>((resolve) => (onOpened = resolve));
-    const ended = this.#run(task, user, async (session) => onOpened(session)).then((): never => {
-      throw new Error("The thread that encodes records has ended its task");
-    });
-    const session = await Promise.race([opened, ended]);
-    return { encodeAll: (inputs) => encodeThrough(session, ended, inputs), [Symbol.dispose]: () => session.close() };
-  }
-
-  /** Resolves once the task's output session has ended without an error. */
-  async #run(task: ReadingTask | EncodingTask, user: TaskUser, useOutput: (session: Session) => Promise<void>): Promise<void> {
+  async read(task: ReadingTask, user: TaskUser, write: (text: Uint8Array) => Promise<void>): Promise<void> {
     const { network, registry, signal } = user;
     signal.throwIfAborted();
-    if (!ReadingThread.isAvailable)
-      throw new ProtocolError("UNSUPPORTED_VERSION", "This program lacks the file reading-worker.cjs, which decoding and encoding need");
+    using _ = this.#keepAlive();
     const remote = user.remote && (await withCurrentCredentials(user.remote));
     const { port1, port2 } = new MessageChannel();
-    this.#idle?.cancel();
-    this.#tasks++;
     const sessions = new Set<Session>();
     let removeAbortListener = (): void => {};
     try {
@@ -88,7 +75,7 @@ export class ReadingThread {
         acceptAtPort(port1, (session) => {
           if (session.service === OUTPUT_SERVICE) {
             sessions.add(session);
-            void useOutput(session)
+            void writeAll(session, write)
               .then(() => throwIfFailed(session))
               .then(resolve, reject);
           } else if (session.service === CPU_TIME_SERVICE) void chargeWork(session, user, this.#clock).catch(reject);
@@ -98,22 +85,49 @@ export class ReadingThread {
         });
         port1.once("close", () => reject(new Error("The thread that reads records has ended")));
         removeAbortListener = onAbort(signal, () => reject(signal.reason as Error));
-        this.#ensureWorker().postMessage({ task, port: port2, remote } satisfies TaskMessage, [port2]);
+        this.#ensureWorker().postMessage({ task, port: port2, remote } satisfies WorkerMessage, [port2]);
       });
     } finally {
       removeAbortListener();
       for (const session of sessions) session.close();
       // Closing the port makes the worker abort this task.
       port1.close();
-      if (--this.#tasks === 0) this.#idle = this.#clock.after(IDLE_MS, () => void this.close());
     }
+  }
+
+  /** Has the worker encode the records of one request. Dispose the result when the request has ended.
+   * @throws ProtocolError UNSUPPORTED_VERSION */
+  encoder(task: EncodingTask, user: EncodingUser, signal: AbortSignal): ThreadEncoder {
+    return {
+      encodeAll: (inputs) => this.#ensureEncoding().encodeAll(task, user, inputs, signal),
+      [Symbol.dispose]: this.#keepAlive()[Symbol.dispose],
+    };
   }
 
   async close(): Promise<void> {
     this.#idle?.cancel();
     const worker = this.#worker;
-    this.#worker = null;
+    this.#worker = this.#encoding = null;
     await worker?.terminate();
+  }
+
+  /** Keeps the thread from ending for being idle, until the result is disposed. */
+  #keepAlive(): Disposable {
+    if (!ReadingThread.isAvailable)
+      throw new ProtocolError("UNSUPPORTED_VERSION", "This program lacks the file reading-worker.cjs, which decoding and encoding need");
+    this.#idle?.cancel();
+    this.#tasks++;
+    const release = (): void => {
+      if (--this.#tasks === 0) this.#idle = this.#clock.after(IDLE_MS, () => void this.close());
+    };
+    return { [Symbol.dispose]: release };
+  }
+
+  #ensureEncoding(): EncodingClient {
+    if (this.#encoding !== null) return this.#encoding;
+    const { port1, port2 } = new MessageChannel();
+    this.#ensureWorker().postMessage({ encodingPort: port2 } satisfies WorkerMessage, [port2]);
+    return (this.#encoding = new EncodingClient(port1, this.#clock));
   }
 
   #ensureWorker(): Worker {
@@ -123,7 +137,7 @@ export class ReadingThread {
     const worker = file.start(this.#memory, { maxYoungGenerationSizeMb: youngMb });
     this.#worker = worker;
     worker.on("error", (error) => {
-      if (this.#worker === worker) this.#worker = null;
+      if (this.#worker === worker) this.#worker = this.#encoding = null;
       this.#onFailure(error);
     });
     return worker;
@@ -139,11 +153,14 @@ async function withCurrentCredentials({ tls, password, token, ...cluster }: Remo
   };
 }
 
+async function writeAll(session: Session, write: (text: Uint8Array) => Promise<void>): Promise<void> {
+  for await (const text of session.frames) await write(text);
+}
+
 /** Waits for the end of a session. If the worker has closed it with an error, rejects with that error. */
 async function throwIfFailed(session: Session): Promise<void> {
-  const { kind, code, message } = await session.closed;
-  if (kind === "finished") return;
-  throw code === undefined || code === UNEXPECTED_ERROR_CODE ? new Error(message) : new ProtocolError(code as ErrorName, message);
+  const reason = await session.closed;
+  if (reason.kind !== "finished") throw errorOf(reason);
 }
 
 /**

@@ -1,24 +1,24 @@
-// The entry point of the worker thread that ReadingThread starts. Each message is one request to read or to encode records.
+// The entry point of the worker thread that ReadingThread starts.
 import { parentPort, workerData } from "node:worker_threads";
 import { Ottla } from "@ottla/client";
 import { NetworkError, nodeHost, PortNetwork, type Session, silentLogger } from "@ottla/host";
-import { RecordDecoder, RecordEncoder } from "@ottla/records";
+import { RecordDecoder } from "@ottla/records";
 import type { SchemaRegistry } from "@ottla/schemas";
 import { copyRecords, type ResponseOutput } from "../reading/copy-records.ts";
 import { limitHeldBatches } from "../reading/read-budget.ts";
-import { serveEncoding } from "../writing/encoding-session.ts";
+import { EncodingServer } from "../writing/encoding-server.ts";
 import { copyPage } from "../paging/copy-page.ts";
 import {
   OUTPUT_SERVICE,
-  UNEXPECTED_ERROR_CODE,
   CPU_TIME_SERVICE,
   type PostedCluster,
   type TaskMessage,
   type ThreadMemory,
   REGISTRY_SERVICE,
+  workerFailureOf,
+  type WorkerMessage,
 } from "./reading-task.ts";
 import { registryThrough } from "../registry/registry-relay.ts";
-import { failureOf } from "../http/reply.ts";
 
 const host = nodeHost();
 const memory: ThreadMemory | undefined = workerData ?? undefined;
@@ -31,7 +31,14 @@ let remoteClient: Ottla | undefined;
 /** The cluster of the latest task, whose credentials `remoteClient` uses for its new connections. */
 let latest: PostedCluster;
 
-parentPort?.on("message", (message: TaskMessage) => void run(message));
+parentPort?.on("message", (message: WorkerMessage) => {
+  if ("encodingPort" in message) void new EncodingServer(message.encodingPort, limitGarbage);
+  else void run(message);
+});
+
+function limitGarbage(): Disposable | undefined {
+  return memory && host.memory?.limitGarbage(memory.garbageBytes / 2);
+}
 
 function clientOf(remote: PostedCluster): Ottla {
   latest = remote;
@@ -45,9 +52,9 @@ function clientOf(remote: PostedCluster): Ottla {
   }));
 }
 
-/** Serves one HTTP request: sends the main thread the text of the response, or the records that it has passed for encoding. */
+/** Serves one request to read: sends the main thread the text of the response. */
 async function run({ task, port, remote }: TaskMessage): Promise<void> {
-  using _ = memory && host.memory?.limitGarbage(memory.garbageBytes / 2);
+  using _ = limitGarbage();
   const requestEnded = new AbortController();
   port.on("close", () => requestEnded.abort(new Error("the request has ended")));
   const { signal } = requestEnded;
@@ -62,27 +69,18 @@ async function run({ task, port, remote }: TaskMessage): Promise<void> {
     const output = outputTo(text, work);
     let ottla: Ottla | undefined;
     try {
-      if ("encoding" in task) {
-        const encoder = await RecordEncoder.open(await openRegistry(), task.topic, task.encoding, signal);
-        await serveEncoding(text, encoder, (ms) => output.chargeCpuTime(ms));
-      } else {
-        const { reading, isEvents, isRegistryOptional } = task;
-        const decoder =
-          reading.decode.length === 0 ? null : await RecordDecoder.open(await openRegistry(), reading.decode, { isRegistryOptional });
-        ottla =
-          remote === undefined
-            ? new Ottla({ bootstrap: "localhost:9093", clientId: "http", host: { ...host, network }, logger: silentLogger })
-            : clientOf(remote);
-        if ("direction" in reading) await copyPage({ ottla, plan: reading, decoder, signal, output });
-        else await copyRecords({ ottla, reading, decoder, isEvents, signal, maxRecords: Infinity, output });
-      }
+      const { reading, isEvents, isRegistryOptional } = task;
+      const decoder =
+        reading.decode.length === 0 ? null : await RecordDecoder.open(await openRegistry(), reading.decode, { isRegistryOptional });
+      ottla =
+        remote === undefined
+          ? new Ottla({ bootstrap: "localhost:9093", clientId: "http", host: { ...host, network }, logger: silentLogger })
+          : clientOf(remote);
+      if ("direction" in reading) await copyPage({ ottla, plan: reading, decoder, signal, output });
+      else await copyRecords({ ottla, reading, decoder, isEvents, signal, maxRecords: Infinity, output });
       text.close();
     } catch (error) {
-      const { error: code, message } = failureOf(error) ?? {
-        error: UNEXPECTED_ERROR_CODE,
-        message: error instanceof Error ? error.stack : String(error),
-      };
-      text.close({ code, message: message ?? "" });
+      text.close(workerFailureOf(error));
     } finally {
       if (ottla !== remoteClient) await ottla?.close();
     }

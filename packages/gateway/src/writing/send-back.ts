@@ -45,8 +45,7 @@ function isEdit(edited: unknown): edited is Edit | undefined {
 async function parse({ client, thread }: Services, { line, encodeFor }: Edit, signal: AbortSignal): Promise<SendBackOptions["edited"]> {
   const query = new URLSearchParams(encodeFor === undefined ? "format=json-records" : "format=json-records&encode");
   const { format, encoding } = writeOptionsOf(query, "application/json");
-  using encoder =
-    encoding === null || encodeFor === undefined ? null : await thread.encoder({ topic: encodeFor, encoding }, { ...client, signal });
+  using encoder = encoding === null || encodeFor === undefined ? null : thread.encoder({ topic: encodeFor, encoding }, client, signal);
   const inputs = inputRecords([{ name: "the request", bytes: Readable.from([Buffer.from(line)]) }], format, signal, () => {}, urlWording);
   let edited: SendBackOptions["edited"];
   for await (const { record } of encoder?.encodeAll(inputs) ?? inputs) {

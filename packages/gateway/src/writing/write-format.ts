@@ -1,3 +1,4 @@
+import { BoundedMap } from "@ottla/host";
 import { limits } from "@ottla/protocol";
 import { type Encoding, encodingOf, type InputFormat, inputFormatOf, UsageError } from "@ottla/records";
 import { Parameters } from "../http/parameters.ts";
@@ -28,13 +29,32 @@ const parameterNames = [
   "topic-id",
 ];
 
-/** How to read the body of a request that writes records, and what to do with them.
- * @param type its content type, in lower case
+/** How to read the body of a request that writes records, and what to do with them. Requests share these objects. */
+interface WriteOptions {
+  readonly format: InputFormat;
+  readonly encoding: Encoding | null;
+  readonly isDryRun: boolean;
+  readonly topicId: string | undefined;
+}
+
+/** A program sends the same parameters with each record, and checking them takes longer than parsing the record. */
+const recentOptions = new BoundedMap<string, WriteOptions>(100);
+const MAX_KEPT_CHARACTERS = 1000;
+
+/** @param type the content type of the request, in lower case
  * @throws UsageError */
-export function writeOptionsOf(
-  query: URLSearchParams,
-  type: string,
-): { format: InputFormat; encoding: Encoding | null; isDryRun: boolean; topicId: string | undefined } {
+export function writeOptionsOf(query: URLSearchParams, type: string): WriteOptions {
+  // The text of a query has no spaces.
+  const key = `${query.toString()} ${type}`;
+  let options = recentOptions.get(key);
+  if (options === undefined) {
+    options = parseOptions(query, type);
+    if (key.length <= MAX_KEPT_CHARACTERS) recentOptions.set(key, options);
+  }
+  return options;
+}
+
+function parseOptions(query: URLSearchParams, type: string): WriteOptions {
   // These types say whether keys and values are base64, Avro or JSON. Ignoring that would store other bytes than the sender means.
   if (/^application\/vnd\.kafka\b/.test(type))
     throw new UsageError(
@@ -82,6 +102,8 @@ export function writeOptionsOf(
       return [text.slice(0, at), text.slice(at + 1)] as const;
     }),
     partition: given.integer("partition", 0),
+    // Each request sets its own in a copy. V8 copies an object much faster if the copy gains no property.
+    guard: undefined,
   };
   return { format, encoding, isDryRun: given.flag("dry-run") === true, topicId: given.text("topic-id") };
 }

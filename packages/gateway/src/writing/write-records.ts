@@ -1,19 +1,18 @@
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
 import type { ProduceError, RecordMetadata } from "@ottla/client";
-import type { Clock } from "@ottla/host";
+import { type Clock, forwardAbort } from "@ottla/host";
 import {
   GrowingBuffer,
   importRecords,
   InFlight,
   InputError,
-  type InputFormat,
   JsonSyntaxError,
   recordCheckOf,
   type SourceBytes,
   UnsentLines,
 } from "@ottla/records";
-import { bodyOf } from "../http/body.ts";
+import { RequestBody } from "../http/request-body.ts";
 import type { BodyMemory } from "../http/body-budget.ts";
 import type { ConnectedClient } from "../callers.ts";
 import type { ReadingThread } from "../thread/reading-thread.ts";
@@ -52,8 +51,8 @@ interface WriteResult {
   /** Runs of consecutive offsets. */
   readonly offsets: readonly { readonly partition: number; readonly offset: number; readonly count: number }[];
   /** With `dry-run`: how many records are valid, up to the first that is not. */
-  readonly valid?: number;
-  readonly hints?: readonly string[];
+  valid?: number;
+  hints?: readonly string[];
 }
 
 interface Services {
@@ -120,11 +119,12 @@ async function write(
   const producer = ownProducer ?? client.producer;
   const filter = progress && (await beginImport(client, { topic, query, isDryRun }, progress, signal));
   const check = isDryRun ? await recordCheckOf(client.ottla.admin(), topic, { isCompressed: false, signal }) : null;
-  using encoder = encoding && (await thread.encoder({ topic, encoding }, { ...client, signal }));
-  const body = bodyOf(request, signal);
+  using encoder = encoding && thread.encoder({ topic, encoding }, client, signal);
+  const body = new RequestBody(request, signal);
   const guard = new ExpansionGuard(request, client);
   const format = { ...chosen, guard };
-  const source = { name: progress === null ? "the request" : "the file", ...(await sourceBytesOf(body, format, bodyMemory)) };
+  const name = progress === null ? "the request" : "the file";
+  const source = format.format === "csv" && format.csv.numbers === true ? await wholeTable(name, body, bodyMemory) : { name, bytes: body };
   const hints: string[] = [];
   const addHint = (text: string): void => {
     if (hints.length < MAX_HINTS) hints.push(text.trim());
@@ -133,18 +133,19 @@ async function write(
   // Tracks which input lines were not stored, so that an error can say how to resume.
   const unsent = new UnsentLines(format.lines);
   const inFlight = new InFlight(clock);
-  // Aborts with the first error, whether from the input or from a send. That stops the reading; records that are in flight are still
-  // awaited.
+  // Aborts with the first error, whether from the input, a send or the end of the request. That stops the reading; records that are in
+  // flight are still awaited.
   const failed = new AbortController();
   let valid = 0;
   try {
+    using _ = forwardAbort(signal, failed);
     const inputs = importRecords([source], format, {
       admin: client.ottla.admin(),
       topic,
       mayCreateTopic: !isDryRun && topicId === undefined,
       connectionFlags: [],
       clock,
-      signal: AbortSignal.any([signal, failed.signal]),
+      signal: failed.signal,
       onWarning: addHint,
       wording: progress === null ? urlWording : markedWording,
       imports: bodyMemory.parts,
@@ -158,7 +159,7 @@ async function write(
       valid++;
       if (isDryRun) continue;
       await inFlight.waitForRoom(bodyMemory.parts);
-      if (failed.signal.aborted || signal.aborted) break;
+      if (failed.signal.aborted) break;
       const transfer = inFlight.add(record);
       unsent.sent(input);
       const sent = progress?.add(line);
@@ -188,7 +189,9 @@ async function write(
   // A table that yields only a hint is most likely one line: curl has joined the rows, or has sent the file's name.
   if (progress === null && format.format === "csv" && !failed.signal.aborted && valid === 0 && hints.length > 0)
     hints.push(SEND_TABLE_ADVICE);
-  const result = { ...written.result, ...(isDryRun ? { valid } : {}), ...(hints.length === 0 ? {} : { hints }) };
+  const { result } = written;
+  if (isDryRun) result.valid = valid;
+  if (hints.length > 0) result.hints = hints;
   if (!failed.signal.aborted) return { written: result, failure: null };
   const failure = (progress === null ? failureOf : markedFailureOf)(failed.signal.reason);
   // An unexpected error has no `Failure`, and is rethrown.
@@ -209,15 +212,10 @@ async function write(
   }
 }
 
-/** Buffers the body if it has to be read twice. */
-async function sourceBytesOf(
-  body: Readable,
-  { format, csv }: InputFormat,
-  memory: BodyMemory,
-): Promise<Pick<SourceBytes, "bytes" | "reopen">> {
-  if (format !== "csv" || csv.numbers !== true) return { bytes: body };
+/** Buffers a body that has to be read twice. */
+async function wholeTable(name: string, body: RequestBody, memory: BodyMemory): Promise<SourceBytes> {
   const table = new GrowingBuffer();
-  for await (const chunk of body as AsyncIterable<Buffer>) {
+  for await (const chunk of body) {
     if (table.length + chunk.length > MAX_WHOLE_BYTES)
       throw new InputError(
         (wording) =>
@@ -228,7 +226,7 @@ async function sourceBytesOf(
   }
   // The table is read twice: first to find the numeric columns, then for its records.
   const reopen = (): Readable => Readable.from(piecesOf(table.bytes));
-  return { bytes: reopen(), reopen };
+  return { name, bytes: reopen(), reopen };
 }
 
 function* piecesOf(bytes: Buffer): Generator<Buffer, void> {

@@ -70,9 +70,16 @@ export class HttpApi {
   }
 
   async handle(request: IncomingMessage, response: ServerResponse, url: URL, client: HttpClient): Promise<void> {
-    const { isEncrypted } = client;
+    const { authorization, certificate, isEncrypted } = client;
     const users = this.#users;
-    const sender: RequestSender = { ...client, peer: formatAddress(client), listener: "HTTP", cookie: request.headers.cookie };
+    const sender: RequestSender = {
+      authorization,
+      certificate,
+      isEncrypted,
+      peer: formatAddress(client),
+      listener: "HTTP",
+      cookie: request.headers.cookie,
+    };
     if (url.pathname.startsWith(REGISTRY_PATH)) {
       const path = `${url.pathname.slice(REGISTRY_PATH.length)}${url.search}`;
       const { httpApiReadOnly: isReadOnly } = this.#environment.loaded.config;

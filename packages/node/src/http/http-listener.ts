@@ -113,7 +113,8 @@ export class HttpListener {
    * @param tls undefined for plaintext connections */
   static open(at: Address, node: HttpListenerContext, tls: ListenTls | undefined): Promise<HttpListener> {
     return HttpListener.serve(at, tls, node, async (request, response, client) => {
-      const url = urlOf(request.url ?? "/");
+      // Null for a request target that is not a valid URL, such as `//`.
+      const url = URL.parse(request.url ?? "/", "http://ottla");
       // /api and /registry with everything below them, and the files of the console: / and /console.*.
       const isApi = url !== null && /^\/((api|registry)(\/.*)?|console\.\w+)?$/.test(url.pathname);
       if (!isApi) request.resume(); // discards the body
@@ -189,12 +190,6 @@ export class HttpListener {
   }
 }
 
-/** Null for a request target that is not a valid URL, such as `//`. */
-function urlOf(text: string): URL | null {
-  const base = "http://ottla";
-  return URL.canParse(text, base) ? new URL(text, base) : null;
-}
-
 async function answerApi(
   request: IncomingMessage,
   response: ServerResponse,
@@ -263,8 +258,8 @@ function listenError(at: Address, cause: NodeJS.ErrnoException): NetworkError {
  */
 function isAddressedHere(host: string | undefined, names: readonly string[]): boolean {
   if (host === undefined) return true;
-  if (!URL.canParse(`http://${host}`)) return false;
-  const name = new URL(`http://${host}`).hostname.replace(/\.$/, "");
+  const name = URL.parse(`http://${host}`)?.hostname.replace(/\.$/, "");
+  if (name === undefined) return false;
   return isIP(name.replace(/^\[|\]$/g, "")) !== 0 || !name.includes(".") || PRIVATE_DOMAINS.test(name) || names.includes(name);
 }
 

@@ -141,7 +141,7 @@ export class HttpUsers {
   /** Whether the request names a session, even one that has ended. */
   hasCookie(sender: RequestSender): boolean {
     const broker = this.#broker();
-    return broker !== null && this.#cookie(sender, broker).read(sender.cookie) !== null;
+    return broker !== null && sender.cookie !== undefined && this.#cookie(sender, broker).read(sender.cookie) !== null;
   }
 
   close(): void {
@@ -149,6 +149,7 @@ export class HttpUsers {
   }
 
   #sessionOf(sender: RequestSender, broker: Broker): HttpSession | null {
+    if (sender.cookie === undefined) return null;
     const token = this.#cookie(sender, broker).read(sender.cookie);
     return token === null ? null : this.#sessions.find(token);
   }

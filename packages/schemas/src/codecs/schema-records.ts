@@ -1,8 +1,9 @@
 import type { Header } from "@ottla/protocol";
 import { SchemaError } from "../formats/errors.ts";
 import { parseSchema } from "../formats/parse.ts";
-import type { MessageIndexes, ParsedSchema, SchemaField, SchemaType, UnionBranches } from "../formats/schema.ts";
+import type { MessageIndexes, ParsedSchema, SchemaField, SchemaSource, SchemaType, UnionBranches } from "../formats/schema.ts";
 import { SchemaCache } from "../registry/schema-cache.ts";
+import { SchemaMap } from "../registry/schema-map.ts";
 import type { RegistryCallOptions, SchemaId, SchemaRegistry } from "../registry/schema-registry.ts";
 import { type CellConverter, cellConverter } from "./table-cells.ts";
 import { idLength, labelOf, readMessageIndexes, readSchemaId, schemaIdHeaders, writeLabel } from "./wire-format.ts";
@@ -94,17 +95,27 @@ export class SchemaRecords {
    * @param options `message` names a Protobuf message, by default the first of the file; `headerOf` puts the id into the header for
    * keys or values
    * @throws SchemaRegistryError, SchemaError */
-  async encoder(
+  encoder(
     which:
       | { readonly subject: string; readonly version?: number | "latest" | undefined }
       | { readonly id: SchemaId; readonly subject?: string },
     options: RegistryCallOptions & { readonly message?: string | undefined; readonly headerOf?: "key" | "value" | undefined } = {},
   ): Promise<ChosenEncoder> {
+    return new SchemaEncoders().load(this.#registry, which, options);
+  }
+}
+
+/** Makes encoders, and parses each text only once. It asks the registry every time, so it can serve users with different permissions. */
+export class SchemaEncoders {
+  readonly #parsed = new SchemaMap<ParsedSchema>();
+
+  /** As {@link SchemaRecords.encoder}. */
+  async load(registry: SchemaRegistry, ...[which, options = {}]: Parameters<SchemaRecords["encoder"]>): Promise<ChosenEncoder> {
     const found =
       "id" in which
-        ? { ...(await this.#registry.schema(which.id, { signal: options.signal, subject: which.subject })), id: which.id, guid: null }
-        : await this.#registry.version(which.subject, which.version ?? "latest", options);
-    const parsed = parseSchema(await this.#registry.withReferences(found, options), { lenient: true });
+        ? { ...(await registry.schema(which.id, { signal: options.signal, subject: which.subject })), id: which.id, guid: null }
+        : await registry.version(which.subject, which.version ?? "latest", options);
+    const parsed = this.#parse(await registry.withReferences(found, options));
     const indexes = parsed.type === "PROTOBUF" ? findMessage(parsed, options.message) : [];
     const schema = { id: found.id, type: parsed.type, name: parsed.recordName(indexes) };
     let convert: ChosenEncoder["fromCells"] | undefined;
@@ -121,6 +132,13 @@ export class SchemaRecords {
       fromCells,
       encode: (json, branches) => Buffer.concat([label, parsed.fromJson(json, indexes, branches)]),
     };
+  }
+
+  #parse(source: SchemaSource): ParsedSchema {
+    const key = JSON.stringify(source);
+    let parsed = this.#parsed.get(key);
+    if (parsed === undefined) this.#parsed.add(key, source, (parsed = parseSchema(source, { lenient: true })));
+    return parsed;
   }
 }
 

@@ -2,12 +2,10 @@ import { BoundedMap } from "@ottla/runtime";
 import { SchemaError, ValueError } from "../formats/errors.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { isNotRegistered, reworded, SchemaRegistryError } from "./errors.ts";
+import { SchemaMap } from "./schema-map.ts";
 import type { SchemaId, SchemaRegistry } from "./schema-registry.ts";
 import { SharedRequests } from "./shared-requests.ts";
 
-const MAX_SCHEMAS = 1_000;
-/** Characters of schemas' texts. What is made of them takes several times as much. */
-const MAX_SIZE = 8 << 20;
 const MAX_FAILURES = 10_000;
 /** An unknown id is asked for again after this long, because it may have been imported since. */
 const FAILURE_MS = 10_000;
@@ -32,11 +30,10 @@ export class SchemaCache<T> {
   readonly #registry: SchemaRegistry;
   readonly #make: (source: SchemaSource) => T;
   readonly #fallback: SchemaFallback<T> | undefined;
-  readonly #known = new Map<string, { readonly made: T; readonly size: number }>();
+  readonly #known = new SchemaMap<T>();
   /** Apart from the known ones, so that records with random bytes for an id do not push those out. */
   readonly #failures = new BoundedMap<string, Failure<T>>(MAX_FAILURES);
   readonly #requests = new SharedRequests<string, void>();
-  #size = 0;
   /** Most records have the schema of the one before, and building a key for each would slow them down. */
   #last = { id: -1 as SchemaId, subject: "", key: "" };
 
@@ -57,7 +54,7 @@ export class SchemaCache<T> {
   get(id: SchemaId, subject: string): T {
     const key = this.#keyOf(id, subject);
     const known = this.#known.get(key);
-    if (known !== undefined) return known.made;
+    if (known !== undefined) return known;
     const failure = this.#failures.get(key);
     if (failure?.substitute !== undefined) return failure.substitute;
     throw new ValueError(failure?.message ?? `Schema ${id} has not been fetched`);
@@ -79,8 +76,7 @@ export class SchemaCache<T> {
     const key = this.#keyOf(id, subject);
     try {
       const source = await this.#registry.withReferences(await this.#registry.schema(id, { subject, signal }), { signal });
-      const size = source.references.reduce((sum, { text }) => sum + text.length, source.text.length);
-      this.#keep(key, this.#make(source), size);
+      this.#known.add(key, source, this.#make(source));
     } catch (error) {
       if (error instanceof SchemaError) return this.#fail(key, this.#advised(`Cannot read a record of schema ${id}: ${error.message}`));
       const unknown = `The record names schema ${id}, which the registry does not have`;
@@ -94,16 +90,6 @@ export class SchemaCache<T> {
 
   #advised(message: string): string {
     return this.#fallback === undefined ? message : `${message.replace(/\.$/, "")}. ${this.#fallback.advice}`;
-  }
-
-  #keep(key: string, made: T, size: number): void {
-    for (const [oldest, entry] of this.#known) {
-      if (this.#known.size < MAX_SCHEMAS && this.#size + size <= MAX_SIZE) break;
-      this.#known.delete(oldest);
-      this.#size -= entry.size;
-    }
-    this.#known.set(key, { made, size });
-    this.#size += size;
   }
 
   #fail(key: string, message: string, substitute?: T): void {
