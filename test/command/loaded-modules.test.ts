@@ -28,17 +28,18 @@ async function modulesOf(...args: string[]): Promise<string[]> {
 
 const matching = (modules: readonly string[], pattern: RegExp): string[] => modules.filter((path) => pattern.test(path));
 
-test("--help, which defines every command, initializes neither a node nor a client", { tags: "slow" }, async () => {
-  const modules = await modulesOf("--help");
+test("the definitions of all commands, which `completion` loads, initialize neither a node nor a client", { tags: "slow" }, async () => {
+  const modules = await modulesOf("completion", "bash");
   expect(modules).toContain("packages/cli/src/commands/recover.ts");
   expect(matching(modules, OF_A_NODE)).toEqual([]);
   expect(matching(modules, OF_A_CLIENT)).toEqual([]);
 });
 
-test("--version initializes no command", { tags: "slow" }, async () => {
-  const modules = await modulesOf("--version");
+test("--help initializes no command", { tags: "slow" }, async () => {
+  const modules = await modulesOf("--help");
   expect(modules).toContain("packages/cli/src/exit-codes.ts");
   expect(matching(modules, /\/commands\//)).toEqual([]);
+  expect(matching(modules, OF_A_NODE)).toEqual([]);
 });
 
 test("a client's command initializes no node, and no other command", { tags: "slow" }, async ({ onTestFinished }) => {

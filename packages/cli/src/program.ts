@@ -1,80 +1,11 @@
 import { version } from "@ottla/protocol";
 import { Command, CommanderError } from "commander";
 import { refusalAdvice } from "./acls/refusal-advice.ts";
+import { commandGroups, commandNames, hiddenCommands, type ListedCommand } from "./command-list.ts";
 import { CheckFailedError, ExitWithCode, exitCodes, UsageError } from "./exit-codes.ts";
 import { InterruptedError, interruptSignal } from "./interrupt.ts";
 import type { CommandContext } from "./invocation.ts";
 import { OutputClosedError, processTerminal, type Terminal } from "./terminal.ts";
-
-/** Imports the module of a command, and returns the function that creates the command. */
-type CommandLoader = () => Promise<(context: CommandContext, program: Command) => Command>;
-
-/** The commands by task and name, in the order of `ottla --help`. */
-const commandGroups: Record<string, Record<string, CommandLoader>> = {
-  "Run and inspect": {
-    start: async () => (await import("./commands/start.ts")).startCommand,
-    cluster: async () => (await import("./commands/cluster.ts")).clusterCommand,
-    console: async () => (await import("./commands/console.ts")).consoleCommand,
-  },
-  "Topics and records": {
-    topic: async () => (await import("./commands/topic.ts")).topicCommand,
-    produce: async () => (await import("./commands/produce.ts")).produceCommand,
-    consume: async () => (await import("./commands/consume.ts")).consumeCommand,
-    schema: async () => (await import("./commands/schema.ts")).schemaCommand,
-  },
-  "Groups and transactions": {
-    group: async () => (await import("./commands/group.ts")).groupCommand,
-    offsets: async () => (await import("./commands/offsets.ts")).offsetsCommand,
-    streams: async () => (await import("./commands/streams.ts")).streamsCommand,
-    schedule: async () => (await import("./commands/schedule.ts")).scheduleCommand,
-    transaction: async () => (await import("./commands/transaction.ts")).transactionCommand,
-  },
-  "The set-up as a file": {
-    apply: async () => (await import("./commands/apply.ts")).applyCommand,
-    export: async () => (await import("./commands/apply.ts")).exportCommand,
-  },
-  "Scale and configure": {
-    broker: async () => (await import("./commands/broker.ts")).brokerCommand,
-    partition: async () => (await import("./commands/partition.ts")).partitionCommand,
-    controller: async () => (await import("./commands/controller.ts")).controllerCommand,
-    config: async () => (await import("./commands/config.ts")).configCommand,
-    feature: async () => (await import("./commands/feature.ts")).featureCommand,
-  },
-  Security: {
-    cert: async () => (await import("./commands/cert.ts")).certCommand,
-    user: async () => (await import("./commands/user.ts")).userCommand,
-    acl: async () => (await import("./commands/acl.ts")).aclCommand,
-    quota: async () => (await import("./commands/quota.ts")).quotaCommand,
-  },
-  "Backup and recovery": {
-    backup: async () => (await import("./commands/backup.ts")).backupCommand,
-    restore: async () => (await import("./commands/restore.ts")).restoreCommand,
-    recover: async () => (await import("./commands/recover.ts")).recoverCommand,
-  },
-  "Move between clusters": {
-    mirror: async () => (await import("./commands/mirror.ts")).mirrorCommand,
-  },
-  "Test and debug": {
-    test: async () => (await import("./commands/test.ts")).testCommand,
-    capture: async () => (await import("./commands/capture.ts")).captureCommand,
-    bench: async () => (await import("./commands/bench.ts")).benchCommand,
-    debug: async () => (await import("./commands/debug.ts")).debugCommand,
-  },
-  "Setup and help": {
-    context: async () => (await import("./commands/context.ts")).contextCommand,
-    completion: async () => (await import("./commands/completion.ts")).completionCommand,
-  },
-};
-
-/** The commands that `ottla --help` leaves out. */
-const hiddenCommands: Record<string, CommandLoader> = {
-  // The shell scripts that `ottla completion` prints call `ottla complete`.
-  complete: async () => (await import("./commands/complete.ts")).completeCommand,
-  // Runs Ottla's versions of Kafka's tools, as in `ottla kafka kafka-topics --list`.
-  kafka: async () => (await import("./commands/kafka.ts")).kafkaCommand,
-};
-
-const commandNames: readonly string[] = [...Object.values(commandGroups), hiddenCommands].flatMap((commands) => Object.keys(commands));
 
 /** The last line of the help of commands that are easily mistaken for each other. */
 const seeAlso = new Map([
@@ -112,14 +43,11 @@ export async function run(argv: readonly string[], given: Partial<CommandContext
   }
 }
 
-/**
- * A command line that starts with a command needs only that one. The help, the suggestion for a mistyped command and the completion of
- * words need them all.
- */
-function commandsNeededBy([first = "", second]: readonly string[]): readonly string[] {
-  if (first === "--version" || first === "-V") return [];
-  const completesWords = first === "completion" || (first === "complete" && second === "line");
-  return commandNames.includes(first) && !completesWords ? [first] : commandNames;
+/** A command line needs only the first command that it names, as in `topic list` or `help topic`. The completion of words needs them all. */
+function commandsNeededBy(argv: readonly string[]): readonly string[] {
+  const name = argv.find((word) => commandNames.includes(word));
+  if (name === undefined) return [];
+  return name === "completion" || (name === "complete" && argv.includes("line")) ? commandNames : [name];
 }
 
 /** Commander gives `--version` to the program wherever it stands, which would print Ottla's version and succeed. */
@@ -127,7 +55,7 @@ function withPullVersion(argv: readonly string[]): readonly string[] {
   return argv[0] === "schema" && argv[1] === "pull" ? argv.map((word) => word.replace(/^--version(?==|$)/, "--schema-version")) : argv;
 }
 
-/** @param names the commands to load */
+/** @param names the commands to load. The others can only be listed in the help, and suggested for a mistyped command */
 export async function createProgram(context: CommandContext, names: readonly string[] = commandNames): Promise<Command> {
   const program = new Command("ottla")
     .description("The Kafka you can npm install: a replicated, partitioned log")
@@ -144,9 +72,13 @@ export async function createProgram(context: CommandContext, names: readonly str
       "after",
       "\nStart a node with `ottla start`, then in another terminal:\n  ottla topic create orders\n  echo hello | ottla produce orders\n  ottla consume orders\n\nExit codes: 0 done (for a node: shut down cleanly), 1 refused or failed, 2 wrong command line or setting, 130 interrupted.",
     );
-  const add = async (commands: Record<string, CommandLoader>, hidden: boolean): Promise<void> => {
-    for (const [name, load] of Object.entries(commands))
-      if (names.includes(name)) program.addCommand((await load())(context, program), { hidden });
+  const add = async (commands: Record<string, ListedCommand>, hidden: boolean): Promise<void> => {
+    for (const [name, { synopsis, description, load }] of Object.entries(commands)) {
+      const isLoaded = names.includes(name);
+      const command = isLoaded ? (await load())(context, program) : new Command(name);
+      if (!isLoaded && synopsis !== undefined) command.arguments(synopsis);
+      program.addCommand(command.description(description), { hidden });
+    }
   };
   for (const [heading, commands] of Object.entries(commandGroups)) {
     program.commandsGroup(`${heading}:`);

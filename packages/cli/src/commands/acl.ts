@@ -25,7 +25,7 @@ Resources: topic:orders, topic:orders-* for a prefix, topic:* for all topics; gr
 A deny rule overrides all allow rules. The rights read, write, delete and alter imply describe.`;
 
 export function aclCommand(context: CommandContext): Command {
-  const command = new Command("acl").description("manage access rules (ACLs), and explain why a request is allowed or denied");
+  const command = new Command("acl");
   for (const make of [listCommand, allowCommand, denyCommand, removeCommand, explainCommand])
     command.addCommand(withClusterOptions(withResourceOptions(make(context)).addHelpText("after", `\n${notes}`)));
   return command;

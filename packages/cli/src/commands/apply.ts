@@ -15,7 +15,6 @@ export interface ApplyFlags extends SetupFlags {
 
 export function applyCommand(context: CommandContext): Command {
   const command = new Command("apply")
-    .description("make the cluster agree with a file of topics, schemas, permissions and quotas; never deletes a topic")
     .argument("<file>", "JSON, as ottla export prints it, or a TypeScript or JavaScript module with the set-up as its default export")
     .option("--check", "only print the differences; exit with 1 if there are any, and with 2 or 3 if the check itself fails", false)
     .option("--execute", "do not ask before a change that deletes records, moves keys to other partitions or cuts off a client", false);
@@ -28,7 +27,7 @@ export function applyCommand(context: CommandContext): Command {
 }
 
 export function exportCommand(context: CommandContext): Command {
-  const command = new Command("export").description("print the topics, schemas, permissions and quotas as a JSON file for ottla apply");
+  const command = new Command("export");
   return withSetupOptions(command).action(async (flags: SetupFlags) => (await import("../setup/apply-file.ts")).exportFile(flags, context));
 }
 

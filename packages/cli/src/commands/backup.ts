@@ -7,7 +7,6 @@ import { backupVerifyCommand } from "./backup-verify.ts";
 
 export function backupCommand(context: CommandContext): Command {
   return new Command("backup")
-    .description("the backup in the object store: its status, its restore points, whether they are intact, and its repair")
     .addCommand(withClusterOptions(backupStatusCommand(context)))
     .addCommand(backupListCommand(context))
     .addCommand(backupVerifyCommand(context))

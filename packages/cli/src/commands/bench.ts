@@ -21,10 +21,7 @@ const DEFAULT_TOPIC = "ottla-bench";
 const maxInFlight = 16_384;
 
 export function benchCommand(context: CommandContext): Command {
-  return new Command("bench")
-    .description("measure the throughput and latency of a cluster from this machine")
-    .addCommand(produceBench(context))
-    .addCommand(consumeBench(context));
+  return new Command("bench").addCommand(produceBench(context)).addCommand(consumeBench(context));
 }
 
 function produceBench(context: CommandContext): Command {

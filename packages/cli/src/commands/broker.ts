@@ -10,7 +10,7 @@ import { WaitingLine } from "../output/waiting-line.ts";
 import { replicationRate } from "../records/rate.ts";
 
 export function brokerCommand(context: CommandContext): Command {
-  const command = new Command("broker").description("list, drain, remove brokers");
+  const command = new Command("broker");
   for (const make of [listCommand, drainCommand, removeCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }

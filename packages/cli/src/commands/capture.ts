@@ -34,7 +34,6 @@ A test loads it with cluster.load("orders.jsonl") of @ottla/test; ottla produce 
 
 export function captureCommand(context: CommandContext): Command {
   return withRegistryOptions(withClusterOptions(new Command("capture")))
-    .description("save a range of records to an editable JSON Lines file for tests, with their partitions, timestamps and exact bytes")
     .argument("<topics...>")
     .option("--from <position>", "beginning, an offset, -10m, a date, @milliseconds", "beginning")
     .option("--until <position>", "the first record to leave out: end, an offset, -10m, a date, @milliseconds", "end")

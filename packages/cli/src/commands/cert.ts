@@ -25,9 +25,7 @@ type Outcome = IssuedCertificate & {
 };
 
 export function certCommand(context: CommandContext): Command {
-  const command = new Command("cert").description(
-    "create and manage TLS certificates for a cluster: a certificate authority, nodes and clients",
-  );
+  const command = new Command("cert");
   for (const make of [createCommand, renewCommand, revokeCommand, listCommand])
     command.addCommand(
       make(context)

@@ -10,7 +10,7 @@ import { clusterStatusCommand } from "./cluster-status.ts";
 import { rollingRestartCommand } from "./rolling-restart.ts";
 
 export function clusterCommand(context: CommandContext): Command {
-  const command = new Command("cluster").description("check a cluster's health, balance it, restart its nodes, or run one on this machine");
+  const command = new Command("cluster");
   for (const make of [
     clusterStatusCommand,
     clusterCheckCommand,

@@ -20,7 +20,6 @@ const POWERSHELL = `Register-ArgumentCompleter -Native -CommandName ottla -Scrip
  */
 export function completionCommand({ terminal }: CommandContext, program: Command): Command {
   return new Command("completion")
-    .description("print a completion script: source <(ottla completion bash)")
     .addArgument(new Argument("<shell>").choices(["bash", "zsh", "fish", "powershell"]))
     .action(async (shell: "bash" | "zsh" | "fish" | "powershell") => {
       // For each command path, such as "topic create": the fixed `words` to offer, and in `names` whether to offer names of topics or of

@@ -14,7 +14,6 @@ interface Target extends ClusterFlags {
 
 export function configCommand(context: CommandContext): Command {
   return new Command("config")
-    .description("settings of topics and nodes")
     .addCommand(listCommand(context))
     .addCommand(checkCommand(context))
     .addCommand(withClusterOptions(describeCommand(context)))

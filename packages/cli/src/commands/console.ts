@@ -24,7 +24,6 @@ interface ConsoleFlags extends ClusterFlags, RegistryFlags {
 
 export function consoleCommand(context: CommandContext): Command {
   const command = new Command("console")
-    .description("serve the web console for any Kafka or Ottla cluster, on this machine")
     .option("--allow-writes", "let the page write records and change the cluster; it is read-only by default", false)
     .option("--port <port>", "the port on 127.0.0.1; 0 picks a free one", "0")
     .addHelpText("after", "\nExamples:\n  ottla console -b broker:9092 --registry http://registry:8081\n  ottla console --context prod");

@@ -84,7 +84,6 @@ Examples:
 
 export function consumeCommand(context: CommandContext): Command {
   return withRegistryOptions(withClusterOptions(new Command("consume")))
-    .description("read records, by default from the beginning to the current end")
     .argument("<topics...>")
     .option("-p, --partition <number>", "only this one, may be repeated (with one topic)", collectRepeated, [])
     .option("--from <position>", "beginning (default), end, an offset, -10 for the last ten of each partition, a date, @milliseconds")

@@ -32,7 +32,7 @@ Examples:
 A context saves only these flags, not the OTTLA_… variables, and no secret: it names files and variables.`;
 
 export function contextCommand(context: CommandContext): Command {
-  const command = new Command("context").description("save connections under a name, for --context NAME or OTTLA_CONTEXT");
+  const command = new Command("context");
   for (const make of [addCommand, listCommand, showCommand, removeCommand]) command.addCommand(make(context));
   return command;
 }

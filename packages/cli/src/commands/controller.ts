@@ -9,7 +9,6 @@ import { controllerRecoverCommand } from "./controller-recover.ts";
 
 export function controllerCommand(context: CommandContext): Command {
   return new Command("controller")
-    .description("the quorum of controllers: list, add, remove, replace voters")
     .addCommand(withClusterOptions(listCommand(context)))
     .addCommand(
       voterCommand(context, "add", "add a voter: a node that runs with the controller role and has caught up", (admin, nodeId, call) =>

@@ -12,7 +12,7 @@ interface Options {
 }
 
 export function debugCommand(context: CommandContext): Command {
-  return new Command("debug").description("tools to see what clients and servers send").addCommand(wireCommand(context));
+  return new Command("debug").addCommand(wireCommand(context));
 }
 
 function wireCommand({ terminal, signal, runsUntilStopped }: CommandContext): Command {

@@ -8,7 +8,6 @@ import { printItems } from "../output/show.ts";
 
 export function featureCommand(context: CommandContext): Command {
   return new Command("feature")
-    .description("the features of the cluster and their levels")
     .addCommand(withClusterOptions(describeCommand(context)))
     .addCommand(withClusterOptions(upgradeCommand(context)));
 }

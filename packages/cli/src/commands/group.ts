@@ -9,9 +9,7 @@ import { listCommand } from "./group-list.ts";
 import { resetOffsetsCommand } from "./group-reset.ts";
 
 export function groupCommand(context: CommandContext): Command {
-  const command = new Command("group").description(
-    "consumer groups and share groups: show their lag, assignments and rebalances; reset their offsets",
-  );
+  const command = new Command("group");
   for (const make of [
     listCommand,
     describeCommand,

@@ -6,12 +6,10 @@ import type { StatusFlags } from "../mirror/reports.ts";
 import { collectRepeated } from "../option-values.ts";
 
 export function mirrorCommand(context: CommandContext): Command {
-  const mirror = new Command("mirror")
-    .description("copy a live Kafka or Ottla cluster into Ottla with the same offsets, or keep a standby")
-    .addHelpText(
-      "after",
-      "\n  ottla mirror start  --from old:9092 --to new:9093\n  ottla mirror status --from old:9092 --to new:9093\n  ottla mirror finish --from old:9092 --to new:9093",
-    );
+  const mirror = new Command("mirror").addHelpText(
+    "after",
+    "\n  ottla mirror start  --from old:9092 --to new:9093\n  ottla mirror status --from old:9092 --to new:9093\n  ottla mirror finish --from old:9092 --to new:9093",
+  );
   const add = (name: string, description: string): Command => withRouteOptions(mirror.command(name).description(description));
 
   withCopyOptions(add("start", "copy topics, group offsets, schemas, ACLs and quotas, and follow them until it is stopped"))

@@ -5,7 +5,7 @@ import { type ClusterFlags, clusterOptions, type CommandContext, withClient, wit
 import { printItems } from "../output/show.ts";
 
 export function offsetsCommand(context: CommandContext): Command {
-  const command = new Command("offsets").description("the offsets of a topic's partitions");
+  const command = new Command("offsets");
   command.addCommand(withClusterOptions(topicCommand(context)));
   return command;
 }

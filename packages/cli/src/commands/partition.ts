@@ -23,7 +23,7 @@ import { partitionListCommand } from "./partition-list.ts";
 const POLL_INTERVAL_MS = 500;
 
 export function partitionCommand(context: CommandContext): Command {
-  const command = new Command("partition").description("list partitions, move their replicas, elect their leaders");
+  const command = new Command("partition");
   for (const make of [partitionListCommand, reassignCommand, repairCommand, electCommand])
     command.addCommand(withClusterOptions(make(context)));
   return command;

@@ -65,7 +65,6 @@ Examples:
 
 export function produceCommand(context: CommandContext): Command {
   return withRegistryOptions(withClusterOptions(new Command("produce")))
-    .description("write records from standard input or files: lines, JSON or CSV, also compressed with gzip")
     .argument("<topic>")
     .option("-f, --file <path>", "instead of standard input, may be repeated; - is standard input", collectRepeated, [])
     .addOption(

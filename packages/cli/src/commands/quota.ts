@@ -32,7 +32,7 @@ Limits, which apply per broker:
   connection_creation_rate  connections per second, of an address`;
 
 export function quotaCommand(context: CommandContext): Command {
-  const command = new Command("quota").description("manage quotas of users, clients and addresses; requests above a quota are throttled");
+  const command = new Command("quota");
   for (const make of [listCommand, setCommand, removeCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }

@@ -5,7 +5,6 @@ import type { RecoverOptions } from "../recover/recover-logs.ts";
 
 export function recoverCommand(context: CommandContext): Command {
   return new Command("recover")
-    .description("list the damaged offsets in the data directory of a stopped node, and give them up with --accept-loss")
     .option("--data-dir <path>", "default: data.dir")
     .option(
       "--log <log[=topic]>",

@@ -26,7 +26,6 @@ its records until you set a retention. If the copy is interrupted, the same comm
 
 export function restoreCommand(context: CommandContext): Command {
   const command = new Command("restore")
-    .description("restore a cluster from its backup into the empty data directory of one node, or one topic into a running cluster")
     .argument("[settings...]", "the settings with which the node will be started: --node-id, --controller-quorum-voters")
     .requiredOption("--from <url>", "the remote.storage.url of the cluster that was backed up; it is only read")
     .option("--until <time>", "take the newest restore point at or before this time, such as 2026-03-01T02:00Z; default: the newest")

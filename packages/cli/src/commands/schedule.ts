@@ -32,5 +32,5 @@ export function scheduleCommand(context: CommandContext): Command {
         if (unread.length > 0) throw new Error(unread.join("\n"));
       });
     });
-  return new Command("schedule").description("schedules of @ottla/client: list them").addCommand(withClusterOptions(list));
+  return new Command("schedule").addCommand(withClusterOptions(list));
 }

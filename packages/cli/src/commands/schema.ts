@@ -20,7 +20,7 @@ import { inferCommand } from "./schema-infer.ts";
 import { pullCommand } from "./schema-pull.ts";
 
 export function schemaCommand(context: CommandContext): Command {
-  const command = new Command("schema").description("Avro, Protobuf and JSON schemas in any registry: register, compare, generate types");
+  const command = new Command("schema");
   for (const make of [listCommand, registerCommand, checkCommand, diffCommand, pullCommand, inferCommand, copyCommand])
     command.addCommand(make(context));
   return command;

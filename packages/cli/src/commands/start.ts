@@ -34,7 +34,6 @@ export type Companion = (config: NodeConfig, starting: Promise<Node>, warn: (tex
 
 export function startCommand(context: CommandContext & { readonly companion?: Companion | undefined }): Command {
   return new Command("start")
-    .description("run a node in this terminal until SIGINT or SIGTERM")
     .argument(
       "[settings...]",
       "every setting as a flag: --data-dir ./data, --node-id 1, --log-segment-bytes 1073741824 (`ottla config list` shows all)",

@@ -31,7 +31,7 @@ The command shows what it deletes, and asks for confirmation on a terminal. Inpu
 stops halfway, run it again.`;
 
 export function streamsCommand(context: CommandContext): Command {
-  const command = new Command("streams").description("applications of @ottla/streams: reset or remove one");
+  const command = new Command("streams");
   for (const action of ["reset", "remove"] as const) command.addCommand(withClusterOptions(deletingCommand(action, context)));
   return command;
 }

@@ -21,7 +21,6 @@ interface Options {
 
 export function testCommand(context: CommandContext): Command {
   return new Command("test")
-    .description("run a command, such as your tests, against a temporary cluster")
     .argument("<command...>", "the command after --, as in: ottla test -- pytest")
     .option("--brokers <number>", "how many brokers; 1 by default, 3 with --faults")
     .option(

@@ -19,7 +19,7 @@ import { trimCommand } from "./topic-trim.ts";
 const explainAfterMs = 1_000;
 
 export function topicCommand(context: CommandContext): Command {
-  const command = new Command("topic").description("create, list, describe, alter, delete topics; send dead letters back");
+  const command = new Command("topic");
   for (const make of [
     createCommand,
     listCommand,

@@ -16,9 +16,7 @@ const listColumns = `Columns:
   TIMEOUT   the cluster aborts a transaction that is open for longer`;
 
 export function transactionCommand(context: CommandContext): Command {
-  const command = new Command("transaction").description(
-    "transactions: list the open ones with their age and partitions, abort one, or resolve one in doubt",
-  );
+  const command = new Command("transaction");
   for (const make of [listCommand, describeCommand, abortCommand, resolveCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }

@@ -25,7 +25,7 @@ Kafka's clients authenticate with it by PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, o
 Connected clients stay connected until they authenticate again (connections.max.reauth.ms).`;
 
 export function userCommand(context: CommandContext): Command {
-  const command = new Command("user").description("users and their passwords");
+  const command = new Command("user");
   for (const make of [listCommand, setCommand, deleteCommand]) command.addCommand(withClusterOptions(make(context)));
   return command;
 }
