@@ -1,4 +1,4 @@
-import type { ProtocolError, Uuid } from "@ottla/protocol";
+import type { pb, ProtocolError, Uuid } from "@ottla/protocol";
 import type { RawRecord } from "../consumer/partitions/partition.ts";
 import { NOT_STARTED, type Startable } from "./started-records.ts";
 
@@ -38,6 +38,8 @@ export class HeldRecord implements Startable {
   readonly attempt: number;
   /** How many of the last deliveries in a row have ended without an acknowledgement, as far as the partition's leader knows. */
   readonly crashes: number;
+  /** Whether any delivery has ended that way, also before that row. */
+  readonly hasCrashed: boolean;
   /** Whether the delivery count has reached this worker's limit, or the group's limit if the broker runs the last release. */
   readonly isLast: boolean;
   /** When it was received, on the monotonic clock. */
@@ -53,7 +55,7 @@ export class HeldRecord implements Startable {
   constructor(
     id: HeldRecordId,
     record: RawRecord,
-    { attempt, crashes, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "crashes" | "isLast" | "sinceMs">,
+    { attempt, crashes, isLast, sinceMs }: Pick<HeldRecord, "attempt" | "isLast" | "sinceMs"> & Pick<pb.TakenRecords, "crashes">,
   ) {
     this.at = id.at;
     this.offset = id.offset;
@@ -62,7 +64,8 @@ export class HeldRecord implements Startable {
     this.lockId = id.lockId;
     this.record = record;
     this.attempt = attempt;
-    this.crashes = crashes;
+    this.crashes = crashes ?? 0;
+    this.hasCrashed = crashes !== undefined;
     this.isLast = isLast;
     this.sinceMs = sinceMs;
   }

@@ -189,7 +189,8 @@ export class RecordProcessor {
 
   async #handleFailure(held: HeldRecord, error: unknown): Promise<void> {
     const { retry } = this.#options.runSettings;
-    const { attempts } = retry;
+    // The broker cannot tell whether a worker that died had started a record or only prefetched it, so one such delivery is made up for.
+    const attempts = retry.attempts + (held.hasCrashed ? 1 : 0);
     const { record, attempt } = held;
     const { topic, partition, offset } = record;
     const { logger } = this.#options.client.cluster;

@@ -88,7 +88,7 @@ export async function decodeAcquiredRecords(
           headers,
           leaderEpoch: header.leaderEpoch,
         });
-        const { deliveries: attempt, crashes = 0 } = run;
+        const { deliveries: attempt, crashes } = run;
         const isLast = attempt >= deliveryLimit;
         read.push(new HeldRecord(idOf(offset), record, { attempt, crashes, isLast, sinceMs }));
       }

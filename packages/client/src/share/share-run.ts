@@ -11,21 +11,13 @@ import { LockRenewer } from "./locks.ts";
 import { Membership } from "./membership.ts";
 import type { ShareSettings, ShareRunSettings } from "./options.ts";
 import { Acknowledger } from "./outcomes.ts";
+import { MAX_WAIT_MS, Prefetch } from "./prefetch.ts";
 import { RecordProcessor } from "./processing.ts";
 import { RateWindow } from "./rate-limit.ts";
 import { Reclaimer } from "./reclaimer.ts";
 import { StartedRecords } from "./started-records.ts";
 import { ThreadMembership } from "./thread-membership.ts";
 
-/**
- * Records are prefetched only if callbacks typically take less than this. With slower callbacks, a prefetched record would wait here while
- * another member could process it.
- */
-const FAST_CALLBACK_MS = 100;
-/** Prefetched records are released when no callback has finished for this long. */
-const STALLED_MS = 500;
-/** With fast callbacks, the queue keeps at most this many records for each callback that may run at a time. */
-const MAX_QUEUED_PER_CALLBACK = 4;
 /** Besides the running ones, the list of started records has room for this many whose acknowledgement is pending. */
 const MAX_UNCONFIRMED = 4_096;
 /** A worker that is closing logs an error when it has waited this long for its callbacks. */
@@ -37,6 +29,7 @@ export class ShareRun {
   readonly #cluster: Cluster;
   readonly #subscription: ShareSettings;
   readonly #concurrency: number;
+  readonly #prefetch: Prefetch;
   readonly #rate: RateWindow | null;
   readonly #membership: Membership;
   readonly #acknowledger: Acknowledger;
@@ -51,7 +44,7 @@ export class ShareRun {
   /** The epoch in which the queued records were fetched. While `#started` has a later one, nothing is started or fetched. */
   #epoch = 0;
   #thread: ThreadMembership | null = null;
-  /** The timer that releases the queued records if none of them is started within `STALLED_MS`. */
+  /** The timer that releases the queued records if none of them is started within `MAX_WAIT_MS`. */
   #stallCheck: Timer | null = null;
   readonly #ending = new AbortController();
   #failure: unknown = null;
@@ -60,11 +53,10 @@ export class ShareRun {
    * because the crash would cost that record a delivery attempt too.
    */
   #isProcessingSuspect = false;
-  /**
-   * The moving average of a callback's duration. The initial value counts as slow, so nothing is prefetched until callbacks have proved
-   * fast.
-   */
-  #averageCallbackMs = FAST_CALLBACK_MS;
+  /** Resolves when the brokers have answered the last release of queued records. */
+  #released: Promise<unknown> = Promise.resolve();
+  /** How many records wait for `#released`. The rate limit has not counted them yet. */
+  #awaitingReleaseCount = 0;
 
   /** @param onDone called for each record that was processed or dead-lettered, once the broker has confirmed its acknowledgement */
   constructor(
@@ -79,6 +71,9 @@ export class ShareRun {
     this.#cluster = cluster;
     this.#subscription = subscription;
     this.#concurrency = work.concurrency;
+    this.#prefetch = new Prefetch(work.concurrency);
+    // A callback that blocks the event loop delays the acknowledgements of the records just before it, and each of them holds up its key.
+    if (work.keepsOrder) this.#prefetch.keepSmall();
     this.#rate = work.rateLimit && new RateWindow(cluster.host.clock, work.rateLimit, () => this.#startNext());
     this.#membership = new Membership(cluster, subscription, work);
     this.#acknowledger = new Acknowledger(cluster, subscription.group, this.#membership.id);
@@ -124,6 +119,8 @@ export class ShareRun {
       topics: this.#subscription.names,
       started: this.#started,
       onTakeoverEnded: () => this.#takeoverEnded(),
+      // Without the thread, nothing releases the records that wait behind a callback that blocks the event loop.
+      onNoThread: () => this.#prefetch.keepSmall(),
     });
     this.#thread = thread;
     const unwatch = this.#subscription.names.map((name) => metadata.watch(name));
@@ -158,7 +155,7 @@ export class ShareRun {
   async #end(): Promise<void> {
     this.#ending.abort();
     this.#stallCheck?.cancel();
-    for (const held of this.#queue.splice(0)) void this.#release(held);
+    this.#releaseQueued();
     const slowClose = this.#cluster.host.clock.after(SLOW_CLOSE_MS, () =>
       this.#cluster.logger.error(
         { group: this.#subscription.group, running: this.#running.size },
@@ -184,14 +181,14 @@ export class ShareRun {
   }
 
   get #startsLeft(): number {
-    return this.#rate?.available ?? Infinity;
+    return (this.#rate?.available ?? Infinity) - this.#awaitingReleaseCount;
   }
 
   /** How many more records this consumer can accept now. */
   #room(): number {
-    const prefetch = this.#averageCallbackMs < FAST_CALLBACK_MS ? this.#concurrency : 0;
     const mayFetch = this.#acceptsRecords && this.#started.epoch === this.#epoch;
-    return mayFetch ? Math.min(this.#concurrency + prefetch - this.#running.size, this.#startsLeft) - this.#queue.length : 0;
+    const queuedCount = this.#queue.length;
+    return mayFetch ? Math.min(this.#prefetch.room(this.#running.size + queuedCount), this.#startsLeft - queuedCount) : 0;
   }
 
   /** @returns how many of the records were started or queued */
@@ -207,28 +204,31 @@ export class ShareRun {
     for (const held of records) this.#locks.add(held);
     this.#reclaimer.watch(records);
     this.#queue.push(...records);
+    // A record of a worker that has crashed may crash this one too, so nothing is prefetched behind it. It goes first and may wait for a
+    // callback, or a busy worker would release it again and again.
+    const hasCrashed = records.some((held) => held.hasCrashed);
+    if (hasCrashed) {
+      this.#prefetch.reset();
+      this.#queue.sort((one, other) => Number(other.hasCrashed) - Number(one.hasCrashed));
+    }
+    // More records can arrive than `#room` allows now, because several brokers are fetched from in parallel, or because callbacks have
+    // become slow. Release the surplus, so that other members can start on it at once.
+    const wantedCount = Math.max(this.#concurrency - this.#running.size + this.#prefetch.maxQueued, hasCrashed ? 1 : 0);
+    const surplusCount = this.#releaseQueued(this.#acceptsRecords ? Math.min(wantedCount, this.#startsLeft) : 0);
     this.#startNext();
-    // More records can arrive than `#room` allowed, because several brokers are fetched from in parallel and each may fill all the room.
-    // Release the surplus, so that other members can start on it at once. If callbacks are slow, or no record may be started, the whole
-    // queue is surplus.
-    const mayQueue = this.#acceptsRecords && this.#averageCallbackMs < FAST_CALLBACK_MS;
-    const maxQueued = mayQueue ? Math.min(MAX_QUEUED_PER_CALLBACK * this.#concurrency, this.#startsLeft) : 0;
-    const surplus = this.#queue.splice(maxQueued);
-    for (const held of surplus) void this.#release(held);
     this.#watchQueue();
-    return Math.max(0, records.length - surplus.length);
+    return Math.max(0, records.length - surplusCount);
   }
 
   /** Releases the records that wait behind slow callbacks, so that other members can process them. */
   #watchQueue(): void {
     const [first] = this.#queue;
     if (first === undefined || this.#stallCheck !== null) return;
-    this.#stallCheck = this.#cluster.host.clock.after(STALLED_MS, () => {
+    this.#stallCheck = this.#cluster.host.clock.after(MAX_WAIT_MS, () => {
       this.#stallCheck = null;
       if (this.#queue[0] !== first) return this.#watchQueue();
-      // No record has left the queue for `STALLED_MS`. Callbacks now count as slow, which ends the prefetching.
-      this.#averageCallbackMs = Math.max(this.#averageCallbackMs, FAST_CALLBACK_MS);
-      for (const held of this.#queue.splice(0)) void this.#release(held);
+      this.#prefetch.reset();
+      this.#releaseQueued();
     });
   }
 
@@ -246,8 +246,8 @@ export class ShareRun {
     const { epoch } = this.#started;
     if (epoch === this.#epoch || epoch % 2 !== 0) return;
     this.#epoch = epoch;
-    this.#averageCallbackMs = Math.max(this.#averageCallbackMs, FAST_CALLBACK_MS);
-    for (const held of this.#queue.splice(0)) void this.#release(held);
+    this.#prefetch.reset();
+    this.#releaseQueued();
     this.#fetcher.fetchIfNeeded();
   }
 
@@ -257,8 +257,7 @@ export class ShareRun {
       if (held === undefined) break;
       // A record is lost when this member no longer has its lock.
       if (held.isLost) continue;
-      const work = this.#processor.mayBePoisonPill(held) ? this.#processSuspect(held) : this.#process(held, this.#epoch);
-      const running = work.finally(() => {
+      const running = this.#start(held).finally(() => {
         this.#running.delete(running);
         this.#startNext();
       });
@@ -268,23 +267,45 @@ export class ShareRun {
     this.#fetcher.fetchIfNeeded();
   }
 
+  #start(held: HeldRecord): Promise<void> {
+    if (this.#processor.mayBePoisonPill(held)) return this.#processSuspect(held);
+    return held.hasCrashed ? this.#processAfterRelease(held) : this.#process(held, this.#epoch);
+  }
+
   async #process(held: HeldRecord, epoch: number): Promise<void> {
     if (!this.#started.tryStart(held, epoch)) return await this.#release(held);
     const { clock } = this.#cluster.host;
     const startedMs = clock.monotonicMs();
     this.#rate?.countStart();
     await this.#processor.process(held);
-    this.#averageCallbackMs = 0.9 * this.#averageCallbackMs + 0.1 * (clock.monotonicMs() - startedMs);
+    this.#prefetch.onCallbackEnded(clock.monotonicMs() - startedMs);
+    // The whole queue is released, because the next callback might block the event loop before the release has been sent.
+    if (this.#prefetch.isTooMany(this.#queue.length)) this.#releaseQueued();
   }
 
-  /** Processes a possible poison pill. The queued records are released first, so that a crash does not use up their delivery attempts. */
+  /** Processes a possible poison pill, and starts no other record meanwhile. */
   async #processSuspect(held: HeldRecord): Promise<void> {
-    const epoch = this.#epoch;
     this.#isProcessingSuspect = true;
-    await Promise.all(this.#queue.splice(0).map((other) => this.#release(other)));
+    this.#releaseQueued();
+    await this.#processAfterRelease(held);
+    this.#isProcessingSuspect = false;
+  }
+
+  /** Processes a record once the brokers have taken back the released ones, so that a crash does not use up their delivery attempts. */
+  async #processAfterRelease(held: HeldRecord): Promise<void> {
+    const epoch = this.#epoch;
+    this.#awaitingReleaseCount++;
+    await this.#released;
+    this.#awaitingReleaseCount--;
     if (this.#ending.signal.aborted) await this.#release(held);
     else if (!held.isLost) await this.#process(held, epoch);
-    this.#isProcessingSuspect = false;
+  }
+
+  /** Releases the queued records but the first `keptCount`, and returns how many it has released. */
+  #releaseQueued(keptCount = 0): number {
+    const records = this.#queue.splice(keptCount);
+    if (records.length > 0) this.#released = Promise.all(records.map((held) => this.#release(held)));
+    return records.length;
   }
 
   async #release(held: HeldRecord): Promise<void> {

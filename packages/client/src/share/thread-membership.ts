@@ -6,6 +6,8 @@ export interface ThreadMembershipOptions extends Pick<MemberInfo, "group" | "mem
   readonly client: ClientContext;
   readonly started: StartedRecords;
   readonly onTakeoverEnded: () => void;
+  /** Called when the thread cannot be used, or has failed. */
+  readonly onNoThread: () => void;
 }
 
 /** The registration of one share consumer with the {@link lockThread}. Warns if the consumer has to work without the thread. */
@@ -20,11 +22,12 @@ export class ThreadMembership implements Disposable {
     this.#options = options;
     const { client, started, onTakeoverEnded } = options;
     const onFailed = (why: string): void => {
-      this.#warn(why);
+      this.#goWithoutThread(why);
       started.endTakeover();
       onTakeoverEnded();
     };
-    if (client.threadOptions === "not-cloneable") this.#warn("an option of the client is a function, which a thread cannot call");
+    if (client.threadOptions === "not-cloneable")
+      this.#goWithoutThread("an option of the client is a function, which a thread cannot call");
     else if (client.threadOptions !== "own-host") this.#id = lockThread.add(client.cluster.host.clock, { onTakeoverEnded, onFailed });
   }
 
@@ -50,7 +53,8 @@ export class ThreadMembership implements Disposable {
     if (this.#id !== null) lockThread.delete(this.#id);
   }
 
-  #warn(why: string): void {
+  #goWithoutThread(why: string): void {
+    this.#options.onNoThread();
     this.#options.client.cluster.warnOnce(
       { group: this.#options.group, error: why },
       `this worker has no thread to renew its record locks: ${why}. A job that blocks the event loop for longer than share.record.lock.duration.ms will be delivered again`,

@@ -82,7 +82,7 @@ test.each<[string, JobEvent, Record<string, unknown>]>([
   ["ann", { kind: "lock lost", rules: { ...rules, hasDeadLetterTopic: false } }, { kind: "done", how: "dropped" }],
   ["ann", EVENTS["released untouched"], { kind: "available", deliveries: 2, crashes: 1 }],
   [WORKER, EVENTS["lock lost"], { kind: "available", deliveries: 3, crashes: 2 }],
-  [WORKER, { kind: "released", pause: null, rules }, { kind: "available", deliveries: 3 }],
+  [WORKER, { kind: "released", pause: null, rules }, { kind: "available", deliveries: 3, crashes: 0 }],
   [
     WORKER,
     { ...EVENTS.rejected, isDeadLettered: true, rules: { ...rules, hasDeadLetterTopic: false } },

@@ -31,8 +31,9 @@ interface Counts {
   /** The delivery count. It includes the running delivery of a locked job. */
   readonly deliveries: number;
   /**
-   * How many deliveries in a row to workers of `@ottla/client` have ended with a lost lock; undefined for none. The next worker is told, so
-   * that it can dead-letter a job that crashes its workers. The count is not stored.
+   * How many deliveries in a row to workers of `@ottla/client` have ended with a lost lock; undefined if none ever has, and 0 after the
+   * end of such a row. The next worker is told, so that it can dead-letter a job that crashes its workers, and spare the jobs that were
+   * prefetched with it. The count is not stored.
    */
   readonly crashes?: number | undefined;
 }
@@ -143,7 +144,7 @@ export function transition(state: JobState, event: JobEvent): JobState | null {
       case "corrupt":
         return dead(deliveries, "corrupt", event.rules);
       case "released":
-        return afterFailure(lock, { deliveries }, event.rules, event.pause);
+        return afterFailure(lock, { deliveries, crashes: crashes === undefined ? undefined : 0 }, event.rules, event.pause);
       case "released untouched":
         return deliverable({ deliveries: deliveries - 1, crashes }, event.pause);
       case "lock lost":
