@@ -1,4 +1,4 @@
-import type { TopicPartitionOffset } from "@ottla/client";
+import type { TopicPartition, TopicPartitionOffset } from "@ottla/client";
 import type { Partition } from "@ottla/client/internal";
 import { uuidToText } from "@ottla/protocol";
 import { SqlError } from "../errors.ts";
@@ -29,6 +29,11 @@ export interface OffsetRow extends Position {
   readonly isOpen: boolean;
 }
 
+/** The order in which a transaction locks several rows, so that two transactions cannot deadlock. */
+export function compareRows(one: TopicPartition, other: TopicPartition): number {
+  return one.topic.localeCompare(other.topic, "en") || one.partition - other.partition;
+}
+
 /** The statements on one group's rows of the offsets table. */
 export class OffsetRows<Tx> {
   readonly #sql: Executor<Tx>;
@@ -49,20 +54,25 @@ export class OffsetRows<Tx> {
   }
 
   async read(tx: Tx, partition: Partition): Promise<OffsetRow | undefined> {
-    return (await this.#select(tx, (bind) => this.#where(partition, bind))).get(partition.label);
+    return (await this.readEach(tx, [partition]))[0];
+  }
+
+  /** Reads the rows of the partitions with one statement, and returns them in the same order. */
+  async readEach(tx: Tx, partitions: readonly Partition[]): Promise<(OffsetRow | undefined)[]> {
+    const rows = await this.#select(tx, (bind) => partitions.map((partition) => this.#where(partition, bind)).join(" or "));
+    return partitions.map(({ label }) => rows.get(label));
   }
 
   /**
    * Locks the row by writing our claim, if the row is at `nextOffset` and has no open claim. Unlike SELECT FOR UPDATE, this also works in
    * SQLite. The claim also shows later whether we are still in the same transaction, because a rollback removes it.
    */
-  async lock(tx: Tx, partition: Partition, claim: string, nextOffset: number): Promise<OffsetRow | undefined> {
+  async lock(tx: Tx, partition: Partition, claim: string, nextOffset: number): Promise<void> {
     await this.#sql.query(
       tx,
       (bind) => `update ${this.#table} set claim = ${bind(OPEN + claim)}
         where ${this.#where(partition, bind)} and next_offset = ${bind(nextOffset)} and coalesce(claim, '') not like '${OPEN}%'`,
     );
-    return await this.read(tx, partition);
   }
 
   insert(tx: Tx, { topic, partition }: Partition, offset: number): Promise<void> {
@@ -93,12 +103,11 @@ export class OffsetRows<Tx> {
    * Removes the prefix {@link OPEN} from our claim, and stores the position if there is one. If the row does not have our open claim,
    * nothing changes.
    */
-  async close(tx: Tx, partition: Partition, claim: string, position: Position | null): Promise<OffsetRow | undefined> {
+  async close(tx: Tx, partition: Partition, claim: string, position: Position | null): Promise<void> {
     await this.#sql.query(tx, (bind) => {
       const moved = position === null ? "" : `next_offset = ${bind(position.nextOffset)}, last_record = ${bind(position.lastRecord)}, `;
       return `update ${this.#table} set ${moved}claim = ${bind(claim)} where ${this.#where(partition, bind)} and claim = ${bind(OPEN + claim)}`;
     });
-    return await this.read(tx, partition);
   }
 
   #where({ topic, partition }: { readonly topic: { readonly name: string }; readonly partition: number }, bind: Bind): string {

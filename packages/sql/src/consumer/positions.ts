@@ -85,11 +85,12 @@ export class Positions<Tx> {
   }
 
   /** Notes what a transaction has stored. */
-  async advance(partition: Partition, aligned: Aligned, nextOffset: number): Promise<void> {
-    aligned.nextOffset = nextOffset;
+  async advance(stored: readonly { partition: Partition; aligned: Aligned; nextOffset: number }[]): Promise<void> {
+    for (const { aligned, nextOffset } of stored) aligned.nextOffset = nextOffset;
+    const offsets = stored.map(({ partition, nextOffset }) => ({ partition, offset: nextOffset }));
     // Without autoCommit, nothing else commits to the group. The group's offset is needed in two cases. A consumer that does not use the
     // database starts from it. And if the table of offsets is lost, an operator can tell the consumers to continue from it.
-    if (!this.#parts.settings.autoCommit) await this.#commit([{ partition, offset: nextOffset }], { silenceMs: COMMIT_SILENCE_MS });
+    if (!this.#parts.settings.autoCommit) await this.#commit(offsets, { silenceMs: COMMIT_SILENCE_MS });
   }
 
   #commit(...args: Parameters<ConsumerParts["commits"]["commitOffsets"]>): Promise<void> {
@@ -147,8 +148,9 @@ export class Positions<Tx> {
 
   /** @returns false if the row is no longer at `nextOffset` */
   async #store(partition: Partition, nextOffset: number, position: Position): Promise<boolean> {
-    const expected = { partition, nextOffset, timeoutMs: this.#timeoutMs };
-    return (await this.#writes.run(() => transact(this.#sql, this.#parts, expected, async () => position))).kind === "committed";
+    const options = { expected: [{ partition, nextOffset }], timeoutMs: this.#timeoutMs };
+    const outcome = await this.#writes.run(() => transact(this.#sql, this.#parts, options, async () => new Map([[partition, position]])));
+    return outcome.kind === "committed";
   }
 
   /**

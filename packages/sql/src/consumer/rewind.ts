@@ -6,7 +6,7 @@ import { assert, ProtocolError } from "@ottla/protocol";
 import { noEffectError, SqlError } from "../errors.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
 import { markOf } from "./group-marks.ts";
-import { OffsetRows } from "./offset-rows.ts";
+import { compareRows, OffsetRows } from "./offset-rows.ts";
 
 export interface Rewind {
   readonly group: string;
@@ -34,9 +34,7 @@ export async function rewind<Tx>(
   const marked = await sql.locking(ottla.context.cluster.host.clock, options.timeoutMs ?? DEFAULT_TIMEOUT_MS, async (tx) => {
     if ((await rows.all(tx)).size === 0)
       throw new SqlError("INVALID_STATE", `Cannot rewind: ${table} has no offsets of group "${group}". Check its name, and the database`);
-    // In a fixed order, so that two rewinds cannot deadlock.
-    const sorted = plan.toSorted((one, other) => one.topic.localeCompare(other.topic, "en") || one.partition - other.partition);
-    for (const planned of sorted) await rows.move(tx, planned, idOf(planned));
+    for (const planned of plan.toSorted(compareRows)) await rows.move(tx, planned, idOf(planned));
     const stored = await rows.all(tx);
     return plan.map((planned) => {
       const { topic, partition, offset } = planned;

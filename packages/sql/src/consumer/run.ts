@@ -16,19 +16,30 @@ import { Sender } from "../outbox/sender.ts";
 import type { Executor } from "../sql/executor.ts";
 import { describe, isSchemaError } from "../sql/failures.ts";
 import { positionAfter } from "./history.ts";
+import type { Position } from "./offset-rows.ts";
 import { Positions } from "./positions.ts";
 import type { Batch, RunSettings } from "./settings.ts";
-import { type Outcome, transact, type Work } from "./transaction.ts";
+import { type Outcome, type Reached, transact, type Work } from "./transaction.ts";
 
 /**
  * The interval at which the consumer "aligns": it reads the offsets that are stored in the database, and seeks each partition that is at a
  * different offset (see positions.ts). That is how an idle consumer notices that the database was restored.
  */
 const ALIGN_EVERY_MS = 5_000;
-/** With `eachRecord`, no further record is added to a transaction after this time, so that the transaction holds its locks briefly. */
+/** No further record or batch is added to a transaction after this time, so that the transaction holds its locks briefly. */
 const MAX_FILL_MS = 100;
+/** Each partition costs two statements, and lengthens the condition of two more. */
+const MAX_PARTITIONS = 100;
 
-/** Implements `Consumer.runExactlyOnce` with a database. Each database transaction has records of only one partition. */
+/** One partition's batch in a transaction. */
+interface Part {
+  readonly partition: Partition;
+  readonly generation: number;
+  readonly batch: Batch;
+  readonly raw: readonly RawRecord[];
+}
+
+/** Implements `Consumer.runExactlyOnce` with a database. Each database transaction has one batch of each partition that is ready. */
 export class DatabaseRun<Tx> {
   readonly #sql: Executor<Tx>;
   readonly #parts: ConsumerParts;
@@ -43,6 +54,8 @@ export class DatabaseRun<Tx> {
    * is alone in a transaction.
    */
   readonly #limits = new WeakMap<Partition, number>();
+  /** The rows of all its partitions are locked before a transaction calls the callback, so this follows how many the callback gets to. */
+  #maxPartitions = MAX_PARTITIONS;
   #decodeError: RecordDecodeError | null = null;
   #hasReachedDatabase = false;
 
@@ -123,19 +136,54 @@ export class DatabaseRun<Tx> {
     }
   }
 
-  async #process(batch: Batch): Promise<Outcome> {
+  #partInProgress(batch: Batch): Part {
     const { partition, generation, records, index } = this.#delivery.inProgress;
-    const raw = records.slice(index - batch.records.length, index);
-    const { each, retry, deadLetterTopic } = this.#settings;
+    // Only an `eachBatch` callback may call `redeliver`, so the batch is closed before an `eachRecord` callback runs.
+    if (this.#settings.each === "record") partition.openBatch.end();
+    return { partition, generation, batch, raw: records.slice(index - batch.records.length, index) };
+  }
+
+  /** Adds the batches of the other partitions that are ready. */
+  async #gather(first: Part): Promise<Part[]> {
+    const { maxRecords, fillsBatches } = this.#settings;
+    // A partition stays alone while the record at fault is being searched in it.
+    const mayShare = (partition: Partition): boolean =>
+      this.#positions.of(partition) !== undefined && this.#limitOf(partition) === maxRecords;
+    const parts = [first];
+    let room = mayShare(first.partition) ? maxRecords - first.raw.length : 0;
+    while (room > 0 && parts.length < this.#maxPartitions) {
+      const batch = await this.#delivery.addBatch(fillsBatches ? maxRecords : room, mayShare);
+      if (batch === undefined) break;
+      parts.push(this.#partInProgress(batch));
+      room -= batch.records.length;
+    }
+    return parts;
+  }
+
+  /** Has the records delivered again that a committed transaction did not get to. */
+  #keepReached(parts: readonly Part[], positions: Reached): void {
+    const reached = positions.size;
+    const last = parts[reached - 1];
+    assert(last !== undefined, "the callback gets the first batch");
+    this.#maxPartitions = reached < parts.length ? reached : Math.min(2 * this.#maxPartitions, MAX_PARTITIONS);
+    this.#delivery.keepBatches(reached);
+    const nextOffset = positions.get(last.partition)?.nextOffset ?? -1;
+    if (this.#settings.each === "record" && last.partition.generation === last.generation)
+      this.#delivery.truncateBatch(last.raw.findLastIndex(({ offset }) => offset < nextOffset) + 1);
+  }
+
+  async #process(batch: Batch): Promise<Outcome> {
+    const first = this.#partInProgress(batch);
+    const { partition, raw } = first;
+    const parts = await this.#gather(first);
+    const { retry, deadLetterTopic } = this.#settings;
     const { host, logger } = this.#parts.client.cluster;
     const { signal } = this.#ending;
-    // Only an `eachBatch` callback may call `redeliver`, so the batch is closed before an `eachRecord` callback runs.
-    if (each === "record") partition.openBatch.end();
+    const isSingleRecord = parts.length === 1 && raw.length === 1;
     for (let attempt = 1; ; attempt++) {
-      const outcome = await this.#transact(raw.length, (tx) => this.#apply(tx, batch, partition, raw));
-      if (outcome.kind === "committed" && each === "record" && partition.generation === generation)
-        this.#delivery.truncateBatch(raw.findLastIndex(({ offset }) => offset < outcome.nextOffset) + 1);
-      if (outcome.kind !== "rejected" || raw.length > 1 || signal.aborted || partition.openBatch.redeliverFrom !== null) return outcome;
+      const outcome = await this.#transact(parts, (tx) => this.#apply(tx, parts));
+      if (outcome.kind === "committed") this.#keepReached(parts, outcome.positions);
+      if (outcome.kind !== "rejected" || !isSingleRecord || signal.aborted || partition.openBatch.redeliverFrom !== null) return outcome;
       const { error } = outcome;
       if (attempt >= retry.attempts || isUnrecoverable(error)) {
         if (deadLetterTopic === null || isSchemaError(error)) throw error;
@@ -155,24 +203,38 @@ export class DatabaseRun<Tx> {
    * Runs the callback for the records. This method may still be running after its transaction has timed out, so it must not change the
    * fields of this class.
    */
-  async #apply(tx: Tx, batch: Batch, partition: Partition, raw: readonly RawRecord[]): ReturnType<Work<Tx>> {
-    const { each, callback } = this.#settings;
+  async #apply(tx: Tx, parts: readonly Part[]): Promise<Reached> {
     const { client } = this.#parts;
     const { clock } = client.cluster.host;
-    let until = 0;
+    const untilMs = clock.monotonicMs() + MAX_FILL_MS;
+    const positions = new Map<Partition, Position | null>();
+    for (const [at, part] of parts.entries()) {
+      const { partition, raw } = part;
+      const until = await this.#runCallback(tx, part, untilMs);
+      const last = raw.findLast(({ offset }) => offset < until);
+      positions.set(partition, last === undefined ? null : positionAfter(client, partition, last));
+      const next = parts[at + 1];
+      if (next === undefined || last !== raw.at(-1) || clock.monotonicMs() >= untilMs || this.#ending.signal.aborted) break;
+      if (next.partition.stopped || next.partition.generation !== next.generation) break;
+      // The writes of this batch are in the transaction, so `redeliver` must now refuse its records.
+      partition.openBatch.end();
+    }
+    return positions;
+  }
+
+  /** @returns the offset before which the records of the batch are processed */
+  async #runCallback(tx: Tx, { partition, batch }: Part, untilMs: number): Promise<number> {
+    const { each, callback } = this.#settings;
+    const { clock } = this.#parts.client.cluster.host;
     if (each === "batch") {
       await callback(batch, tx);
-      until = partition.openBatch.redeliverFrom ?? Infinity;
-    } else {
-      const untilMs = clock.monotonicMs() + MAX_FILL_MS;
-      for (const record of batch.records) {
-        await callback(record, tx);
-        until = record.offset + 1;
-        if (partition.stopped || clock.monotonicMs() >= untilMs) break;
-      }
+      return partition.openBatch.redeliverFrom ?? Infinity;
     }
-    const last = raw.findLast(({ offset }) => offset < until);
-    return last === undefined ? null : positionAfter(client, partition, last);
+    for (const record of batch.records) {
+      await callback(record, tx);
+      if (partition.stopped || clock.monotonicMs() >= untilMs) return record.offset + 1;
+    }
+    return Infinity;
   }
 
   async #processUndecodable(): Promise<Outcome> {
@@ -194,10 +256,10 @@ export class DatabaseRun<Tx> {
     const added = deadLetterHeaders(record, group, attempts, describe(error));
     const own = record.headers.filter(({ key }) => key !== DELIVER_AT).slice(0, limits.recordHeaders - added.length);
     const letter = { key: record.key, value: record.value, headers: [...own.map(({ key, value }) => [key, value] as const), ...added] };
-    const outcome = await this.#transact(1, async (tx) => {
+    const outcome = await this.#transact([{ partition, raw: [record] }], async (tx) => {
       // The relay creates the topic and writes the dead letter, so this consumer's user needs no permission for the topic.
       if (deadLetterTopic !== null) await this.#deadLetters.send(tx, deadLetterTopic, [letter]);
-      return positionAfter(client, partition, record);
+      return new Map([[partition, positionAfter(client, partition, record)]]);
     });
     if (outcome.kind === "rejected") throw outcome.error;
     const fate = deadLetterTopic === null ? "is skipped" : `goes to "${deadLetterTopic}"`;
@@ -210,22 +272,27 @@ export class DatabaseRun<Tx> {
   }
 
   /**
-   * Runs the work in a transaction for the partition in progress. A failure of the database gives the outcome `unaligned`, which makes the
+   * Runs the work in a transaction for the batches in progress. A failure of the database gives the outcome `unaligned`, which makes the
    * consumer read the stored offset again. Only that offset can tell whether the transaction was committed.
    */
-  async #transact(recordCount: number, work: Work<Tx>): Promise<Outcome> {
-    const { partition } = this.#delivery.inProgress;
-    const aligned = this.#positions.of(partition);
-    if (aligned === undefined) return { kind: "unaligned" };
-    const limit = this.#limitOf(partition);
-    this.#limits.set(partition, Math.ceil(recordCount / 2));
+  async #transact(parts: readonly Pick<Part, "partition" | "raw">[], work: Work<Tx>): Promise<Outcome> {
+    const expected = parts.flatMap(({ partition }) => {
+      const aligned = this.#positions.of(partition);
+      return aligned === undefined ? [] : { partition, aligned, nextOffset: aligned.nextOffset, limit: this.#limitOf(partition) };
+    });
+    if (expected.length < parts.length) return { kind: "unaligned" };
+    // Batches that fail together are tried one by one before any of them is halved.
+    const [first] = parts;
+    if (first !== undefined && parts.length === 1) this.#limits.set(first.partition, Math.ceil(first.raw.length / 2));
     try {
-      const expected = { partition, nextOffset: aligned.nextOffset, timeoutMs: this.#settings.timeoutMs };
-      const outcome = await transact(this.#sql, this.#parts, expected, work);
+      const outcome = await transact(this.#sql, this.#parts, { expected, timeoutMs: this.#settings.timeoutMs }, work);
       this.#outage.end();
       if (outcome.kind === "committed") {
-        await this.#positions.advance(partition, aligned, outcome.nextOffset);
-        this.#limits.set(partition, Math.min(2 * limit, this.#settings.maxRecords));
+        const { positions } = outcome;
+        await this.#positions.advance(
+          expected.map((each) => ({ ...each, nextOffset: positions.get(each.partition)?.nextOffset ?? each.nextOffset })),
+        );
+        for (const { partition, limit } of expected) this.#limits.set(partition, Math.min(2 * limit, this.#settings.maxRecords));
       }
       return outcome;
     } catch (error) {

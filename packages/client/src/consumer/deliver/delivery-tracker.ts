@@ -12,6 +12,9 @@ type AnyRecord = ReceivedRecord<unknown, unknown>;
 /** A reader that gets this many deliveries into a turn is fast, and reading the clock for each would slow it down. */
 const TURN_CHECK_STRIDE = 32;
 
+/** No further batch joins those in progress once they take this much memory. That also bounds a transaction of large records. */
+const MAX_SHARED_BYTES = 2 << 20;
+
 /** How many records may still be delivered, to all readers of a consumer together. */
 export interface RecordBudget {
   left: number;
@@ -37,7 +40,8 @@ interface BadRecord {
 
 /**
  * Delivers records to the reader (the application's `for await` loop or `run` callback) and tracks which are processed: a record or batch
- * counts as processed when the reader requests the next one.
+ * counts as processed when the reader requests the next one. Only a reader with transactions has several batches in progress, see
+ * {@link DeliveryTracker.addBatch}.
  */
 export class DeliveryTracker {
   readonly #source: PartitionSource;
@@ -47,6 +51,8 @@ export class DeliveryTracker {
    */
   #cursor: Cursor | null = null;
   #unfinished: UnfinishedDelivery | null = null;
+  /** The batches in progress before `#unfinished`. Each is of another partition, and has all the remaining records of its cursor. */
+  readonly #earlier: UnfinishedDelivery[] = [];
   /** The partition whose record or batch the reader is processing. */
   #processing: Partition | null = null;
   readonly #badRecords: Pick<BadRecords, "handle"> | null;
@@ -92,9 +98,77 @@ export class DeliveryTracker {
     this.#unfinished = { cursor, fromIndex, fromOffset, nextOffset: last.offset + 1 };
   }
 
-  /** Marks the last record or batch as processed. */
+  /**
+   * Delivers a batch of another partition, if one is ready, for the transaction of the batches in progress. {@link markProcessed} and
+   * {@link undo} apply to all of them. A partition that has decoded records left keeps its turn, so no batch follows its batch.
+   */
+  async addBatch(maxRecords: number, accepts?: (partition: Partition) => boolean): Promise<ConsumerBatch<AnyRecord> | undefined> {
+    const { partition, generation, index, records } = this.inProgress;
+    if (partition.isSuspect || partition.generation !== generation) return undefined;
+    if (index < records.length || partition.openBatch.redeliverFrom !== null) return undefined;
+    const bytes = this.#earlier.reduce((sum, { cursor }) => sum + cursor.partition.decodedBytes, partition.decodedBytes);
+    if (bytes >= MAX_SHARED_BYTES) return undefined;
+    return await this.#readyBatch(maxRecords, (each) => !each.isSuspect && !each.processing.isActive && accepts?.(each) !== false);
+  }
+
+  /** Returns a batch of this partition, out of turn, if it has one ready. Nothing may be in progress. */
+  batchOf(partition: Partition, maxRecords: number): Promise<ConsumerBatch<AnyRecord> | undefined> {
+    this.release();
+    return this.#readyBatch(maxRecords, (each) => each === partition);
+  }
+
+  async #readyBatch(maxRecords: number, accepts: (partition: Partition) => boolean): Promise<ConsumerBatch<AnyRecord> | undefined> {
+    const { partitions } = this.#source;
+    const cursor = this.#budget.left > 0 ? await partitions.nextReady(accepts) : null;
+    if (cursor === null) return undefined;
+    const previous = this.#unfinished;
+    let batch: ConsumerBatch<AnyRecord> | undefined;
+    try {
+      if (isDeliverable(cursor)) batch = this.#deliverBatch(cursor, maxRecords);
+    } catch {
+      // The first record cannot be decoded. `nextBatch` meets it next, when no other batch is in progress.
+    }
+    if (batch === undefined) partitions.giveBackFirst([cursor]);
+    else {
+      if (previous !== null) this.#earlier.push(previous);
+      this.#cursor = cursor;
+    }
+    return batch;
+  }
+
+  /** Keeps only the first `count` batches in progress, because the reader has not got the others. Those are delivered next. */
+  keepBatches(count: number): void {
+    this.#takeBackBatches(count, "redeliver");
+  }
+
+  #takeBackBatches(keptCount: number, kind: "redeliver" | "failed"): void {
+    const [kept, ...others] = this.#earlier.splice(keptCount - 1);
+    if (kept === undefined || this.#unfinished === null) return;
+    others.push(this.#unfinished);
+    for (const each of others) {
+      this.#takeBack(each, kind);
+      endProcessing(each.cursor.partition);
+    }
+    this.#source.partitions.giveBackFirst(others.map(({ cursor }) => cursor));
+    this.#unfinished = kept;
+    this.#cursor = kept.cursor;
+    this.#processing = kept.cursor.partition;
+  }
+
+  #takeBack({ cursor, fromIndex, fromOffset }: UnfinishedDelivery, kind: "redeliver" | "failed"): void {
+    const { partition } = cursor;
+    const isCurrent = cursor.generation === partition.generation;
+    if (isCurrent || kind === "redeliver") this.#budget.left += cursor.index - fromIndex;
+    if (kind === "failed") partition.isSuspect = true;
+    if (!isCurrent) return;
+    cursor.index = fromIndex;
+    partition.apply({ kind, offset: fromOffset });
+  }
+
+  /** Marks the last record, or the batches in progress, as processed. */
   markProcessed(): void {
     if (this.#unfinished === null) return;
+    if (this.#earlier.length > 0) this.#markEarlierProcessed();
     const { cursor } = this.#unfinished;
     const { partition } = cursor;
     const { redeliverFrom } = partition.openBatch;
@@ -105,12 +179,20 @@ export class DeliveryTracker {
       cursor.index = index;
     }
     if (cursor.generation === partition.generation) partition.onProcessed(nextOffset);
+    partition.isSuspect = false;
     this.#unfinished = null;
     this.#stopProcessing();
     if (redeliverFrom === null) return this.#endTurnIfDue();
     // The other partitions go first.
     this.#mustYield = true;
     this.release();
+  }
+
+  #markEarlierProcessed(): void {
+    for (const { cursor, nextOffset } of this.#earlier.splice(0)) {
+      if (cursor.generation === cursor.partition.generation) cursor.partition.onProcessed(nextOffset);
+      endProcessing(cursor.partition);
+    }
   }
 
   #endTurnIfDue(): void {
@@ -122,16 +204,12 @@ export class DeliveryTracker {
     this.release();
   }
 
-  /** Undoes the last delivery, because the reader failed: the record or batch will be delivered again. */
+  /** Undoes the deliveries in progress, because the reader failed: the record or the batches will be delivered again, in the same order. */
   undo(): void {
+    this.#takeBackBatches(1, "failed");
     if (this.#unfinished === null) return;
-    const { cursor, fromIndex, fromOffset } = this.#unfinished;
+    this.#takeBack(this.#unfinished, "failed");
     this.#unfinished = null;
-    if (cursor.generation === cursor.partition.generation) {
-      this.#budget.left += cursor.index - fromIndex;
-      cursor.index = fromIndex;
-      cursor.partition.apply({ kind: "failed", offset: fromOffset });
-    }
     this.#stopProcessing();
   }
 
@@ -156,19 +234,23 @@ export class DeliveryTracker {
   nextBatch(maxRecordsOf?: (partition: Partition) => number): ConsumerBatch<AnyRecord> | undefined {
     const cursor = this.#currentCursor();
     if (cursor === undefined) return undefined;
-    const { partition, index, highWatermark } = cursor;
-    const left = Math.min(this.#budget.left, maxRecordsOf?.(partition) ?? Infinity);
-    const raw = cursor.records.slice(index, left < cursor.records.length - index ? index + left : undefined);
     try {
-      const records = partition.codecs === null ? raw : decodeRecords(partition, raw);
-      this.#delivered(cursor, index + records.length);
-      const [firstOffset, lastOffset] = [raw[0]?.offset ?? 0, raw[records.length - 1]?.offset ?? -1];
-      partition.openBatch.begin({ generation: cursor.generation, firstOffset, lastOffset });
-      return { topic: partition.topic.name, partition: partition.partition, records, highWatermark };
+      return this.#deliverBatch(cursor, maxRecordsOf?.(cursor.partition) ?? Infinity);
     } catch (error) {
       this.#noteBadRecord(cursor, error);
       return undefined;
     }
+  }
+
+  #deliverBatch(cursor: Cursor, maxRecords: number): ConsumerBatch<AnyRecord> {
+    const { partition, index, highWatermark } = cursor;
+    const left = Math.min(this.#budget.left, maxRecords);
+    const raw = cursor.records.slice(index, left < cursor.records.length - index ? index + left : undefined);
+    const records = partition.codecs === null ? raw : decodeRecords(partition, raw);
+    this.#delivered(cursor, index + records.length);
+    const [firstOffset, lastOffset] = [raw[0]?.offset ?? 0, raw[records.length - 1]?.offset ?? -1];
+    partition.openBatch.begin({ generation: cursor.generation, firstOffset, lastOffset });
+    return { topic: partition.topic.name, partition: partition.partition, records, highWatermark };
   }
 
   /** Waits for records.
@@ -236,8 +318,7 @@ export class DeliveryTracker {
   #currentCursor(): Cursor | undefined {
     const cursor = this.#cursor;
     if (cursor === null || this.#budget.left <= 0) return undefined;
-    const { partition } = cursor;
-    if (cursor.generation === partition.generation && !partition.stopped && cursor.index < cursor.records.length) return cursor;
+    if (isDeliverable(cursor)) return cursor;
     this.release();
     return undefined;
   }
@@ -260,9 +341,16 @@ export class DeliveryTracker {
   #stopProcessing(): void {
     const partition = this.#processing;
     this.#processing = null;
-    if (partition === null) return;
-    partition.lastFinishedAt = transactionClock.now;
-    partition.openBatch.end();
-    partition.processing.ended();
+    if (partition !== null) endProcessing(partition);
   }
+}
+
+function isDeliverable({ partition, generation, index, records }: Cursor): boolean {
+  return generation === partition.generation && !partition.stopped && index < records.length;
+}
+
+function endProcessing(partition: Partition): void {
+  partition.lastFinishedAt = transactionClock.now;
+  partition.openBatch.end();
+  partition.processing.ended();
 }

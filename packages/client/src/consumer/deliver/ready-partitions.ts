@@ -1,6 +1,6 @@
 import type { Clock } from "@ottla/runtime";
 import type { Cluster } from "../../connection/cluster.ts";
-import type { ConsumeError } from "../../errors.ts";
+import { ConsumeError } from "../../errors.ts";
 import type { TopicCodecs } from "../../topic/topic-codecs.ts";
 import { BatchDecoder } from "../decode/batch-decoder.ts";
 import type { BatchFill } from "./batch-fill.ts";
@@ -30,7 +30,7 @@ export class ReadyPartitions {
   readonly #decoder: BatchDecoder;
   readonly #onDecodable: (partition: Partition) => void;
   readonly #fetcher: Fetcher;
-  readonly #ready = new Set<Partition>();
+  #ready = new Set<Partition>();
   readonly #closing: AbortSignal;
   readonly #failed = new Set<Partition>();
   readonly #clock: Clock;
@@ -80,12 +80,39 @@ export class ReadyPartitions {
   next(all: readonly Partition[]): Promise<Cursor | "obsolete"> | null {
     const failure = this.#nextFailure();
     if (failure !== null) throw failure;
+    return this.#startCursor(this.#pick(), all);
+  }
+
+  /**
+   * Like {@link next}, for the first partition that `accepts` chooses. It begins no new turn, and returns null in place of an error, which
+   * {@link next} then throws.
+   */
+  async nextOf(all: readonly Partition[], accepts: (partition: Partition) => boolean): Promise<Cursor | "obsolete" | null> {
+    if (this.#nextFailure() !== null) return null;
+    // The error of a codec is thrown only once.
+    const partition = this.#takeFirst((each) => accepts(each) && !(each.codecWait?.outcome instanceof Error));
+    if (partition === undefined) return null;
+    try {
+      return await this.#startCursor(partition, all);
+    } catch (error) {
+      if (!(error instanceof ConsumeError)) throw error;
+      this.putFirst([partition]);
+      return null;
+    }
+  }
+
+  /** Gives the next turns to partitions that were picked, but whose records were not processed. */
+  putFirst(partitions: readonly Partition[]): void {
+    this.#ready = new Set([...partitions, ...this.#ready]);
+    if (partitions.some((each) => each === this.#current)) this.#current = undefined;
+  }
+
+  #startCursor(partition: Partition | undefined, all: readonly Partition[]): Promise<Cursor | "obsolete"> | null {
     if (this.#current?.isInterrupted === true && this.#current.undelivered === null) {
       this.#current.isInterrupted = false;
       // It may have counted as blocked, and not been fetched.
       this.#fetcher.schedule();
     }
-    const partition = this.#pick();
     this.#current = partition;
     if (partition === undefined) return null;
     this.fill?.onTaken(partition);
@@ -134,8 +161,12 @@ export class ReadyPartitions {
     if (nowMs < this.#turnEndsMs && unfinished?.ready === true && !unfinished.isFilling && this.#ready.delete(unfinished))
       return unfinished;
     this.#turnEndsMs = nowMs + TURN_MS;
+    return this.#takeFirst(() => true);
+  }
+
+  #takeFirst(accepts: (partition: Partition) => boolean): Partition | undefined {
     for (const partition of this.#ready) {
-      if (partition.isFilling) continue;
+      if (partition.isFilling || !accepts(partition)) continue;
       this.#ready.delete(partition);
       if (partition.ready) return partition;
     }

@@ -101,6 +101,8 @@ export class Partition {
   decodedBytes = 0;
   /** Set from when a turn ends in the middle of those records until all of them are delivered. */
   isInterrupted = false;
+  /** Whether the last delivery was undone. The next batch then shares no transaction, so that it cannot fail other partitions again. */
+  isSuspect = false;
   /** The records between `undelivered` and `batches`. */
   codecWait: CodecWait | null = null;
   /** The time of `transactionClock` when the reader last finished a record. */

@@ -235,6 +235,16 @@ export class Partitions {
     }
   }
 
+  /** Like {@link next}, for a partition that `accepts` chooses, but does not wait for records and leaves errors to {@link next}. */
+  async nextReady(accepts: (partition: Partition) => boolean): Promise<Cursor | null> {
+    while (!this.#options.signal.aborted) {
+      this.#ready.fill?.update(this.#all, this.#failure !== null);
+      const cursor = await this.#ready.nextOf(this.#all, accepts);
+      if (cursor !== "obsolete") return cursor;
+    }
+    return null;
+  }
+
   /** Resolves when records arrive, the partitions change or {@link wake} is called, at the latest after `withinMs`. */
   async waitForWake(withinMs: number): Promise<void> {
     const { clock } = this.#options.cluster.host;
@@ -258,6 +268,12 @@ export class Partitions {
     if (cursor.generation !== partition.generation || cursor.index >= cursor.records.length) return;
     partition.undelivered = cursor;
     this.markReady(partition);
+  }
+
+  /** Like {@link giveBack}, for cursors that have not had their turn. They are delivered next, in this order. */
+  giveBackFirst(cursors: readonly Cursor[]): void {
+    for (const cursor of cursors) this.giveBack(cursor);
+    this.#ready.putFirst(cursors.map(({ partition }) => partition));
   }
 
   /** Delivers the records of the partition again from `offset` on, because the reader did not process them. */

@@ -30,7 +30,7 @@ export interface ExactlyOnceRunOptions {
   readonly settings: ExactlyOnceSettings;
   /** Provides the partitions that the consumer reads. */
   readonly source: PartitionSource;
-  /** Hands out the fetched batches. After `undo`, the current batch is delivered again. */
+  /** Hands out the fetched batches. After `undo`, those in progress are delivered again. */
   readonly delivery: DeliveryTracker;
   readonly commits: Commits;
   /** A name that no other running consumer has. */
@@ -41,8 +41,20 @@ export interface ExactlyOnceRunOptions {
   readonly signals: readonly AbortSignal[];
 }
 
+/** One partition's batch in a transaction. */
+interface Part {
+  readonly partition: Partition;
+  /** The generation of a partition changes with each seek, and when the consumer revokes the partition. */
+  readonly generation: number;
+  /** null for a record that cannot be decoded: only its offset is committed. */
+  readonly batch: ConsumerBatch<unknown> | null;
+  /** Whether the callback has thrown for this batch. */
+  hasThrown: boolean;
+}
+
 /**
- * Implements `Consumer.runExactlyOnce`. Each transaction contains the records that the callback sends and the offsets of the input records.
+ * Implements `Consumer.runExactlyOnce`. Each transaction contains the records that the callback sends and the offsets of the input records,
+ * which are one batch of each partition that is ready.
  */
 export class ExactlyOnceRun {
   readonly #options: ExactlyOnceRunOptions;
@@ -65,7 +77,7 @@ export class ExactlyOnceRun {
   /** Resolves at the end of the records, or after a signal has aborted.
    * @throws the error of a callback, or a non-retriable error of the cluster; ProtocolError when no broker answers at the start */
   async run(): Promise<void> {
-    const { client, signals, source, delivery, commits, onFenced, transactionalId, settings } = this.#options;
+    const { client, signals, source, delivery, commits, onFenced, transactionalId } = this.#options;
     const { signal } = this.#ending;
     const end = (): void => {
       this.#ending.abort();
@@ -87,7 +99,7 @@ export class ExactlyOnceRun {
       if (!signal.aborted) onFenced(transactionalId);
       await this.#resolveUnknownOutcomes();
       while (!signal.aborted) {
-        const batch = delivery.nextBatch(() => Math.min(this.#records.limit, settings.batch?.records ?? Number.POSITIVE_INFINITY));
+        const batch = delivery.nextBatch(() => this.#batchLimit);
         if (batch !== undefined) await this.#process(batch);
         else if (delivery.hasBadRecord) {
           if (await delivery.handleBadRecord(signal)) await this.#process(null);
@@ -101,85 +113,153 @@ export class ExactlyOnceRun {
     }
   }
 
-  /** @param batch null for a record that cannot be decoded: only its offset is committed */
-  async #process(batch: ConsumerBatch<unknown> | null): Promise<void> {
-    const { client, delivery, commits } = this.#options;
-    const { clock } = client.cluster.host;
-    const startedMs = clock.monotonicMs();
-    // The generation of a partition changes with each seek, and when the consumer revokes the partition.
-    const { partition, generation } = delivery.inProgress;
+  get #batchLimit(): number {
+    return Math.min(this.#records.batchLimit, this.#options.settings.batch?.records ?? Number.POSITIVE_INFINITY);
+  }
+
+  #partInProgress(batch: Part["batch"]): Part {
+    const { partition, generation } = this.#options.delivery.inProgress;
+    return { partition, generation, batch, hasThrown: false };
+  }
+
+  /** Runs a transaction that begins with the batch in progress.
+   * @throws an error that ends the run */
+  async #process(batch: Part["batch"]): Promise<void> {
+    const parts = [this.#partInProgress(batch)];
     try {
-      await commits.runTransaction(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, batch, partition, generation)));
-      delivery.markProcessed();
-      if (batch !== null) this.#records.onCommitted(batch.records.length, clock.monotonicMs() - startedMs);
-      this.#failures = 0;
-      this.#timeouts = 0;
+      await this.#transact(parts);
     } catch (error) {
-      delivery.undo();
-      if (batch !== null && hasRunOutOfTime(error)) this.#records.onTimedOut(batch.records.length);
-      // After a seek, or once the group has given the partition to another consumer, the batch is obsolete: ignore the error and do not
-      // retry.
-      if (partition.generation !== generation) return;
       await this.#resolveUnknownOutcomes();
-      await this.#backOffOrThrow(error);
+      // After a seek, or once the group has given a partition to another consumer, its batch is obsolete: ignore the error.
+      const thrower = parts.find(({ hasThrown }) => hasThrown);
+      if (thrower === undefined ? parts.some(isObsolete) : isObsolete(thrower)) return;
+      const isShared = parts.length > 1;
+      if (isShared && isCausedByRecord(error)) await this.#commitSeparately(parts.filter((part) => part !== thrower));
+      // A batch may fail again and again, so the other partitions go first. Timeouts end the run only if they come in a row.
+      if (!isShared && !hasRunOutOfTime(error)) this.#options.delivery.release();
+      await this.#backOffOrThrow(error, isShared);
     }
   }
 
-  async #fillTransaction(tx: Transaction, batch: ConsumerBatch<unknown> | null, partition: Partition, generation: number): Promise<void> {
+  /**
+   * Repeats each batch of a failed transaction in a transaction of its own, before the run ends with the error. Otherwise a record that
+   * always fails would undo the work of the other partitions in every run.
+   */
+  async #commitSeparately(parts: readonly Part[]): Promise<void> {
+    for (const { partition } of parts) {
+      if (this.#ending.signal.aborted) return;
+      const batch = await this.#options.delivery.batchOf(partition, this.#batchLimit);
+      try {
+        if (batch !== undefined) await this.#transact([this.#partInProgress(batch)]);
+      } catch (error) {
+        // The run ends with the first error, and the next run resolves an unknown outcome.
+        if (!isCausedByRecord(error)) return;
+      }
+    }
+  }
+
+  /** @param parts has the batch in progress, and gets those that join it */
+  async #transact(parts: Part[]): Promise<void> {
+    const { client, delivery, commits } = this.#options;
+    const { clock } = client.cluster.host;
+    const startedMs = clock.monotonicMs();
+    try {
+      await commits.runTransaction(() => this.#producer.transaction((tx) => this.#fillTransaction(tx, parts)));
+    } catch (error) {
+      delivery.undo();
+      if (recordsIn(parts) > 0 && hasRunOutOfTime(error)) this.#records.onTimedOut(recordsIn(parts));
+      throw error;
+    }
+    delivery.markProcessed();
+    this.#records.onCommitted(recordsIn(parts), clock.monotonicMs() - startedMs);
+    this.#failures = 0;
+    this.#timeouts = 0;
+  }
+
+  async #fillTransaction(tx: Transaction, parts: Part[]): Promise<void> {
     assert(tx instanceof OpenTransaction, "a transaction is not from this client");
     const { client, settings, delivery, commits } = this.#options;
     const { clock } = client.cluster.host;
-    if (batch !== null && settings.each === "batch") await settings.callback(batch, tx);
-    else if (batch !== null) {
-      const untilMs = clock.monotonicMs() + MAX_FILL_MS;
-      let count = 0;
-      // The callback gets single records.
-      partition.openBatch.end();
-      for (const record of batch.records) {
-        const pending = settings.callback(record, tx);
-        // Await the callback, unless it just returns the promise of its last `tx` call (`tx.lastOperation`). The commit waits for all `tx`
-        // calls anyway.
-        if (isThenable(pending) && tx.lastOperation !== pending) await pending;
-        count++;
-        if (partition.stopped || clock.monotonicMs() >= untilMs) break;
+    const untilMs = clock.monotonicMs() + MAX_FILL_MS;
+    let room = this.#records.limit;
+    // The loop also visits the parts that it adds.
+    for (const part of parts) {
+      if (part.batch === null) break;
+      try {
+        await this.#runCallback(tx, part, part.batch, untilMs);
+      } catch (error) {
+        // A callback that awaits a send also gets the error of an earlier send, which may be that of another partition's batch.
+        part.hasThrown = tx.failure === null || tx.failure.error !== error;
+        throw error;
       }
-      // Records that the loop did not reach are delivered again, and `partition.position` moves back to the first of them.
-      if (partition.generation === generation) delivery.truncateBatch(count);
+      room -= part.batch.records.length;
+      if (room <= 0 || clock.monotonicMs() >= untilMs || tx.failure !== null || this.#ending.signal.aborted) break;
+      // A batch that has waited to be filled is not cut to fit.
+      const batch = await delivery.addBatch(settings.batch === null ? room : this.#batchLimit);
+      if (batch === undefined) break;
+      // The results of this batch are in the transaction, so `redeliver` must now refuse its records.
+      part.partition.openBatch.end();
+      parts.push(this.#partInProgress(batch));
     }
-    // Add the offset after the processed records to the transaction.
+    // Add the offsets after the processed records to the transaction.
     await tx.commitOffsets({
       commitWithin: (transaction) => {
-        if (partition.generation === generation)
-          return commits.storeInTransaction(transaction, [{ partition, offset: partition.position }]).then(() => true);
-        const why = `Cannot commit ${partition.label}: the consumer does not read it any more, or a seek has moved it to another offset`;
-        throw new ConsumeError("UNKNOWN_MEMBER_ID", partition.topic.name, partition.partition, why);
+        const obsolete = parts.find(isObsolete)?.partition;
+        const offsets = parts.map(({ partition }) => ({ partition, offset: partition.position }));
+        if (obsolete === undefined) return commits.storeInTransaction(transaction, offsets).then(() => true);
+        const why = `Cannot commit ${obsolete.label}: the consumer does not read it any more, or a seek has moved it to another offset`;
+        throw new ConsumeError("UNKNOWN_MEMBER_ID", obsolete.topic.name, obsolete.partition, why);
       },
     });
   }
 
-  /** Where it is unknown whether the last transaction was committed, even one of an earlier run, continues at the group's offset. */
-  async #resolveUnknownOutcomes(): Promise<void> {
-    for (const partition of this.#options.source.partitions.all) {
-      const { offsets, generation } = partition;
-      if (offsets.transaction?.isOpen === false) await this.#retryUntilDone(() => this.#resumeAtCommitted(partition, generation));
+  async #runCallback(tx: OpenTransaction, part: Part, batch: ConsumerBatch<unknown>, untilMs: number): Promise<void> {
+    const { client, settings, delivery } = this.#options;
+    const { clock } = client.cluster.host;
+    const { partition } = part;
+    if (settings.each === "batch") return void (await settings.callback(batch, tx));
+    let count = 0;
+    // The callback gets single records.
+    partition.openBatch.end();
+    for (const record of batch.records) {
+      const pending = settings.callback(record, tx);
+      // Await the callback, unless it just returns the promise of its last `tx` call (`tx.lastOperation`). The commit waits for all `tx`
+      // calls anyway.
+      if (isThenable(pending) && tx.lastOperation !== pending) await pending;
+      count++;
+      if (partition.stopped || clock.monotonicMs() >= untilMs) break;
     }
+    // Records that the loop did not reach are delivered again, and `partition.position` moves back to the first of them.
+    if (!isObsolete(part)) delivery.truncateBatch(count);
   }
 
-  async #resumeAtCommitted(partition: Partition, generation: number): Promise<void> {
+  /** Where it is unknown whether the last transaction was committed, even one of an earlier run, continues at the group's offsets. */
+  async #resolveUnknownOutcomes(): Promise<void> {
+    if (this.#unresolved.length > 0) await this.#retryUntilDone(() => this.#resumeAtCommitted());
+  }
+
+  /** A partition leaves this list with a seek, and when the consumer no longer reads it. */
+  get #unresolved(): Partition[] {
+    return this.#options.source.partitions.all.filter(({ offsets }) => offsets.transaction?.isOpen === false);
+  }
+
+  async #resumeAtCommitted(): Promise<void> {
     const { commits, source } = this.#options;
     const { signal } = this.#ending;
-    // Before the producer runs this empty transaction it settles the unconfirmed one, after which the committed offset cannot change any
-    // more. A retriable error is thrown, so that the caller tries again. After any other error, still move to the committed offset.
+    const unresolved = this.#unresolved.map((partition) => ({ partition, generation: partition.generation }));
+    const partitions = unresolved.map(({ partition }) => partition);
+    // Before the producer runs this empty transaction it settles the unconfirmed one, after which the committed offsets cannot change any
+    // more. A retriable error is thrown, so that the caller tries again. After any other error, still move to the committed offsets.
     await this.#producer
       .transaction(() => {})
       .catch((error: unknown) => {
         if (!isPermanent(error)) throw error;
       });
-    await commits.refreshCommitted([partition], { signal });
-    // Throws while an open transaction has pending offsets for the partition.
-    commits.requireStable([partition]);
-    if (partition.generation === generation && partition.committed >= 0)
-      await source.partitions.seek([{ partition, target: partition.committed }]);
+    await commits.refreshCommitted(partitions, { signal });
+    // Throws while an open transaction has pending offsets for one of the partitions.
+    commits.requireStable(partitions);
+    const movable = unresolved.filter((each) => !isObsolete(each) && each.partition.committed >= 0);
+    await source.partitions.seek(movable.map(({ partition }) => ({ partition, target: partition.committed })));
   }
 
   /** Retries `run` until it succeeds or this exactly-once run ends. */
@@ -194,13 +274,14 @@ export class ExactlyOnceRun {
   }
 
   /** Waits before the next attempt.
+   * @param isShared whether the transaction had several batches. Its timeout does not count, because each batch alone may be fast enough
    * @throws the error if no retry can help */
-  async #backOffOrThrow(failure: unknown): Promise<void> {
+  async #backOffOrThrow(failure: unknown, isShared = false): Promise<void> {
     const { client, transactionalId } = this.#options;
     const ranOutOfTime = hasRunOutOfTime(failure);
     // A transaction timeout is not a retriable error, but the next attempt may be faster. So it ends the run only after `MAX_TIMEOUTS` of
     // them.
-    if (isPermanent(failure) && (!ranOutOfTime || ++this.#timeouts >= MAX_TIMEOUTS)) throw failure;
+    if (isPermanent(failure) && (!ranOutOfTime || (!isShared && ++this.#timeouts >= MAX_TIMEOUTS))) throw failure;
     // A transaction timeout is logged as an error, because the callback runs again and repeats its side effects outside the transaction.
     const level = ranOutOfTime ? "error" : "warn";
     client.cluster.logger[level](
@@ -220,6 +301,19 @@ const membershipErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "ILLEGAL_GENERATION",
   "REBALANCE_IN_PROGRESS",
 ]);
+
+function isObsolete({ partition, generation }: Pick<Part, "partition" | "generation">): boolean {
+  return partition.generation !== generation;
+}
+
+function recordsIn(parts: readonly Part[]): number {
+  return parts.reduce((sum, { batch }) => sum + (batch?.records.length ?? 0), 0);
+}
+
+/** Whether the error ends the run although a transaction with other records could succeed. */
+function isCausedByRecord(error: unknown): boolean {
+  return isPermanent(error) && !(error instanceof TransactionError);
+}
 
 function hasRunOutOfTime(error: unknown): boolean {
   return error instanceof TransactionError && error.error === "TRANSACTION_ABORTABLE";

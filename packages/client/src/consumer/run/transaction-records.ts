@@ -1,4 +1,4 @@
-/** With `eachRecord` the program cannot tell how its records are grouped, so the first transaction is small enough for any link. */
+/** The first transaction is small enough for any link. */
 const FIRST_RECORDS = 100;
 const MAX_GROWTH = 4;
 /** The limit grows only so far that the next transaction takes this share of its timeout, if its time rises with its records. */
@@ -11,12 +11,18 @@ const DIVISOR_AFTER_TIMEOUT = 16;
  * would otherwise time out, and again at each attempt.
  */
 export class TransactionRecords {
-  limit: number;
+  limit = FIRST_RECORDS;
+  #cutsFirstBatch: boolean;
   readonly #timeoutMs: number;
 
   constructor(each: "record" | "batch", timeoutMs: number) {
-    this.limit = each === "record" ? FIRST_RECORDS : Number.POSITIVE_INFINITY;
+    this.#cutsFirstBatch = each === "record";
     this.#timeoutMs = timeoutMs;
+  }
+
+  /** An `eachBatch` callback sees how its records are grouped, so it gets a whole batch unless a transaction has timed out. */
+  get batchLimit(): number {
+    return this.#cutsFirstBatch ? this.limit : Number.POSITIVE_INFINITY;
   }
 
   onCommitted(records: number, elapsedMs: number): void {
@@ -27,6 +33,7 @@ export class TransactionRecords {
   }
 
   onTimedOut(records: number): void {
+    this.#cutsFirstBatch = true;
     this.limit = Math.max(1, Math.floor(records / DIVISOR_AFTER_TIMEOUT));
   }
 }
