@@ -7,6 +7,14 @@ import type { Entry, Trial } from "./trial.ts";
 
 const COUNTS = [100, 10_000] as const;
 
+/** An application treats old records differently from live ones, so each trial gets an input of its own, whose age is known. */
+async function input(trial: Trial, isOld = false): Promise<string> {
+  const [topic, nowMs] = [await trial.topic(), Date.now()];
+  const records = trial.records().map((record, at) => ({ ...record, timestamp: isOld ? nowMs - 3_600_000 + at : nowMs }));
+  await trial.ottla.producer().sendAll(topic, records);
+  return topic;
+}
+
 async function start(trial: Trial, program: Program, options: Partial<RunOptions> = {}): Promise<App> {
   const app = await run(program, { bootstrap: trial.node.bootstrap, id: trial.id, stateDirectory: trial.path, ...options });
   trial.defer(() => app.close());
@@ -21,19 +29,19 @@ function topology(
   name: string,
   describe: (orders: Stream<Order>, to: string) => Program,
   byHand: () => (order: Order, record: ConsumerRecord) => TextRecord,
-  comparable: (result: string) => string = (result) => result,
+  { comparable = (result: string): string => result, isOld = false } = {},
 ): Entry {
   return {
     name: `streams: ${name}`,
     beside: "a loop of transactions",
     counts: COUNTS,
     async ours(trial) {
-      const [from, to] = [await trial.input(), await trial.topic()];
+      const [from, to] = [await input(trial, isOld), await trial.topic()];
       const program = describe(stream(from, json<Order>()), to);
       return (await trial.time(() => start(trial, program).then(() => trial.stored(to, trial.count)))).map(comparable);
     },
     async plain(trial) {
-      const [from, to, change] = [await trial.input(), await trial.topic(), byHand()];
+      const [from, to, change] = [await input(trial, isOld), await trial.topic(), byHand()];
       const work = (): Promise<void> => transactionalLoop(trial, from, to, (record) => change(parseOrder(record.value), record));
       return (await trial.time(() => work().then(() => trial.stored(to, trial.count)))).map(comparable);
     },
@@ -90,6 +98,12 @@ export const streams: Entry[] = [
     counting(({ customer }) => customer),
   ),
   topology(
+    "count by key, of records an hour old",
+    (all, to) => all.group().count().to(to),
+    counting(({ customer }) => customer),
+    { isOld: true },
+  ),
+  topology(
     "groupBy and aggregate",
     (all, to) =>
       all
@@ -111,7 +125,7 @@ export const streams: Entry[] = [
         .to(to),
     counting(({ customer }, { timestamp }) => `${customer}@${Math.floor(timestamp / 60_000)}`),
     // The sides write a window's key in different ways, so only the counts are compared.
-    (result) => result.slice(result.lastIndexOf(" ") + 1),
+    { comparable: (result) => result.slice(result.lastIndexOf(" ") + 1) },
   ),
   topology(
     "process with state",
@@ -132,14 +146,14 @@ export const streams: Entry[] = [
     beside: "a Map and a loop of transactions",
     counts: COUNTS,
     async ours(trial) {
-      const [from, regions, to] = [await trial.input(), await customers(trial), await trial.topic()];
+      const [from, regions, to] = [await input(trial), await customers(trial), await trial.topic()];
       const program = stream(from, json<Order>())
         .join(table(regions, json<number>()), ({ id }, region) => [id, region])
         .to(to);
       return trial.time(() => start(trial, program).then(() => trial.stored(to, trial.count)));
     },
     async plain(trial) {
-      const [from, regions, to] = [await trial.input(), await customers(trial), await trial.topic()];
+      const [from, regions, to] = [await input(trial), await customers(trial), await trial.topic()];
       return trial.time(async () => {
         const known = new Map((await trial.stored(regions)).map((each) => each.split(" ") as [string, string]));
         await transactionalLoop(trial, from, to, ({ value }) => {
@@ -155,7 +169,7 @@ export const streams: Entry[] = [
     beside: "a Node.js server with a Map",
     counts: [10, 300],
     async ours(trial) {
-      const [from, to] = [await trial.input(), await trial.topic()];
+      const [from, to] = [await input(trial), await trial.topic()];
       const app = await start(trial, stream(from, json<Order>()).group().count({ name: "counts" }).to(to), { listen: 0 });
       await trial.stored(to, trial.count);
       return trial.time(() => askEach(`http://${app.address}`, orders(trial.count)));
