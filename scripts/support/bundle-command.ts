@@ -2,6 +2,7 @@ import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, type BuildOptions, type Plugin } from "esbuild";
+import { adminCommands, onlyAdminCommands } from "./admin-commands.ts";
 import { directImports } from "./direct-imports.ts";
 import { embeddedFiles } from "./embedded-files.ts";
 import { licencesOfBuild } from "./licences.ts";
@@ -36,8 +37,8 @@ export const readingWorker = "packages/gateway/src/thread/reading-worker.ts";
 /** Likewise, the thread in which the schema registry parses and compares schemas. */
 export const registryWorker = "packages/registry/src/registry-worker.ts";
 
-/** The `ottla` command as one file, as its launcher runs it, and beside it the files of those threads.
- * @param plugins may change sources of the command on the way */
+/** The `ottla` command as one file, as its launcher runs it, and beside it a smaller one for administration and the files of those threads.
+ * @param plugins may change sources on the way, for the bundle that runs a node */
 export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Promise<void> {
   // A process keeps the whole source in memory, so comments and indentation are left out. Names stay, for stack traces.
   const compact = { minifySyntax: true, minifyWhitespace: true, lineLimit: 200 };
@@ -52,15 +53,20 @@ export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Pr
     });
     await appendFile(`${file}.LEGAL.txt`, await licencesOfBuild(metafile));
   };
-  await Promise.all([
+  const bundleMain = async (file: string, first: Plugin[]): Promise<void> => {
     // The first plugin that loads a file decides its text, and `directImports` loads any.
-    bundle("packages/cli/src/main.ts", outfile, [...plugins, ...bundled.plugins, directImports()]),
+    await bundle("packages/cli/src/main.ts", file, [...first, ...bundled.plugins, directImports()]);
+    await writeFile(file, toAscii(await readFile(file, "utf8")));
+  };
+  await Promise.all([
+    bundleMain(outfile, plugins),
+    bundleMain(join(dirname(outfile), "admin.cjs"), [onlyAdminCommands]),
     bundle(readingWorker, join(dirname(outfile), "reading-worker.cjs")),
     bundle(registryWorker, join(dirname(outfile), "registry-worker.cjs")),
     // The launcher needs the limit before it loads the command.
     bundle("packages/runtime/src/node/memory-limit.ts", join(dirname(outfile), "memory-limit.cjs")),
   ]);
-  await writeFile(outfile, toAscii(await readFile(outfile, "utf8")));
+  await writeFile(join(dirname(outfile), "admin-commands.cjs"), `module.exports = ${JSON.stringify(adminCommands)};\n`);
 }
 
 /**

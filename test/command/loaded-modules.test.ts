@@ -7,20 +7,25 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { adminCommands } from "../../scripts/support/admin-commands.ts";
 import { command, NodeProcess } from "../rigs/node-process.ts";
 
 /** What only a node, or a command that works on its files, needs. */
 const OF_A_NODE = /^packages\/(broker|controller|quorum|metadata|log|node|gateway|registry|testbed)\/|node-host\.ts$|^node_modules\/pino\//;
 const OF_A_CLIENT = /^packages\/client\/src\/(ottla|admin\/admin)\.ts$|\/grpc\/generated\/|\/kafka\/messages\/|^node_modules\/@grpc\//;
 
-/** Runs the command, which must succeed, and returns the paths of the modules that it has initialized. */
-async function modulesOf(...args: string[]): Promise<string[]> {
+/** Runs the command, which must succeed, and returns the scripts that it has loaded. */
+async function scriptsOf(...args: string[]): Promise<Profiler.ScriptCoverage[]> {
   await using folder = await mkdtempDisposable(join(tmpdir(), "ottla-coverage-"));
   const env = { ...process.env, NODE_V8_COVERAGE: folder.path };
   await promisify(execFile)(process.execPath, [command, ...args], { env });
   const reports = await Promise.all((await readdir(folder.path)).map((file) => readFile(join(folder.path, file), "utf8")));
-  return reports
-    .flatMap((report) => (JSON.parse(report) as { result: Profiler.ScriptCoverage[] }).result)
+  return reports.flatMap((report) => (JSON.parse(report) as { result: Profiler.ScriptCoverage[] }).result);
+}
+
+/** Likewise, the paths of the modules that it has initialized. */
+async function modulesOf(...args: string[]): Promise<string[]> {
+  return (await scriptsOf(...args))
     .flatMap(({ functions }) => functions)
     .filter(({ functionName, ranges }) => /^(packages|node_modules)\//.test(functionName) && ranges[0]?.count !== 0)
     .map(({ functionName }) => functionName);
@@ -40,6 +45,11 @@ test("--help initializes no command", { tags: "slow" }, async () => {
   expect(modules).toContain("packages/cli/src/exit-codes.ts");
   expect(matching(modules, /\/commands\//)).toEqual([]);
   expect(matching(modules, OF_A_NODE)).toEqual([]);
+});
+
+test.each(adminCommands)("`%s` starts from the smaller bundle", { tags: "slow" }, async (name) => {
+  const scripts = await scriptsOf(name, "--help");
+  expect(scripts.flatMap(({ url }) => /\/bundle\/(admin|ottla)\.cjs$/.exec(url)?.[1] ?? [])).toEqual(["admin"]);
 });
 
 test("a client's command initializes no node, and no other command", { tags: "slow" }, async ({ onTestFinished }) => {

@@ -71,7 +71,8 @@ test("each package holds its code as one module, the types, a licence, a README,
     }
     if (name === "cli") {
       for (const file of ["bin/ottla.cjs", ...manualFiles(undefined).keys(), ...deployFiles().keys()]) wanted.add(file);
-      for (const file of ["ottla", "memory-limit", "reading-worker", "registry-worker"])
+      wanted.add("dist/bundle/admin-commands.cjs");
+      for (const file of ["ottla", "admin", "memory-limit", "reading-worker", "registry-worker"])
         for (const end of ["", ".LEGAL.txt"]) wanted.add(`dist/bundle/${file}.cjs${end}`);
     }
     expect(
