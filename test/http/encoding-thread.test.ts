@@ -1,8 +1,10 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { nodeHost } from "@ottla/host";
 import { type Encoding, encodingOf, type InputRecord } from "@ottla/records";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { ReadingThread } from "../../packages/gateway/src/thread/reading-thread.ts";
-import type { EncodingUser } from "../../packages/gateway/src/writing/encoding-client.ts";
+import { EncodingClient, type EncodingUser } from "../../packages/gateway/src/writing/encoding-client.ts";
+import { EncodingServer } from "../../packages/gateway/src/writing/encoding-server.ts";
 
 const { clock } = nodeHost();
 const thread = new ReadingThread(clock, () => expect.unreachable());
@@ -119,4 +121,52 @@ test("a thread that ends fails its requests, and the next request starts another
   await ann.called.promise;
   await Promise.all([thread.close(), expect(waiting).rejects.toThrow("The thread that encodes records has ended")]);
   expect(await write(new User("ann"))).toEqual([1]);
+});
+
+/** Both sides in this thread, so that a test sees the messages, and whether the worker's side still holds a request. */
+function inOneThread() {
+  const { port1, port2 } = new MessageChannel();
+  onTestFinished(() => port1.close());
+  const worker = { messages: 0, isHolding: false };
+  void new EncodingServer(port2, () => {
+    worker.isHolding = true;
+    return { [Symbol.dispose]: () => void (worker.isHolding = false) };
+  });
+  port2.on("message", () => worker.messages++);
+  const client = new EncodingClient(port1, clock);
+  const encode = (user: User, inputs = repeated(1)) => Array.fromAsync(client.encodeAll(task, user, inputs, new AbortController().signal));
+  return { worker, encode };
+}
+
+test("the time that a request waits for the registry does not count toward the quota", async () => {
+  let nowMs = 0;
+  const now = vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+  onTestFinished(() => now.mockRestore());
+  const ann = new User("ann");
+  ann.gate = ann.called.promise.then(() => void (nowMs += 1000));
+  expect(await inOneThread().encode(ann)).toHaveLength(1);
+  expect(ann.workMs).toBe(0);
+});
+
+test("a small request wakes the worker only for its records and its schema", async () => {
+  const { worker, encode } = inOneThread();
+  for (const count of [1, 2]) {
+    await encode(new User("ann"));
+    expect(worker).toEqual({ messages: 2 * count, isHolding: false });
+    await nextTurn();
+  }
+});
+
+test("the worker forgets a request that fails, or whose input ends after its last batch", async () => {
+  const { worker, encode } = inOneThread();
+  const ann = new User("ann");
+  async function* endingLate(): AsyncIterable<InputRecord> {
+    yield input;
+    await ann.called.promise;
+  }
+  expect(await encode(ann, endingLate())).toHaveLength(1);
+  await expect.poll(() => worker.isHolding).toBe(false);
+  ann.fields = [{ name: "item", type: "string" }];
+  await expect(encode(ann, repeated(2))).rejects.toMatchObject({ error: "INVALID_REQUEST" });
+  await expect.poll(() => worker.isHolding).toBe(false);
 });

@@ -6,7 +6,7 @@ import type { ConnectedClient } from "../callers.ts";
 import { askRegistry } from "../registry/registry-relay.ts";
 import { Mailbox } from "../thread/mailbox.ts";
 import { errorOf } from "../thread/reading-task.ts";
-import { BATCH_BYTES, type Encoded, type EncodingTask, type FromEncoder, type ToEncoder } from "./encoding-messages.ts";
+import { type Batch, BATCH_BYTES, type Encoded, type EncodingTask, type FromEncoder, type ToEncoder } from "./encoding-messages.ts";
 
 const BATCH_RECORDS = 500;
 const CALLER_GONE = new Error("The requests of this user have ended");
@@ -27,7 +27,7 @@ export class EncodingClient {
   readonly #mailbox: Mailbox<ToEncoder, FromEncoder>;
   readonly #clock: Clock;
   readonly #callers = new Map<string, OpenCaller>();
-  /** The requests that wait for the worker, by their ids. */
+  /** The requests that the worker holds, by their ids, each with its latest answer. */
   readonly #waiting = new Map<number, PromiseWithResolvers<Encoded>>();
   #closedBy: Error | null = null;
   #lastId = 0;
@@ -58,14 +58,15 @@ export class EncodingClient {
     caller.requests++;
     const removeAbortListener = onAbort(signal, () => this.#waiting.get(id)?.reject(signal.reason));
     try {
-      for await (const batch of inBatches(inputs))
+      for await (const { inputs: batch, isLast } of inBatches(inputs))
         for (let at = 0; at < batch.length;) {
           signal.throwIfAborted();
           if (this.#closedBy !== null) throw this.#closedBy;
           const answer = Promise.withResolvers<Encoded>();
           this.#waiting.set(id, answer);
-          this.#mailbox.send({ kind: "encode", id, caller: user.key, task, inputs: at === 0 ? batch : [] });
+          this.#mailbox.send({ kind: "encode", id, caller: user.key, task, inputs: at === 0 ? batch : [], isLast });
           const { records, workMs, failure } = await answer.promise;
+          if (isLast && at + records.length === batch.length) this.#waiting.delete(id);
           const pauseMs = user.countWork(workMs);
           if (pauseMs > 0) await delay(this.#clock, pauseMs, signal);
           for (const record of records) {
@@ -94,7 +95,7 @@ export class EncodingClient {
 }
 
 /** Groups the records that have arrived. None waits for a later one, or is lost by the error of a later one. */
-async function* inBatches(inputs: AsyncIterable<InputRecord>): AsyncGenerator<InputRecord[]> {
+async function* inBatches(inputs: AsyncIterable<InputRecord>): AsyncGenerator<Batch> {
   const iterator = inputs[Symbol.asyncIterator]();
   const failed = (): null => null;
   try {
@@ -109,7 +110,7 @@ async function* inBatches(inputs: AsyncIterable<InputRecord>): AsyncGenerator<In
         const arrived = next.catch(failed);
         result = batch.length < BATCH_RECORDS && bytes < BATCH_BYTES ? await Promise.race([arrived, waited]) : null;
       }
-      yield batch;
+      yield { inputs: batch, isLast: result !== null };
     }
   } finally {
     // Not awaited: it waits for the record that has been asked for, which may never come.

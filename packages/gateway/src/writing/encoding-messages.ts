@@ -14,10 +14,17 @@ export interface EncodingTask {
   readonly encoding: Encoding;
 }
 
+export interface Batch {
+  readonly inputs: InputRecord[];
+  /** Whether the request is known to have no more records. That saves a small request the message `end`, which would wake the worker. */
+  readonly isLast: boolean;
+}
+
 /** A request has an `id`, and at most one unanswered message of the kind `encode`. A `caller` is the key of a `Caller`. */
 export type ToEncoder =
   /** Without `inputs`, the worker goes on with those that its last answer has left. */
-  | { readonly kind: "encode"; readonly id: number; readonly caller: string; readonly task: EncodingTask; readonly inputs: InputRecord[] }
+  | ({ readonly kind: "encode"; readonly id: number; readonly caller: string; readonly task: EncodingTask } & Batch)
+  /** Only for a request that ends before the worker has encoded all of a batch with `isLast`. */
   | { readonly kind: "end"; readonly id: number }
   | { readonly kind: "registry"; readonly call: number; readonly response: RegistryResponse };
 

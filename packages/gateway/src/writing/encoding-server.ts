@@ -14,7 +14,13 @@ const TURN_MS = 20;
 interface OpenRequest {
   /** It keeps the schemas that it has loaded, so that one request does not mix the versions of a subject. */
   readonly encoder: Promise<RecordEncoder>;
+  readonly work: Work;
   inputs: InputRecord[];
+}
+
+/** The time of a request that has not been reported for the user's quota yet. */
+interface Work {
+  ms: number;
 }
 
 /**
@@ -43,15 +49,20 @@ export class EncodingServer {
     else if (message.kind === "registry") {
       this.#registryCalls.get(message.call)?.(message.response);
       this.#registryCalls.delete(message.call);
-    } else if (this.#requests.delete(message.id) && this.#requests.size === 0) this.#garbageLimit?.[Symbol.dispose]();
+    } else this.#end(message.id);
   }
 
-  async #encode({ id, caller, task, inputs }: ToEncoder & { kind: "encode" }): Promise<void> {
+  #end(id: number): void {
+    if (this.#requests.delete(id) && this.#requests.size === 0) this.#garbageLimit?.[Symbol.dispose]();
+  }
+
+  async #encode({ id, caller, task, inputs, isLast }: ToEncoder & { kind: "encode" }): Promise<void> {
     let request = this.#requests.get(id);
     if (request === undefined) {
       if (this.#requests.size === 0) this.#garbageLimit = this.#limitGarbage();
-      const load: LoadEncoder = (which, options) => this.#load(caller, which, options);
-      request = { encoder: RecordEncoder.openWith(load, task.topic, task.encoding), inputs };
+      const work = { ms: 0 };
+      const load: LoadEncoder = async (which, options) => metered(await this.#load(caller, which, options), work);
+      request = { encoder: RecordEncoder.openWith(load, task.topic, task.encoding), work, inputs };
       this.#requests.set(id, request);
     } else if (inputs.length > 0) request.inputs = inputs;
     const records: OutgoingRecord[] = [];
@@ -70,7 +81,9 @@ export class EncodingServer {
       failure = workerFailureOf(error);
     }
     request.inputs.splice(0, records.length);
-    this.#mailbox.send({ kind: "encoded", id, records, workMs: performance.now() - beganMs, failure });
+    if (isLast && request.inputs.length === 0) this.#end(id);
+    this.#mailbox.send({ kind: "encoded", id, records, workMs: request.work.ms, failure });
+    request.work.ms = 0;
   }
 
   /** Requests of one caller that want the same schema at the same time share the calls of the registry. */
@@ -101,4 +114,22 @@ export class EncodingServer {
       });
     return new (await import("@ottla/schemas")).SchemaRegistry({ request: ask });
   }
+}
+
+/** Times the encoder's own calls. The time around an `await` would include the wait for the registry, and the work of other requests. */
+function metered({ schema, header, encode, fromCells }: ChosenEncoder, work: Work): ChosenEncoder {
+  const timed = <T>(run: () => T): T => {
+    const beganMs = performance.now();
+    try {
+      return run();
+    } finally {
+      work.ms += performance.now() - beganMs;
+    }
+  };
+  return {
+    schema,
+    header,
+    encode: (json, branches) => timed(() => encode(json, branches)),
+    fromCells: (cells, numberOf) => timed(() => fromCells(cells, numberOf)),
+  };
 }
