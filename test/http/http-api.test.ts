@@ -151,7 +151,12 @@ describe("three nodes", () => {
     const search = `${second}/api/topics/many/records?where=value.isEven=true`;
     const idsOf = async (url: string): Promise<number[]> =>
       ((await linesOf(await fetch(url))) as { value: { id: number } }[]).map(({ value }) => value.id).sort((a, b) => a - b);
-    expect(await idsOf(search)).toEqual(Array.from({ length: 15_000 }, (_, at) => 2 * at));
+    const evenIds = Array.from({ length: 15_000 }, (_, at) => 2 * at);
+    expect(await idsOf(search)).toEqual(evenIds);
+    // This starts the thread. From then on it takes all of a large read, and the rest of one that a limit might have ended early.
+    expect(await idsOf(`${search}&decode`)).toEqual(evenIds);
+    expect(await idsOf(search)).toEqual(evenIds);
+    expect(await idsOf(`${search}&limit=20000`)).toEqual(evenIds);
     expect(await idsOf(`${search}&limit=14999`)).toHaveLength(14_999);
     const stop = new AbortController();
     const events = await fetch(search, { headers: { accept: "text/event-stream" }, signal: stop.signal });

@@ -55,6 +55,8 @@ export function offsetsAt(
 /** Where a read ends. */
 export interface ReadEnds {
   readonly ends: EndOffsetTracker;
+  /** The ends of the logs, whatever was requested; none for a read up to the beginning. */
+  readonly highWatermarks: readonly ListedOffset[];
   /** What to tell the user if an open transaction makes the read end before the requested position; otherwise null. */
   readonly openTransaction: string | null;
 }
@@ -70,19 +72,22 @@ export async function findEndOffsets(
   { signal, isolation }: { signal: AbortSignal; isolation: Isolation },
 ): Promise<ReadEnds> {
   // Reading up to "beginning" reads nothing: a partition without an end counts as finished.
-  if (to.kind === "beginning") return { ends: new EndOffsetTracker([]), openTransaction: null };
+  if (to.kind === "beginning") return { ends: new EndOffsetTracker([]), highWatermarks: [], openTransaction: null };
   const latest = (level: Isolation): Promise<ListedOffset[]> =>
     offsetsAt(ottla.admin(), partitions, "latest", { signal, isolation: level }).catch(suggestFollow);
-  const all = await latest("read_uncommitted");
-  const wanted = all.map((end) => ({ ...end, offset: offsetWithin(end.offset, to) }));
-  const { ends: readable, heldBack } =
-    isolation === "read_uncommitted"
-      ? { ends: all, heldBack: [] }
-      : await waitForStableEnds(ottla.context.cluster.host.clock, wanted, () => latest(isolation), signal);
+  // Listings that begin together share one request for metadata.
+  const listing = latest("read_uncommitted");
+  const wanting = listing.then((all) => all.map((end) => ({ ...end, offset: offsetWithin(end.offset, to) })));
+  const [all, wanted, stable] = await Promise.all([
+    listing,
+    wanting,
+    isolation === "read_uncommitted" ? null : waitForStableEnds(ottla.context.cluster.host.clock, wanting, () => latest(isolation), signal),
+  ]);
+  const { ends: readable, heldBack } = stable ?? { ends: all, heldBack: [] };
   if (to.kind !== "time") {
     const ends =
       to.kind === "end" ? readable : readable.map((end, at) => ({ ...end, offset: Math.min(end.offset, wanted[at]?.offset ?? 0) }));
-    return { ends: new EndOffsetTracker(ends), openTransaction: openTransactionNotice(heldBack) };
+    return { ends: new EndOffsetTracker(ends), highWatermarks: all, openTransaction: openTransactionNotice(heldBack) };
   }
   const ends = new EndOffsetTracker(await offsetsAtTime(ottla, readable, to.timestamp, { signal, isolation }));
   // An open transaction matters only if the time lies beyond its first record, which a search with read_uncommitted shows.
@@ -91,7 +96,7 @@ export async function findEndOffsets(
   const searched = all.filter((end) => heldKeys.has(key(end)));
   const found = searched.length === 0 ? [] : await offsetsAtTime(ottla, searched, to.timestamp, { signal, isolation: "read_uncommitted" });
   const cutShort = found.filter((end) => end.offset > held.endOffsetOf(end)).map((end) => ({ ...end, offset: held.endOffsetOf(end) }));
-  return { ends, openTransaction: openTransactionNotice(cutShort) };
+  return { ends, highWatermarks: all, openTransaction: openTransactionNotice(cutShort) };
 }
 
 /** The offset of a position in a partition that ends at `end`. A time needs a search, so it counts as the end. */

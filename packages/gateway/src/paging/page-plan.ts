@@ -64,7 +64,7 @@ export async function planPage(
   if (cursor !== undefined) checkTopic(cursor, described);
   const partitions = partitionsOf(described, wanted).toSorted((one, other) => one.partition - other.partition);
   const options = { signal, isolation: ISOLATION } as const;
-  const [starts, { ends, openTransaction }] = await Promise.all([
+  const [starts, { ends, highWatermarks, openTransaction }] = await Promise.all([
     offsetsAt(admin, partitions, "earliest", options),
     findEndOffsets(ottla, partitions, { kind: "end" }, options),
   ]);
@@ -81,7 +81,8 @@ export async function planPage(
   const boundaries = logs.map(({ partition, from }) => ({ topic, partition, offset: from }));
   // A reader that goes backwards continues no state.
   const continues = direction === "newer" && (place instanceof Map || place.kind === "offset");
-  const { needed, missed } = await findNeededTombstones(ottla, boundaries, continues ? neededTombstonesOf(cursor ?? "") : null, signal);
+  const earlier = continues ? neededTombstonesOf(cursor ?? "") : null;
+  const { needed, missed } = await findNeededTombstones(ottla, boundaries, earlier, highWatermarks, signal);
   const requiresTombstones = direction === "newer" && wanted.onlyLooks !== true;
   if (missed !== null && requiresTombstones) throw missedTombstonesError(missed);
   const hasPrevious = logs.some(({ start, from, end }) => (direction === "newer" ? start < from : from < end));

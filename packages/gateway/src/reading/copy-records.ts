@@ -1,3 +1,4 @@
+import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
 import { type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla/records";
 import { EventPosition } from "./event-position.ts";
@@ -38,12 +39,14 @@ export interface CopyOptions {
   readonly signal: AbortSignal;
   /** Copying stops at the end of a batch once this many records have been searched. */
   readonly maxRecords: number;
+  /** Called with the CPU time of each batch from `maxRecords` on. Copying continues as long as it returns true. */
+  readonly mayContinue?: ((workMs: number) => boolean) | undefined;
 }
 
 /** Reads records from a topic and writes the matching ones to an HTTP response as JSON: one line or one server-sent event for each.
  * @returns the part that is left to read after `maxRecords`; null if nothing is left */
 export async function copyRecords(options: CopyOptions): Promise<ReadPlan | null> {
-  const { ottla, reading, decoder, isEvents, output, signal, maxRecords } = options;
+  const { ottla, reading, decoder, isEvents, output, signal, maxRecords, mayContinue } = options;
   const position = new EventPosition(reading);
   /** A piece may end in the middle of a record, where no other text may go. */
   let isWritingBatch = false;
@@ -63,14 +66,15 @@ export async function copyRecords(options: CopyOptions): Promise<ReadPlan | null
     unchargedMs = 0;
     if (ms > 0) await output.chargeCpuTime(ms);
   };
+  let rest: ReadPlan | null = null;
   try {
     for await (const { partition, records, count, nextOffset, workMs } of readBatches(ottla, reading, signal, writeProgress, decoder)) {
-      unchargedMs += workMs;
+      let batchMs = workMs;
       isWritingBatch = true;
-      for (const rest = formatRecords(records, isEvents ? position : null); ;) {
+      for (const texts = formatRecords(records, isEvents ? position : null); ;) {
         const beganMs = performance.now();
-        const text = nextPiece(rest);
-        unchargedMs += performance.now() - beganMs;
+        const text = nextPiece(texts);
+        batchMs += performance.now() - beganMs;
         if (text.length === 0) break;
         // Waiting for a slow reader holds up only the consumer of this request.
         await output.write(text);
@@ -80,12 +84,19 @@ export async function copyRecords(options: CopyOptions): Promise<ReadPlan | null
       position.advance(partition, nextOffset);
       searched += count;
       matched += records.length;
+      unchargedMs += batchMs;
       if (unchargedMs >= CHARGE_EVERY_MS) await chargeCpuTime();
-      if (searched >= maxRecords) break;
+      if (searched < maxRecords || mayContinue?.(batchMs) === true) continue;
+      rest = remainingPlan(reading, position.offsets, matched);
+      break;
     }
     // The remaining CPU time is charged, too. Otherwise many short searches would use nothing of the quota.
     await chargeCpuTime();
-    return searched >= maxRecords ? remainingPlan(reading, position.offsets, matched) : null;
+    return rest;
+  } catch (error) {
+    // The text of this turn is still in a buffer, and must leave before the failure breaks the response off.
+    await yieldToEventLoop();
+    throw error;
   } finally {
     clearInterval(heartbeat);
   }

@@ -17,14 +17,19 @@ export interface MissedRange extends TopicPartition {
   readonly last: number;
 }
 
-/** @param earlier what the earlier request needed: empty if only its offset is known, and null if the reader begins now */
+/** @param earlier what the earlier request needed: empty if only its offset is known, and null if the reader begins now
+ * @param highWatermarks those that the caller has just listed, if any */
 export async function findNeededTombstones(
   ottla: Ottla,
   starts: readonly (TopicPartition & { readonly offset: number })[],
   earlier: NeededTombstones | null,
+  highWatermarks: readonly (TopicPartition & { readonly offset: number })[],
   signal: AbortSignal,
 ): Promise<{ needed: NeededTombstones; missed: MissedRange | null }> {
-  const logs = await describeCompaction(ottla.context.cluster, starts, { signal, silenceMs: LEADER_WAIT_MS });
+  const ends = new Map(highWatermarks.map(({ partition, offset }) => [partition, offset]));
+  // Nothing is compacted beyond the end of a log. A topic's settings prove nothing, because it may have been compacted under earlier ones.
+  const behind = starts.filter(({ partition, offset }) => offset < (ends.get(partition) ?? Infinity));
+  const logs = await describeCompaction(ottla.context.cluster, behind, { signal, silenceMs: LEADER_WAIT_MS }, ends);
   const needed = new Map<number, number>();
   let missed: MissedRange | null = null;
   for (const { topic, partition, offset } of starts) {

@@ -8,12 +8,15 @@ import { endEvent, EventPosition, parseResumePosition } from "./event-position.t
 import { copyPage } from "../paging/copy-page.ts";
 import { planPage } from "../paging/page-plan.ts";
 import { Parameters } from "../http/parameters.ts";
-import { planRead } from "./reading.ts";
+import { planRead, type ReadPlan } from "./reading.ts";
 import type { ReadingTask } from "../thread/reading-task.ts";
 import { ReadingThread } from "../thread/reading-thread.ts";
 import { acceptsEvents, prepareStream } from "../http/streamed-response.ts";
 
-/** The most records that a request searches in the main thread, which takes some milliseconds. The rest is read in a worker thread. */
+/**
+ * The records that any request may search in the main thread, which takes some milliseconds. The rest is read in a worker thread, unless
+ * that would have to be started for little work.
+ */
 const MAX_RECORDS_IN_MAIN_THREAD = 2000;
 
 const parameterNames = [
@@ -118,13 +121,21 @@ export async function readRecords(
   // The client learns at once that it is connected, however long the first record takes.
   else if (wanted.follow) response.flushHeaders();
   const maxRecords = ReadingThread.isAvailable ? MAX_RECORDS_IN_MAIN_THREAD : Infinity;
-  // Schemas are users' input, and one record can take long to decode. So this thread decodes none.
+  // A request that follows the topic has no end, so it is worth a thread.
+  const mayContinue = reading.ends === null ? undefined : (workMs: number): boolean => thread.postponeStart(workMs);
+  // Schemas are users' input, and one record can take long to decode. So this thread decodes none. Nor does it begin a read that it is
+  // going to hand over, because the worker would fetch the same records again.
   const rest =
-    reading.decode.length > 0
+    reading.decode.length > 0 || (thread.isRunning && isLarge(reading))
       ? reading
-      : await copyRecords({ ottla: client.ottla, reading, decoder: null, isEvents, output, signal, maxRecords });
+      : await copyRecords({ ottla: client.ottla, reading, decoder: null, isEvents, output, signal, maxRecords, mayContinue });
   if (rest !== null) await readInThread(rest);
   response.end(isEvents ? endEvent(reading.openTransaction) : "");
+}
+
+function isLarge({ starts, ends, limit }: ReadPlan): boolean {
+  if (ends === null || limit < Infinity) return false;
+  return ends.reduce((sum, { offset }, at) => sum + offset - (starts[at]?.offset ?? 0), 0) > MAX_RECORDS_IN_MAIN_THREAD;
 }
 
 function partsToDecode(text = "false"): RecordPart[] {

@@ -27,6 +27,8 @@ const RECORDS_PER_PART = 500;
 /** A part also ends at this much JSON, or this much time, from decoding by schema: a few bytes can stand for megabytes. */
 const DECODED_BYTES_PER_PART = 1 << 20;
 const DECODING_MS_PER_PART = 20;
+/** A read lets other work run after this long. The small parts of many partitions share a turn, and so a write to the socket. */
+const TURN_MS = 2;
 
 /** The records of a topic that a request asks for. */
 export interface RecordSelection {
@@ -116,18 +118,24 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   const topicTag = topicTagOf(described.id);
   const options = { signal, isolation: ISOLATION } as const;
   // A request that follows the topic has no end. It needs the current end offsets only to measure its progress.
-  const found = follow && !progress ? null : await findEndOffsets(ottla, partitions, untilPosition, options);
+  const findingEnds = follow && !progress ? null : findEndOffsets(ottla, partitions, untilPosition, options);
   const isResumed = resumed !== undefined && resumed.offsets.size > 0;
   // If the topic was deleted and created again since the earlier request, all its records are new.
   const resumedOffsets = (resumed?.topicTag ?? topicTag) === topicTag ? resumed?.offsets : undefined;
   const ignoreWarning = (): void => {};
-  const fromOffsets = isResumed ? [] : await findStartOffsets(ottla, partitions, fromPosition, options, ignoreWarning);
+  // A start that depends on the ends is found after them, so that a request for the last ten records never gets eleven.
+  if (fromPosition.kind !== "beginning") await findingEnds;
+  const [found, fromOffsets] = await Promise.all([
+    findingEnds,
+    isResumed ? [] : findStartOffsets(ottla, partitions, fromPosition, options, ignoreWarning),
+  ]);
   // A resumed request has no offset for a partition that was added since the earlier request. It reads that one from 0, as the earlier
   // request would have.
   const starts = partitions.map((each, at) => ({ ...each, offset: resumedOffsets?.get(each.partition) ?? fromOffsets[at] ?? 0 }));
   const continues = isResumed || fromPosition.kind === "offset";
   const earlier = continues ? (resumed?.neededTombstones ?? new Map<number, number>()) : null;
-  const tombstones = wanted.onlyLooks === true ? null : await findNeededTombstones(ottla, starts, earlier, signal);
+  const tombstones =
+    wanted.onlyLooks === true ? null : await findNeededTombstones(ottla, starts, earlier, found?.highWatermarks ?? [], signal);
   if (tombstones?.missed) throw missedTombstonesError(tombstones.missed);
   const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, found?.ends.endOffsetOf(start) ?? 0) }));
   return {
@@ -169,13 +177,14 @@ export async function* readBatches(
   // A partition that starts at or beyond its end is finished before anything is read.
   for (const start of starts) ends?.finishIfReached(start, start.offset);
   if (ends?.finished === true) return;
+  const unfinished = ends === null ? starts : starts.filter((start) => ends.endOffsetOf(start) > 0);
   const isWanted = compileFilter(filter);
   // The consumer must also stop by itself at the end of the log: the last offsets may be transaction markers, which the loop below never
   // sees.
   const until = ends === null ? {} : { until: "end" as const, expectsOpenTransactions: true };
   await using consumer = ottla.consumer({
     // Assigning the topic by name makes the consumer also read partitions that are created later.
-    assign: followedTopic === null ? starts : [...starts, followedTopic],
+    assign: followedTopic === null ? unfinished : [...unfinished, followedTopic],
     offsetReset: "earliest",
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,
@@ -184,8 +193,9 @@ export async function* readBatches(
     signal,
     ...until,
   });
-  using _ = progressRanges === null ? null : watchProgress(consumer, starts, progressRanges, onProgress);
+  using _ = progressRanges === null ? null : watchProgress(consumer, starts, unfinished, progressRanges, onProgress);
   let remaining = limit;
+  let turnBeganMs = performance.now();
   const parts = decodeInParts(consumer.unread(), owner);
   for await (const { topic, partition, records: all, stored, beganMs } of decoder === null
     ? parts
@@ -200,7 +210,9 @@ export async function* readBatches(
     ends?.finishIfReached({ topic, partition }, next);
     if (ends !== null && ends.finished) return;
     // A search through many records must not hold up other requests.
+    if (performance.now() - turnBeganMs < TURN_MS) continue;
     await yieldToEventLoop();
+    turnBeganMs = performance.now();
   }
   signal.throwIfAborted();
 }
@@ -260,6 +272,7 @@ export async function* decodeBySchema(parts: AsyncIterable<Part>, decoder: Recor
 function watchProgress(
   consumer: Pick<Consumer<unknown>, "position">,
   starts: ReadPlan["starts"],
+  assigned: readonly TopicPartition[],
   ranges: NonNullable<ReadPlan["progressRanges"]>,
   onProgress: (progress: ReadProgress) => void,
 ): Disposable {
@@ -268,9 +281,12 @@ function watchProgress(
     ranges.reduce((sum, { offset, end }, at) => sum + Math.max(0, Math.min(positions[at] ?? 0, end) - offset), 0);
   let searched = countSearched(starts.map(({ offset }) => offset));
   onProgress({ searched, of: total });
+  const numbers = new Set(assigned.map(({ partition }) => partition));
+  const positionOf = async (range: (typeof ranges)[number]): Promise<number> =>
+    numbers.has(range.partition) ? await consumer.position(range) : range.end;
   const report = async (): Promise<void> => {
     // The consumer's positions are used because they also advance past transaction markers.
-    const count = countSearched(await Promise.all(ranges.map((each) => consumer.position(each))));
+    const count = countSearched(await Promise.all(ranges.map(positionOf)));
     if (count > searched) onProgress({ searched: (searched = count), of: total });
   };
   // The positions cannot be read once the consumer is closed. Nobody needs the progress then.

@@ -19,6 +19,8 @@ import { answerRegistryRequest } from "../registry/registry-relay.ts";
 
 /** How long the thread is kept alive after its last task. */
 const IDLE_MS = 30_000;
+/** About the CPU time that it takes to start the thread and to compile its code. */
+const START_MS = 500;
 const MAX_YOUNG_MB = 48;
 const MAX_FRAME_BYTES = 68 << 20;
 
@@ -47,6 +49,8 @@ export class ReadingThread {
   #encoding: EncodingClient | null = null;
   #tasks = 0;
   #idle: Timer | null = null;
+  /** The work that the main thread has done in place of this one since a monotonic time. */
+  #postponed = { sinceMs: -Infinity, workMs: 0 };
 
   /** False in a program that has bundled this package without the file of the thread. */
   static readonly isAvailable: boolean = file.isAvailable;
@@ -56,6 +60,21 @@ export class ReadingThread {
     this.#memory = memory;
     this.#clock = clock;
     this.#onFailure = onFailure;
+  }
+
+  get isRunning(): boolean {
+    return this.#worker !== null;
+  }
+
+  /**
+   * Counts work that the main thread has done in place of this one, and returns whether it should go on. It should until the work of all
+   * requests within IDLE_MS has cost as much as a start, so an occasional read of moderate size starts no thread.
+   */
+  postponeStart(workMs: number): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#postponed.sinceMs >= IDLE_MS) this.#postponed = { sinceMs: nowMs, workMs: 0 };
+    this.#postponed.workMs += workMs;
+    return !this.isRunning && this.#postponed.workMs < START_MS;
   }
 
   /** Has the worker read the requested records, and writes them to the output.

@@ -4,7 +4,7 @@ import { Ottla } from "@ottla/client";
 import { NetworkError, nodeHost, PortNetwork, type Session, silentLogger } from "@ottla/host";
 import { RecordDecoder } from "@ottla/records";
 import type { SchemaRegistry } from "@ottla/schemas";
-import { copyRecords, type ResponseOutput } from "../reading/copy-records.ts";
+import { copyRecords } from "../reading/copy-records.ts";
 import { limitHeldBatches } from "../reading/read-budget.ts";
 import { EncodingServer } from "../writing/encoding-server.ts";
 import { copyPage } from "../paging/copy-page.ts";
@@ -18,6 +18,7 @@ import {
   workerFailureOf,
   type WorkerMessage,
 } from "./reading-task.ts";
+import { WorkerOutput } from "./worker-output.ts";
 import { registryThrough } from "../registry/registry-relay.ts";
 
 const host = nodeHost();
@@ -66,7 +67,7 @@ async function run({ task, port, remote }: TaskMessage): Promise<void> {
   try {
     // Two sessions to the main thread: `text` carries the response, and `work` the reports of CPU time.
     const [text, work] = await Promise.all([dial(OUTPUT_SERVICE), dial(CPU_TIME_SERVICE)]);
-    const output = outputTo(text, work);
+    const output = new WorkerOutput(text, work);
     let ottla: Ottla | undefined;
     try {
       const { reading, isEvents, isRegistryOptional } = task;
@@ -78,9 +79,9 @@ async function run({ task, port, remote }: TaskMessage): Promise<void> {
           : clientOf(remote);
       if ("direction" in reading) await copyPage({ ottla, plan: reading, decoder, signal, output });
       else await copyRecords({ ottla, reading, decoder, isEvents, signal, maxRecords: Infinity, output });
-      text.close();
+      await output.close();
     } catch (error) {
-      text.close(workerFailureOf(error));
+      await output.close(workerFailureOf(error));
     } finally {
       if (ottla !== remoteClient) await ottla?.close();
     }
@@ -91,24 +92,4 @@ async function run({ task, port, remote }: TaskMessage): Promise<void> {
   } finally {
     await network.close();
   }
-}
-
-/** An output that sends the response text to the main thread on the session `text`, and reports CPU time for the user's quota on `work`. */
-function outputTo(text: Session, work: Session): ResponseOutput {
-  const acknowledgements = work.frames[Symbol.asyncIterator]();
-  let pendingWrites = 0;
-  return {
-    get isFull() {
-      return pendingWrites > 0;
-    },
-    async write(part) {
-      pendingWrites++;
-      await text.send([typeof part === "string" ? Buffer.from(part) : part]).finally(() => pendingWrites--);
-    },
-    async chargeCpuTime(ms) {
-      await work.send([Buffer.from(String(ms))]);
-      // The main thread responds once the user is no longer throttled.
-      await acknowledgements.next();
-    },
-  };
 }

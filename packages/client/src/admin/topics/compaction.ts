@@ -18,23 +18,29 @@ export interface Compaction {
 /**
  * Asks the leaders how far some partitions of one topic are compacted. Only the answer to a fetch says that, so this fetches at the ends of
  * the logs, where there is nothing to transfer.
+ * @param highWatermarks by partition, if the caller has just listed them
  * @returns the answers by partition, without the partitions that failed; none from Apache Kafka, which does not tell
  */
 export async function describeCompaction(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   limits: CallLimits,
+  highWatermarks: ReadonlyMap<number, number>,
 ): Promise<Map<number, Compaction>> {
-  if (!cluster.isOttla) return new Map();
+  if (!cluster.isOttla || partitions.length === 0) return new Map();
   return await withTopics(cluster, "read", partitions, limits, async (topics) => {
     const queries = partitions.map(({ topic, partition }) => ({
       topic: resolvedTopic(topics, topic),
       partition,
       timestamp: LATEST_TIMESTAMP,
     }));
-    const ends = [...(await listOffsets(cluster, queries, 0, limits))].flatMap(([query, end]) =>
-      end instanceof ProtocolError ? [] : { ...query, offset: end.offset },
-    );
+    const unknown = queries.filter(({ partition }) => !highWatermarks.has(partition));
+    const listed = await listOffsets(cluster, unknown, 0, limits);
+    const ends = queries.flatMap((query) => {
+      const end = listed.get(query);
+      const offset = end instanceof ProtocolError ? undefined : (end?.offset ?? highWatermarks.get(query.partition));
+      return offset === undefined ? [] : { topic: query.topic, partition: query.partition, offset };
+    });
     const answers = await requestFromLeaders(
       cluster,
       ends,
