@@ -1,5 +1,6 @@
 import { Ottla } from "@ottla/client";
 import type { Clock } from "@ottla/host";
+import type { RecordDecoder } from "@ottla/records";
 import { TestNode } from "@ottla/testbed";
 import { expect, test, vi } from "vitest";
 import { copyRecords, type ResponseOutput } from "../../packages/gateway/src/reading/copy-records.ts";
@@ -54,6 +55,27 @@ test("a read that may continue in the main thread leaves the worker only the res
   if (rest === null) expect.unreachable();
   expect(await copyRecords({ ...copy, reading: rest, mayContinue: () => true })).toBeNull();
   expect(lines.map((line) => JSON.parse(line).partition).sort((one, other) => one - other)).toEqual([0, 1, 2]);
+});
+
+test("the records before a failure leave the response's buffer before the failure breaks it off", async () => {
+  await using node = await TestNode.start();
+  await using ottla = new Ottla({ bootstrap: node.bootstrap });
+  await fill(ottla);
+  let [written, sent] = [0, 0];
+  const write = async (): Promise<void> => {
+    written++;
+    // Node.js corks a response until the next tick.
+    process.nextTick(() => sent++);
+  };
+  const decode: RecordDecoder["decode"] = (record) => {
+    if (written === 2) throw new Error("unreadable");
+    return record;
+  };
+  const decoder = { prepare: () => null, decode } as unknown as RecordDecoder;
+  const output: ResponseOutput = { isFull: false, write, chargeCpuTime: async () => {} };
+  const reading = await planRead(ottla, wanted, signal);
+  const copying = copyRecords({ ottla, reading, decoder, isEvents: false, output, signal, maxRecords: Infinity });
+  expect(await copying.catch(() => sent)).toBe(2);
 });
 
 test("occasional reads start no thread, and frequent ones do", () => {
