@@ -14,8 +14,9 @@ function partitionOf(topic: string, partition: number, isInternal = false) {
   let offset = 0;
   return {
     running,
-    add(timestamp: number): void {
-      input.add({ records: [waitingBatch([{ offset, timestamp }])], highWatermark: ++offset });
+    add(timestamp: number, count = 1): void {
+      const records = Array.from({ length: count }, () => ({ offset: offset++, timestamp }));
+      input.add({ records: [waitingBatch(records)], highWatermark: offset });
     },
     work: () => running.processRecords(1, Infinity),
   };
@@ -45,4 +46,62 @@ test("while processing a backlog, tasks wait briefly for an input without record
   expect(awaited()).toEqual([false, false, false]);
   other.work();
   expect(tasks.map(({ isBehind }) => isBehind)).toEqual([false, true, false]);
+});
+
+/** Partitions whose backlogs end one after the other. `drain` processes what may be processed, and returns how many records that was. */
+function backlogIn(count: number) {
+  const { clock } = memoryHost();
+  const oldMs = clock.wallMs() - 86_400_000;
+  const partitions = Array.from({ length: count }, (_, partition) => partitionOf("clicks", partition));
+  for (const [at, partition] of partitions.entries()) partition.add(oldMs + at);
+  const tasks = partitions.map(({ running }) => running);
+  const oldRecords = new BacklogWait(clock);
+  const drain = (limit = Infinity): number => {
+    for (let processed = 0; ; processed++) {
+      oldRecords.update(tasks);
+      const next = tasks.reduce((earliest, task) => (task.nextMs < earliest.nextMs ? task : earliest));
+      if (processed === limit || tasks.some(({ isBehind }) => isBehind) || next.processRecords(1, Infinity) === 0) return processed;
+    }
+  };
+  return { clock, oldMs, partitions, drain };
+}
+
+test("a backlog that does not grow is held up once, however many partitions run empty", async () => {
+  const { clock, drain } = backlogIn(100);
+  expect(drain()).toBe(1);
+  await clock.advance(200);
+  expect(drain()).toBe(99);
+});
+
+test("a partition that runs empty is awaited if another has grown during the last wait", async () => {
+  const { clock, oldMs, partitions, drain } = backlogIn(3);
+  expect(drain()).toBe(1);
+  await clock.advance(100);
+  partitions[2]?.add(oldMs + 1_000);
+  await clock.advance(100);
+  expect(drain()).toBe(1);
+  await clock.advance(200);
+  expect(drain()).toBe(2);
+});
+
+test("when a load goes on after a pause, a partition that has run empty in the pause is awaited", async () => {
+  const { clock, oldMs, partitions, drain } = backlogIn(3);
+  drain();
+  await clock.advance(200);
+  expect(drain()).toBe(2);
+  partitions[2]?.add(oldMs + 2_000);
+  expect(drain()).toBe(0);
+  partitions[1]?.add(oldMs + 1_000);
+  expect(drain(1)).toBe(1);
+  expect(partitions.map(({ running }) => running.recordCount)).toEqual([1, 2, 1]);
+});
+
+test("a partition whose buffer was too full to be fetched during a wait gets a wait of its own", async () => {
+  const { clock, oldMs, partitions, drain } = backlogIn(3);
+  partitions[1]?.add(oldMs + 1, 20_000);
+  expect(drain()).toBe(1);
+  await clock.advance(200);
+  expect(drain()).toBe(20_001);
+  await clock.advance(200);
+  expect(drain()).toBe(1);
 });
