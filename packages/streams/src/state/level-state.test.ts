@@ -71,3 +71,18 @@ test("values that an earlier version has restored, without checksums, are read",
   await using state = await LevelState.open(host, "/state", "one");
   expect([state.positionOf(part), state.committedEntries(part).get(key)]).toEqual([position, value]);
 });
+
+test("writes that wait together share a batch, and keep their order", async () => {
+  const host = memoryHost();
+  const state = await LevelState.open(host, "/state", "one");
+  let batches = 0;
+  host.disk.fault = (operation) => void (batches += operation === "store batch" ? 1 : 0);
+  const positionAt = (offset: number) => ({ changelog: "c", offset, writtenMs: 1 });
+  await Promise.all(
+    [1, 2, 3].map((at) => state.write([{ ...part, writes: [{ key, value: Buffer.from([at]) }], position: positionAt(at) }])),
+  );
+  expect(batches).toBe(1);
+  host.kill();
+  const next = await LevelState.open(host.restart(), "/state", "two");
+  expect([next.positionOf(part), next.committedEntries(part).get(key)?.[0]]).toEqual([positionAt(3), 3]);
+});

@@ -23,7 +23,7 @@ const NAME_KEY = Buffer.from("@name");
 const INCARNATION_KEY = Buffer.from("@incarnation");
 /** A restore uses a value file (see {@link LevelState}) only if the changelog's end offset is at least this. */
 const MIN_END_OFFSET_FOR_VALUE_FILE = 1_000;
-/** Size from which a write is split into several batches. */
+/** A batch takes no more operations once it has this size, because LevelDB copies each batch in memory. */
 const BATCH_BYTES = 1 << 20;
 /** During a restore, the value file is synced each time it has grown by this much, which bounds the work that a crash loses. */
 const SYNC_EVERY_BYTES = 64 << 20;
@@ -45,6 +45,12 @@ interface StoredPosition extends ChangelogPosition {
 interface RestoredPartition {
   readonly file: RestoredFile;
   readonly position: ChangelogPosition;
+}
+
+interface Batch {
+  readonly operations: StoreOperation[];
+  bytes: number;
+  readonly written: Promise<void>;
 }
 
 type StateHost = StateDirectoryHost & Pick<Host, "random">;
@@ -71,6 +77,8 @@ export class LevelState implements LocalState {
   /** The number of the next batch. */
   #nextBatch: number;
   #lastWrite: Promise<void> = Promise.resolve();
+  /** The last batch, as long as it waits for its turn and so can take more operations. */
+  #waitingBatch: Batch | null = null;
 
   private constructor(host: StateHost, stateDirectory: StateDirectory, name: string) {
     this.#host = host;
@@ -200,7 +208,7 @@ export class LevelState implements LocalState {
       // stores it later.
       if (valueFile?.isSynced !== false) operations.push(this.#positionWrite(id, position));
     }
-    await this.#explainFailure(Promise.all([...splitIntoBatches(operations).map((batch) => this.#batch(batch)), ...written]));
+    await this.#explainFailure(Promise.all([this.#batch(operations), ...written]));
     for (const { position, ...part } of partitions) {
       const id = storePartitionId(part);
       const valueFile = this.#valueFileWhileRestoring(id);
@@ -340,36 +348,37 @@ export class LevelState implements LocalState {
     }
   }
 
-  /** Writes a numbered batch. Batches are written one after the other, so that a killed process leaves no gap between the numbers. */
-  #batch(operations: readonly StoreOperation[]): Promise<void> {
+  /**
+   * Writes operations in batches. A large write is split, and small ones that wait together share a batch. The order stays, so a position is
+   * never stored before the entries that it covers.
+   */
+  async #batch(operations: readonly StoreOperation[]): Promise<void> {
+    const written: Promise<void>[] = [];
+    for (const operation of operations) {
+      if (this.#waitingBatch === null || this.#waitingBatch.bytes >= BATCH_BYTES) this.#waitingBatch = this.#newBatch();
+      const batch = this.#waitingBatch;
+      batch.operations.push(operation);
+      batch.bytes += operation.key.length + (operation.type === "put" ? operation.value.length : 0);
+      if (written.at(-1) !== batch.written) written.push(batch.written);
+    }
+    await Promise.all(written);
+  }
+
+  /** Queues a numbered batch. Batches are written one after the other, so that a killed process leaves no gap between the numbers. */
+  #newBatch(): Batch {
     const number = this.#nextBatch++;
     // Each batch adds a marker key with its number, and deletes the oldest marker.
-    const markers: StoreOperation[] = [
+    const operations: StoreOperation[] = [
       { type: "put", key: batchKey(number), value: Buffer.alloc(0) },
       { type: "delete", key: batchKey(number - RETAINED_BATCH_MARKERS) },
     ];
-    const written = this.#lastWrite.then(() => this.#directory.store.batch([...markers, ...operations]));
-    this.#lastWrite = written.catch(() => {}); // the caller gets the error
-    return written;
+    const written = this.#lastWrite.then(() => {
+      if (this.#waitingBatch?.operations === operations) this.#waitingBatch = null;
+      return this.#directory.store.batch(operations);
+    });
+    this.#lastWrite = written.catch(() => {}); // the callers get the error
+    return { operations, bytes: 0, written };
   }
-}
-
-/**
- * Splits a large write, because LevelDB copies each batch in memory. The order stays, so a position is never stored before the entries that
- * it covers.
- */
-function splitIntoBatches(operations: readonly StoreOperation[]): StoreOperation[][] {
-  const batches: StoreOperation[][] = [];
-  let bytes = Infinity;
-  for (const operation of operations) {
-    if (bytes >= BATCH_BYTES) {
-      batches.push([]);
-      bytes = 0;
-    }
-    batches.at(-1)?.push(operation);
-    bytes += operation.type === "put" ? operation.value.length : 0;
-  }
-  return batches;
 }
 
 /** The range of the keys with this prefix. "~" sorts after every character that is valid in a topic name, and so in the name of a store. */
