@@ -1,6 +1,7 @@
-import type { ListedOffset, Ottla } from "@ottla/client";
+import type { ListedOffset, Ottla, TopicPartition } from "@ottla/client";
 import { type Clock, delay } from "@ottla/host";
 import { assert } from "@ottla/protocol";
+import { partitionName } from "../task/input.ts";
 import { LostHistoryError } from "./lost-history.ts";
 import type { StoreRestorer } from "./store-restorer.ts";
 
@@ -10,10 +11,16 @@ import type { StoreRestorer } from "./store-restorer.ts";
  */
 const RETRY_MS = 20;
 
+/** Finds the end of a changelog partition among those that were listed. */
+export function endOf(source: TopicPartition, ends: readonly ListedOffset[]): ListedOffset {
+  const end = ends.find(({ topic, partition }) => partition === source.partition && topic === source.topic);
+  assert(end !== undefined, `the end of ${partitionName(source)} was not listed`);
+  return end;
+}
+
 /**
- * Restores one store partition: applies its changelog up to the end. Called after the committed offsets of the task were fetched, so that
- * the changelog has all changes that belong to these offsets.
- * @param options.copy writes the records to the local store.
+ * Restores one store partition: applies its changelog up to the end.
+ * @param options.copy writes the records to the local store. Its `begin` has been called.
  */
 export async function restore(options: {
   readonly ottla: Ottla;
@@ -23,12 +30,8 @@ export async function restore(options: {
 }): Promise<void> {
   const { ottla, clock, copy, signal } = options;
   const { source } = copy;
-  const listEnd = async (): Promise<ListedOffset> => {
-    const [end] = await ottla.admin().listOffsets([{ ...source, at: "latest" }], { signal });
-    assert(end !== undefined, `the end of ${source.topic}-${source.partition} was not listed`);
-    return end;
-  };
-  await copy.begin(await listEnd());
+  const listEnd = async (): Promise<ListedOffset> =>
+    endOf(source, await ottla.admin().listOffsets([{ ...source, at: "latest" }], { signal }));
   while (copy.offset < copy.end) {
     const assign = [{ ...source, offset: copy.offset }];
     await using consumer = ottla.consumer({

@@ -1,9 +1,10 @@
 import { setMaxListeners } from "node:events";
-import type { Consumer, TopicPartitionOffset } from "@ottla/client";
+import type { Consumer, GroupOffset, TopicPartition, TopicPartitionOffset } from "@ottla/client";
 import type { pb } from "@ottla/protocol";
 import type { UnreadBatch } from "@ottla/client/internal";
 import type { Stage } from "../program/plan.ts";
 import { MEMBER_ID_SUFFIX } from "../time/note-log.ts";
+import { sharedCall } from "./shared-call.ts";
 import { SharedTime } from "./shared-time.ts";
 import { type WaitingResult, WaitingResults } from "../time/waiting-results.ts";
 import { Assignments } from "./assignments.ts";
@@ -59,6 +60,7 @@ export class Session implements AsyncDisposable {
   readonly #consumer: Consumer<UnreadBatch>;
   readonly #tasks: Tasks;
   readonly #opener: TaskOpener;
+  readonly #fetchOffsets: (inputs: readonly TopicPartition[]) => Promise<GroupOffset[]>;
   readonly #assignments: Assignments;
   readonly #paused: PausedInputs;
   readonly #standbys: Standbys;
@@ -198,6 +200,7 @@ export class Session implements AsyncDisposable {
     // A task that reads one of these repartition topics does not advance its stream time past that of the tasks that write the topic.
     const { heldTopics } = this.#time;
     this.#opener = new TaskOpener({ ...options, standbys: this.#standbys, outbox, heldTopics, signal });
+    this.#fetchOffsets = sharedCall((inputs) => ottla.admin().fetchGroupOffsets(id, inputs, { signal }));
     this.#assignments = new Assignments({
       ottla,
       clock,
@@ -340,12 +343,11 @@ export class Session implements AsyncDisposable {
 
   /** Restores the state of a task, and the source times that were committed with its offsets. */
   async #openTask(stage: Stage, partition: number): Promise<Task> {
-    const { ottla, settings } = this.#options;
     const task = await this.#opener.open(stage, partition);
     const topics = new Set(stage.timing.sources.flatMap(({ reads }) => reads?.name ?? []));
     const inputs = Array.from(topics, (topic) => ({ topic, partition })).filter((input) => this.#tasks.find(input) !== undefined);
     if (inputs.length === 0) return task;
-    const committed = await ottla.admin().fetchGroupOffsets(settings.id, inputs, { signal: this.#ending.signal });
+    const committed = (await this.#fetchOffsets(inputs)).filter((each) => each.partition === partition);
     for (const input of inputs) {
       const metadata = committed.find(({ topic }) => topic === input.topic)?.metadata ?? this.#savedOffsets?.metadataOf(input);
       task.time.sources.restore(input.topic, metadata ?? "");

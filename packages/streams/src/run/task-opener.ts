@@ -1,5 +1,6 @@
-import type { ConsumerRecord } from "@ottla/client";
+import type { ConsumerRecord, ListedOffset, TopicPartition } from "@ottla/client";
 import type { Telemetry } from "@ottla/client/internal";
+import { Limiter } from "@ottla/host";
 import type { GlobalValues } from "../program/global-values.ts";
 import { deadLetter, fitDeadLetter } from "./dead-letter.ts";
 import type { DroppedRecords } from "./dropped.ts";
@@ -7,13 +8,18 @@ import type { ProcessError } from "../errors.ts";
 import type { Outbox } from "../task/outbox.ts";
 import type { RecordLimits } from "./record-limits.ts";
 import { RecordSpans } from "../task/record-spans.ts";
-import { restore } from "./restore.ts";
+import { endOf, restore } from "./restore.ts";
+import { sharedCall } from "./shared-call.ts";
+import type { ValueSizes } from "../state/store.ts";
 import type { StepCounts } from "../task/step-counts.ts";
 import type { Standbys } from "./standbys.ts";
 import { StoreRestorer } from "./store-restorer.ts";
 import { Task } from "../task/task.ts";
 import type { TopicCodecs } from "../program/topic-codecs.ts";
 import type { ProcessParts } from "../task/process-parts.ts";
+
+/** How many tasks read their changelogs at the same time. */
+const MAX_READING = 8;
 
 export interface TaskOpenerOptions extends Pick<ProcessParts, "ottla" | "clock" | "settings" | "plan" | "layout" | "state"> {
   /** The contents of the global tables. */
@@ -43,23 +49,33 @@ export interface TaskOpenerOptions extends Pick<ProcessParts, "ottla" | "clock" 
 export class TaskOpener {
   readonly #options: TaskOpenerOptions;
   readonly #restoring = new Set<StoreRestorer>();
+  readonly #reading = new Limiter(MAX_READING);
+  readonly #listEnds: (sources: readonly TopicPartition[]) => Promise<ListedOffset[]>;
+  readonly #valueSizes: ValueSizes = new Map();
 
   constructor(options: TaskOpenerOptions) {
     this.#options = options;
-    const { outbox, layout, limits } = options;
+    const { ottla, signal, outbox, layout, limits } = options;
+    this.#listEnds = sharedCall((sources) =>
+      ottla.admin().listOffsets(
+        sources.map((source) => ({ ...source, at: "latest" })),
+        { signal },
+      ),
+    );
     // The first limits are learned only between two sessions.
     if (!limits.isEmpty) outbox.rejectionOf = (output) => limits.rejectionOf(layout.fullName(output), output);
   }
 
-  /** The store partitions that are being restored. */
+  /** The store partitions that are being restored, or wait for their turn. */
   get restoring(): readonly StoreRestorer[] {
     return [...this.#restoring];
   }
 
+  /** Called after the committed offsets of the task were fetched, so that the changelogs have all changes that belong to these offsets. */
   async open(stage: Task["stage"], partition: number): Promise<Task> {
     const { clock, plan, state, globals, settings, dropped, counts, standbys, outbox, heldTopics, telemetry, codecs } = this.#options;
     await standbys.release({ stage, partition });
-    for (const { name } of stage.stores) await this.#restore(name, partition);
+    await this.#restore(stage, partition);
     await globals.loaded;
     const task = new Task({
       stage,
@@ -71,6 +87,7 @@ export class TaskOpener {
       topicNames: plan.topicNames,
       heldTopics,
       counts,
+      valueSizes: this.#valueSizes,
       spans: telemetry === null ? undefined : new RecordSpans(telemetry, settings.id),
       onDropped: (why) => dropped.add(why),
       onFutureTime: (streamMs) => dropped.warnOfFuture(streamMs),
@@ -95,14 +112,30 @@ export class TaskOpener {
     }
   }
 
-  async #restore(store: string, partition: number): Promise<void> {
+  async #restore(stage: Task["stage"], partition: number): Promise<void> {
     const { ottla, clock, state, layout, signal } = this.#options;
-    const changelog = layout.changelogs.get(store);
-    if (changelog === undefined) return;
-    const copy = new StoreRestorer({ clock, state, part: { store, partition }, changelog, admin: ottla.admin(), signal });
-    this.#restoring.add(copy);
-    await restore({ ottla, clock, copy, signal }).finally(() => this.#restoring.delete(copy));
-    changelog.ends?.note(partition, { from: copy.end, until: copy.end });
+    const copies = stage.stores.flatMap(({ name: store }) => {
+      const changelog = layout.changelogs.get(store);
+      if (changelog === undefined) return [];
+      return new StoreRestorer({ clock, state, part: { store, partition }, changelog, admin: ottla.admin(), signal });
+    });
+    if (copies.length === 0) return;
+    const restoreAll = async (): Promise<void> => {
+      for (const copy of copies) {
+        await restore({ ottla, clock, copy, signal });
+        this.#restoring.delete(copy);
+        layout.changelogs.get(copy.part.store)?.ends?.note(partition, { from: copy.end, until: copy.end });
+      }
+    };
+    for (const copy of copies) this.#restoring.add(copy);
+    try {
+      const ends = await this.#listEnds(copies.map(({ source }) => source));
+      // The copies begin before the task waits for its turn. If its partition is assigned anew meanwhile, the newer copies then fence these.
+      await Promise.all(copies.map((copy) => copy.begin(endOf(copy.source, ends))));
+      await (copies.some(({ offset, end }) => offset < end) ? this.#reading.run(restoreAll, signal) : restoreAll());
+    } finally {
+      for (const copy of copies) this.#restoring.delete(copy);
+    }
   }
 
   /** Handles a failed record according to the option `onError`: stops the program, skips the record, or sends it to a dead-letter topic.

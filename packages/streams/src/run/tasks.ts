@@ -7,9 +7,6 @@ import type { TaskId } from "../topics/placement.ts";
 import { RunningTask, type TaskInput } from "../task/running-task.ts";
 import type { Task } from "../task/task.ts";
 
-/** How many tasks restore their state at the same time. */
-const MAX_OPENING = 8;
-
 export interface OpenableTask extends TaskId {
   readonly inputs: readonly TaskInput[];
 }
@@ -80,11 +77,7 @@ export class Tasks {
 
   /** Opens tasks. Each of them is part of {@link all} once its state is restored. */
   async open(tasks: readonly OpenableTask[]): Promise<void> {
-    const queue = tasks.values(); // shared by the concurrent loops: each takes the next task from it
-    const openNext = async (): Promise<void> => {
-      for (const task of queue) await this.#open(task);
-    };
-    await Promise.all(Array.from({ length: MAX_OPENING }, openNext));
+    await Promise.all(tasks.map((task) => this.#open(task)));
     this.#wake();
   }
 

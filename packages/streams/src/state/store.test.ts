@@ -1,7 +1,7 @@
 import { bytes, type Codec, json, string } from "@ottla/client";
 import { expect, test } from "vitest";
 import { windowedStoreCodec } from "../program/codecs.ts";
-import { type CommittedEntries, Store } from "./store.ts";
+import { type CommittedEntries, Store, type ValueSizes } from "./store.ts";
 
 /** Changes so many values, commits them and reads them again.
  * @returns how many were read from the disk */
@@ -61,4 +61,17 @@ test("keys are stored as their codec writes them, and found again after a restar
     windowedStoreCodec(string()),
     texts.map((text, at) => ({ key: text, start: at * 60_000, end: 2 ** 40 + at })),
   );
+});
+
+test("a partition that has encoded nothing yet assumes the largest values of the store's other partitions", () => {
+  const sizes: ValueSizes = new Map();
+  const changed = (name: string, value: string): Store<string, string> => {
+    const definition = { name, meaning: "text", key: string(), value: string() };
+    const store = new Store(definition, { get: () => undefined, scan: async function* () {} }, sizes);
+    store.set("a", value);
+    return store;
+  };
+  for (const bytes of [999, 9]) changed("s", "x".repeat(bytes)).changes();
+  expect(changed("s", "").changedBytes).toBe(1_000);
+  expect(changed("other", "").changedBytes).toBe(32 << 10);
 });

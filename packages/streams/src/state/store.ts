@@ -57,6 +57,12 @@ const GENERATION_BYTES = 4 << 20;
 /** The assumed size of a value until the first values are encoded. */
 const ASSUMED_VALUE_BYTES = 32 << 10;
 
+/**
+ * By the name of a store, the largest average size of an encoded entry that one of its partitions has measured. A partition that has
+ * encoded nothing yet assumes this size. If each assumed {@link ASSUMED_VALUE_BYTES}, a transaction would end after every other new partition.
+ */
+export type ValueSizes = Map<string, number>;
+
 /** A key-value store for the steps of one task. Changes stay in memory until their transaction is committed. */
 export class Store<V = unknown, K = unknown> {
   readonly #definition: StoreDefinition<V, K>;
@@ -66,13 +72,15 @@ export class Store<V = unknown, K = unknown> {
   /** The recent generation of the cache. Dropping a whole generation is faster than removing the first entry of a Map again and again. */
   #recent = new Map<string, V | null>();
   #older = new Map<string, V | null>();
-  /** The estimated size of an encoded entry, key included: the average of those that {@link changes} last encoded. */
-  #valueBytes = ASSUMED_VALUE_BYTES;
+  /** The average size of the entries that {@link changes} last encoded, keys included; null before the first. */
+  #measuredBytes: number | null = null;
+  readonly #valueSizes: ValueSizes;
   /** The undo log since {@link setSavepoint}; null if that was never called. */
   #undoLog: { readonly id: string; readonly before: V | null | undefined }[] | null = null;
   #check: ((write: Write) => void) | null = null;
 
-  constructor(definition: StoreDefinition<V, K>, committedEntries: CommittedEntries) {
+  constructor(definition: StoreDefinition<V, K>, committedEntries: CommittedEntries, valueSizes: ValueSizes = new Map()) {
+    this.#valueSizes = valueSizes;
     this.#definition = definition;
     this.#committedEntries = committedEntries;
   }
@@ -150,6 +158,11 @@ export class Store<V = unknown, K = unknown> {
     return this.#changed.size * this.#valueBytes;
   }
 
+  /** The estimated size of an encoded entry. */
+  get #valueBytes(): number {
+    return this.#measuredBytes ?? this.#valueSizes.get(this.#definition.name) ?? ASSUMED_VALUE_BYTES;
+  }
+
   encode(key: K): Uint8Array {
     return this.#definition.key.encode(key);
   }
@@ -164,7 +177,10 @@ export class Store<V = unknown, K = unknown> {
       bytes += key.length + (written?.length ?? 0);
       return { key, value: written };
     });
-    if (writes.length > 0) this.#valueBytes = bytes / writes.length;
+    if (writes.length === 0) return writes;
+    const { name } = this.#definition;
+    this.#measuredBytes = bytes / writes.length;
+    this.#valueSizes.set(name, Math.max(this.#measuredBytes, this.#valueSizes.get(name) ?? 0));
     return writes;
   }
 

@@ -10,7 +10,7 @@ import type { DropReason, Step, StepContext, Stores, TopicUse, StepProcessor } f
 import type { GlobalValues } from "../program/global-values.ts";
 import { DamagedStateError } from "../state/damage.ts";
 import { type CurrentRecord, isImpossibleTime } from "../state/step-time.ts";
-import { type CommittedEntries, Store, type StoreDefinition, type Write } from "../state/store.ts";
+import { type CommittedEntries, Store, type StoreDefinition, type ValueSizes, type Write } from "../state/store.ts";
 import { carriedSourceTime, withoutSourceTime, withSourceTime } from "./source-times.ts";
 import { TaskTime } from "./task-time.ts";
 import { boundOutput } from "./bound-output.ts";
@@ -40,6 +40,8 @@ export interface TaskOptions {
   readonly heldTopics?: ReadonlySet<string>;
   /** Counts what each step does. */
   readonly counts?: StepCounts;
+  /** Shared by the tasks of a process. */
+  readonly valueSizes?: ValueSizes;
   /** Only with the option `opentelemetry`. */
   readonly spans?: RecordSpans | undefined;
   /** Returns the committed content of the store with this name. */
@@ -107,7 +109,7 @@ export class Task implements Stores {
     const { stage, topicNames, heldTopics = new Set<string>() } = options;
     this.time = new TaskTime({ stage, topicNames, heldTopics, current: this.#current });
     for (const definition of this.stage.stores)
-      this.#stores.set(definition, new Store(definition, options.committedEntries(definition.name)));
+      this.#stores.set(definition, new Store(definition, options.committedEntries(definition.name), options.valueSizes));
     for (const topic of stage.steps.map(({ reads, writes }) => reads ?? writes)) {
       if (topic === null || topic.isInternal) continue;
       const [bound, keys] = [options.codecs?.of(topic), sourceKeyCodec(topic.key, stage.stores.length > 0)];
