@@ -94,3 +94,56 @@ test("records that a slow transaction does not get to are stored once, in turn",
   await w.run(w.consumer().runExactlyOnce({ database: w.database, eachRecord }));
   expect(await w.stored()).toEqual(w.sent);
 });
+
+test("each call of eachBatch has a transaction of its own, and so an empty temporary table", { tags: "slow" }, async () => {
+  await using w = await withClicks(3);
+  await w.run(
+    w.consumer().runExactlyOnce({
+      database: w.database,
+      async eachBatch({ records }, tx) {
+        await tx.query("create temporary table if not exists staged (value text) on commit drop");
+        await tx.query("insert into staged select unnest($1::text[])", [records.map(({ value }) => String(value))]);
+        await tx.query("insert into seen (value) select value from staged");
+      },
+    }),
+  );
+  expect(await w.stored()).toEqual(w.sent);
+});
+
+/** Stores each record, but ends a transaction at its second record as Postgres ends a deadlock, while `isContended` says so. */
+function deadlocking({ clock }: Awaited<ReturnType<typeof withClicks>>, isContended: () => boolean) {
+  const counts = { deadlocks: 0, largest: 0 };
+  const sizes = new Map<unknown, number>();
+  const eachRecord = async (record: { value: unknown }, tx: Transaction): Promise<void> => {
+    const { rows } = await tx.query<{ id: string }>("select pg_current_xact_id()::text as id");
+    const size = (sizes.get(rows[0]?.id) ?? 0) + 1;
+    sizes.set(rows[0]?.id, size);
+    counts.largest = Math.max(counts.largest, size);
+    if (size === 1 || !isContended()) return void (await insert(record, tx));
+    counts.deadlocks++;
+    await delay(clock, 1_000);
+    throw Object.assign(new Error("deadlock detected"), { code: "40P01" });
+  };
+  return { counts, eachRecord };
+}
+
+test("records that deadlock whenever they share a transaction are stored after a few deadlocks", { tags: "slow" }, async () => {
+  await using w = await withClicks(10);
+  const { counts, eachRecord } = deadlocking(w, () => true);
+  await w.run(w.consumer().runExactlyOnce({ database: w.database, eachRecord, deadLetterTopic: "failed" }));
+  expect(await w.stored()).toEqual(w.sent);
+  expect(counts.deadlocks).toBeLessThanOrEqual(3);
+});
+
+test("transactions grow again after a deadlock", { tags: "slow" }, async () => {
+  await using w = await withClicks(10);
+  const { counts, eachRecord } = deadlocking(w, () => counts.deadlocks === 0);
+  const running = w.ottla.consumer({ group: "g", topics: ["clicks"], count: 140 }).runExactlyOnce({ database: w.database, eachRecord });
+  await w.run(delay(w.clock, 120_000));
+  expect(counts.deadlocks).toBe(1);
+  counts.largest = 0;
+  const records = numbered(100).map((value) => ({ value, partition: 0 }));
+  await w.run(w.ottla.producer().sendAll("clicks", records));
+  await w.run(running);
+  expect(counts.largest).toBeGreaterThan(10);
+});

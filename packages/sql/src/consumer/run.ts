@@ -14,7 +14,8 @@ import { SqlError } from "../errors.ts";
 import { isMisconfiguration, Outage } from "../outage.ts";
 import { Sender } from "../outbox/sender.ts";
 import type { Executor } from "../sql/executor.ts";
-import { describe, isSchemaError } from "../sql/failures.ts";
+import { describe, isConflict, isSchemaError } from "../sql/failures.ts";
+import { Contention } from "./contention.ts";
 import { positionAfter } from "./history.ts";
 import type { Position } from "./offset-rows.ts";
 import { Positions } from "./positions.ts";
@@ -39,7 +40,10 @@ interface Part {
   readonly raw: readonly RawRecord[];
 }
 
-/** Implements `Consumer.runExactlyOnce` with a database. Each database transaction has one batch of each partition that is ready. */
+/**
+ * Implements `Consumer.runExactlyOnce` with a database. With `eachRecord`, a database transaction has one batch of each partition that is
+ * ready. With `eachBatch`, it has a single batch.
+ */
 export class DatabaseRun<Tx> {
   readonly #sql: Executor<Tx>;
   readonly #parts: ConsumerParts;
@@ -48,6 +52,7 @@ export class DatabaseRun<Tx> {
   readonly #delivery: DeliveryTracker;
   readonly #deadLetters: Sender<Tx>;
   readonly #outage: Outage;
+  readonly #contention: Contention;
   readonly #ending = new AbortController();
   /**
    * For each partition, the maximum number of records in its next transaction. It is halved after each failure, until the record at fault
@@ -68,6 +73,7 @@ export class DatabaseRun<Tx> {
     this.#delivery = new DeliveryTracker(source, budget, { handle: async (_, error) => void (this.#decodeError = error) }, closing);
     this.#deadLetters = new Sender(client, sql, Infinity);
     this.#outage = new Outage(client.cluster, `group "${group}" cannot write to the database`);
+    this.#contention = new Contention(client.cluster.host.clock);
   }
 
   async run(stop: AbortSignal | undefined): Promise<void> {
@@ -117,7 +123,7 @@ export class DatabaseRun<Tx> {
     onAbort(signal, () => source.partitions.wake());
     try {
       while (!signal.aborted) {
-        const batch = delivery.nextBatch((partition) => this.#limitOf(partition));
+        const batch = delivery.nextBatch((partition) => Math.min(this.#limitOf(partition), this.#contention.limit));
         if (batch === undefined && !delivery.hasBadRecord) {
           const hasMore = await delivery.waitForRecords(signal).catch((error: unknown) => ({ error }));
           if (hasMore === true || signal.aborted) continue;
@@ -145,14 +151,16 @@ export class DatabaseRun<Tx> {
 
   /** Adds the batches of the other partitions that are ready. */
   async #gather(first: Part): Promise<Part[]> {
-    const { maxRecords, fillsBatches } = this.#settings;
+    const { each, maxRecords } = this.#settings;
+    // An `eachBatch` callback may rely on a transaction of its own: it may fill a temporary table, or sort its rows to avoid deadlocks.
+    if (each === "batch") return [first];
     // A partition stays alone while the record at fault is being searched in it.
     const mayShare = (partition: Partition): boolean =>
       this.#positions.of(partition) !== undefined && this.#limitOf(partition) === maxRecords;
     const parts = [first];
-    let room = mayShare(first.partition) ? maxRecords - first.raw.length : 0;
+    let room = mayShare(first.partition) ? Math.min(maxRecords, this.#contention.limit) - first.raw.length : 0;
     while (room > 0 && parts.length < this.#maxPartitions) {
-      const batch = await this.#delivery.addBatch(fillsBatches ? maxRecords : room, mayShare);
+      const batch = await this.#delivery.addBatch(room, mayShare);
       if (batch === undefined) break;
       parts.push(this.#partInProgress(batch));
       room -= batch.records.length;
@@ -216,8 +224,6 @@ export class DatabaseRun<Tx> {
       const next = parts[at + 1];
       if (next === undefined || last !== raw.at(-1) || clock.monotonicMs() >= untilMs || this.#ending.signal.aborted) break;
       if (next.partition.stopped || next.partition.generation !== next.generation) break;
-      // The writes of this batch are in the transaction, so `redeliver` must now refuse its records.
-      partition.openBatch.end();
     }
     return positions;
   }
@@ -284,6 +290,7 @@ export class DatabaseRun<Tx> {
     // Batches that fail together are tried one by one before any of them is halved.
     const [first] = parts;
     if (first !== undefined && parts.length === 1) this.#limits.set(first.partition, Math.ceil(first.raw.length / 2));
+    const startedMs = this.#parts.client.cluster.host.clock.monotonicMs();
     try {
       const outcome = await transact(this.#sql, this.#parts, { expected, timeoutMs: this.#settings.timeoutMs }, work);
       this.#outage.end();
@@ -296,6 +303,8 @@ export class DatabaseRun<Tx> {
       }
       return outcome;
     } catch (error) {
+      const recordCount = parts.reduce((sum, { raw }) => sum + raw.length, 0);
+      if (isConflict(error)) this.#contention.onConflict(recordCount, startedMs);
       await this.#backOff(error);
       return { kind: "unaligned" };
     }

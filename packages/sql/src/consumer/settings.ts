@@ -15,8 +15,6 @@ export interface RunSettings<Tx> {
   readonly callback: (next: Batch | Batch["records"][number], tx: Tx) => unknown;
   /** The most records in a transaction. */
   readonly maxRecords: number;
-  /** Whether the option `batch` is set. A batch is then not cut to fit into a transaction, which may so exceed `maxRecords`. */
-  readonly fillsBatches: boolean;
   readonly retry: RetrySettings;
   readonly deadLetterTopic: string | null;
   readonly onDecodeError: OnDecodeError;
@@ -56,7 +54,6 @@ export function runSettings<R, Tx>(
     callback: telemetry === null ? untraced : (next, tx) => telemetry.process(next, { group }, () => untraced(next, tx)),
     // The consumer has already validated `batch`, and it is also the consumer that waits for a batch to fill.
     maxRecords: options.batch?.records ?? DEFAULT_MAX_RECORDS,
-    fillsBatches: options.batch !== undefined,
     retry: retrySettings(options.retry, 1),
     deadLetterTopic,
     onDecodeError: settings.onDecodeError ?? (deadLetterTopic === null ? "stop" : { deadLetterTopic }),

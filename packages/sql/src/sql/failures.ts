@@ -27,6 +27,8 @@ interface DriverError {
 }
 
 export const isTransient = (error: unknown): boolean => hasCode(error, TRANSIENT) || describe(error) === "Query read timeout";
+/** A deadlock or a serialization failure. */
+export const isConflict = (error: unknown): boolean => hasCode(error, /^(40001|40P01|1213|P2034)$/);
 export const isDenied = (error: unknown): boolean => hasCode(error, /^(42501|114[23])$/);
 /** A wrong user, password or database, or a missing privilege. */
 export const isRefusal = (error: unknown): boolean => isDenied(error) || hasCode(error, /^(28...|3D000|104[459]|P100[03]|P1010)$/);
