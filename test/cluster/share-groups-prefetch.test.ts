@@ -97,6 +97,29 @@ test("a job that kills its workers leaves all their attempts to the jobs that we
   expect(new Set(runs.slice(0, poison))).toEqual(new Set([1, 2]));
 });
 
+test.each([700, 725])("after a kill at job %i, at most one prefetch of finished jobs runs again", { tags: "slow" }, async (killAt) => {
+  cluster.slow(10);
+  await send(1_000);
+  let runCount = 0;
+  const first = startWorker({ eachRecord: () => void (++runCount === killAt && first.kill()) });
+  await cluster.clock.advance(2_000);
+  const offsets: number[] = [];
+  startWorker({ eachRecord: ({ offset }) => void offsets.push(offset) });
+  await cluster.clock.advance(20_000);
+  expect(runCount).toBeGreaterThanOrEqual(killAt);
+  expect(offsets).toContain(999);
+  expect(offsets.filter((offset) => offset < killAt).length).toBeLessThanOrEqual(51);
+});
+
+test("a worker goes on with quick jobs while its acknowledgements are not confirmed", { tags: "slow" }, async () => {
+  await send(400);
+  let runCount = 0;
+  startWorker({ eachRecord: () => void (++runCount === 100 && cluster.slow(3_000)) });
+  await cluster.clock.advance(2_000);
+  expect(runCount).toBe(400);
+  cluster.slow(1);
+});
+
 test("a worker that closes gives its prefetched jobs to another one, on their first attempt", { tags: "slow" }, async () => {
   await send(400);
   const runs: string[] = [];

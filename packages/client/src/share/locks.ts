@@ -56,6 +56,11 @@ export class LockRenewer {
     this.#dropUnlessReclaimable(held);
   }
 
+  /** How many records have run, but would run again if this process were killed now. */
+  get unconfirmedCount(): number {
+    return this.#unconfirmed.size;
+  }
+
   /** The records whose locks this member wants to keep. */
   all(): HeldRecord[] {
     return [...this.#held, ...this.#unconfirmed];

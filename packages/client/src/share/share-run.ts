@@ -71,7 +71,7 @@ export class ShareRun {
     this.#cluster = cluster;
     this.#subscription = subscription;
     this.#concurrency = work.concurrency;
-    this.#prefetch = new Prefetch(work.concurrency);
+    this.#prefetch = new Prefetch(work.concurrency, cluster.host.clock, () => this.#fetcher.fetchIfNeeded());
     // A callback that blocks the event loop delays the acknowledgements of the records just before it, and each of them holds up its key.
     if (work.keepsOrder) this.#prefetch.keepSmall();
     this.#rate = work.rateLimit && new RateWindow(cluster.host.clock, work.rateLimit, () => this.#startNext());
@@ -91,7 +91,10 @@ export class ShareRun {
         this.#ending.abort();
       },
       locks: this.#locks,
-      onDone,
+      onDone: (record) => {
+        this.#prefetch.onConfirmed();
+        onDone(record);
+      },
     });
     this.#fetcher = new ShareFetcher({
       cluster,
@@ -155,6 +158,7 @@ export class ShareRun {
   async #end(): Promise<void> {
     this.#ending.abort();
     this.#stallCheck?.cancel();
+    this.#prefetch.endWait();
     this.#releaseQueued();
     const slowClose = this.#cluster.host.clock.after(SLOW_CLOSE_MS, () =>
       this.#cluster.logger.error(
@@ -186,9 +190,10 @@ export class ShareRun {
 
   /** How many more records this consumer can accept now. */
   #room(): number {
-    const mayFetch = this.#acceptsRecords && this.#started.epoch === this.#epoch;
+    if (!this.#acceptsRecords || this.#started.epoch !== this.#epoch) return 0;
     const queuedCount = this.#queue.length;
-    return mayFetch ? Math.min(this.#prefetch.room(this.#running.size + queuedCount), this.#startsLeft - queuedCount) : 0;
+    const room = this.#prefetch.room(this.#running.size + queuedCount, this.#locks.unconfirmedCount);
+    return Math.min(room, this.#startsLeft - queuedCount);
   }
 
   /** @returns how many of the records were started or queued */
