@@ -87,8 +87,10 @@ test("a search's CPU time counts toward its user's quota, both on the main threa
 test("aborting a search at any moment does not end other searches", async () => {
   await using setup = await Setup.create();
   const { ottla, thread, network } = setup;
-  const reading = await planRead(ottla, wanted, new AbortController().signal);
-  const read = async (signal: AbortSignal): Promise<number> => {
+  const toTheEnd = await planRead(ottla, wanted, new AbortController().signal);
+  // A search that follows the topic cannot finish before it is aborted, however fast it is.
+  const following = await planRead(ottla, { ...wanted, follow: true }, new AbortController().signal);
+  const read = async (signal: AbortSignal, reading = toTheEnd): Promise<number> => {
     let lines = 0;
     const write = async (part: Uint8Array): Promise<void> => void (lines += String(Buffer.from(part)).split("\n").length - 1);
     await thread.read({ reading, isEvents: false, isRegistryOptional: false }, { network, registry, countWork: () => 0, signal }, write);
@@ -98,7 +100,7 @@ test("aborting a search at any moment does not end other searches", async () => 
   for (let waitMs = 0; waitMs < 20; waitMs++) {
     const stop = new AbortController();
     const enough = new Error("enough");
-    const givenUp = read(stop.signal).catch((error: unknown) => error);
+    const givenUp = read(stop.signal, following).catch((error: unknown) => error);
     if (waitMs > 0) await delay(waitMs);
     stop.abort(enough);
     expect(await givenUp).toBe(enough);
