@@ -9,6 +9,17 @@ type Schemas = typeof import("@ottla/schemas") & typeof import("@ottla/schemas/i
 /** What is known of an id besides its schema: where it is registered, or why the user may not read it. */
 type IdFacts = { readonly versions: readonly Required<Pick<SchemaLabel, "subject" | "version">>[] } | { readonly denial: string };
 
+/** A schema id in the keys or values of a topic. */
+interface IdUse {
+  readonly id: SchemaId;
+  readonly topic: string;
+  readonly subject: string;
+  /** The key of its {@link IdFacts}. */
+  readonly key: string;
+  /** The last label without branches, and the facts from which it was made. */
+  last?: { readonly label: SchemaLabel; readonly facts: IdFacts };
+}
+
 interface DecoderOptions {
   /** Whether records keep their bytes if the registry cannot be asked. */
   readonly isRegistryOptional?: boolean;
@@ -28,6 +39,8 @@ export class RecordDecoder {
   readonly #parts: readonly RecordPart[];
   /** By id and subject, because an id means another schema in each context of a registry. */
   readonly #facts = new BoundedMap<string, IdFacts>(MAX_IDS);
+  /** Most records have the schemas of the one before, and building their texts for each would slow them down. */
+  readonly #lastUses: Partial<Record<RecordPart, IdUse>> = {};
   readonly #isRegistryOptional: boolean;
   /** Why an optional registry has failed. It is not asked again, because each id would cost another timeout. */
   #outage: string | null = null;
@@ -66,7 +79,11 @@ export class RecordDecoder {
    * @throws SchemaRegistryError if the registry cannot be asked, which says nothing about the record */
   prepare(record: RecordView, signal: AbortSignal): Promise<unknown> | null {
     const headers = headersOf(record);
-    const steps = this.#parts.flatMap((part) => this.#preparePart(record, headers, part, signal) ?? []);
+    const steps: Promise<void>[] = [];
+    for (const part of this.#parts) {
+      const step = this.#preparePart(record, headers, part, signal);
+      if (step !== null) steps.push(step);
+    }
     return steps.length === 0 ? null : Promise.all(steps);
   }
 
@@ -90,15 +107,15 @@ export class RecordDecoder {
     const bytes = record[part];
     const id = bytes === null ? null : this.#idOf(bytes, headers, part);
     if (bytes === null || id === null) return null;
-    const subject = `${record.topic}-${part}`;
-    const facts = this.#facts.get(keyOf(id, subject));
+    const use = this.#useOf(id, record.topic, part);
+    const facts = this.#facts.get(use.key);
     if (facts !== undefined && "denial" in facts) return null;
     if (facts === undefined && this.#outage !== null) return null;
     const fetched = this.#records.prepare(bytes, headers, part, { topic: record.topic, signal });
-    return fetched === null ? null : this.#learn(id, subject, fetched, signal);
+    return fetched === null ? null : this.#learn(use, fetched, signal);
   }
 
-  async #learn(id: SchemaId, subject: string, fetched: Promise<void>, signal: AbortSignal): Promise<void> {
+  async #learn({ id, subject, key }: IdUse, fetched: Promise<void>, signal: AbortSignal): Promise<void> {
     let facts: IdFacts;
     try {
       await this.#withTimeout(fetched);
@@ -112,7 +129,7 @@ export class RecordDecoder {
       facts = { denial: `Cannot read schema ${id}. ${error.message}` };
       this.#registryProblem ??= facts.denial;
     }
-    this.#facts.set(keyOf(id, subject), facts);
+    this.#facts.set(key, facts);
   }
 
   async #withTimeout<T>(response: Promise<T>): Promise<T> {
@@ -149,24 +166,34 @@ export class RecordDecoder {
     const bytes = record[part];
     const id = bytes === null || !this.#parts.includes(part) ? null : this.#idOf(bytes, headers, part);
     if (bytes === null || id === null) return null;
-    const topicSubject = `${record.topic}-${part}`;
+    const use = this.#useOf(id, record.topic, part);
     const facts =
-      this.#facts.get(keyOf(id, topicSubject)) ??
-      (this.#outage === null ? { versions: [] } : { denial: `Cannot read schema ${id}. ${this.#outage}` });
+      this.#facts.get(use.key) ?? (this.#outage === null ? { versions: [] } : { denial: `Cannot read schema ${id}. ${this.#outage}` });
     if ("denial" in facts) return { error: facts.denial };
     try {
       const found = this.#records.decode(bytes, headers, part, record.topic);
       if (found === null) return null;
       const { id, type, name } = found.schema;
-      const version =
-        facts.versions.find(({ subject }) => subject === topicSubject || subject.endsWith(`:${topicSubject}`)) ?? facts.versions[0];
+      // One Protobuf schema has several messages, so the name can change.
+      if (use.last?.facts !== facts || use.last.label.name !== name) {
+        const version =
+          facts.versions.find(({ subject }) => subject === use.subject || subject.endsWith(`:${use.subject}`)) ?? facts.versions[0];
+        use.last = { label: { id, type, name, ...version }, facts };
+      }
       const { branches } = found;
-      const schema = { id, type, name, ...version, ...(branches !== undefined && { branches }) };
+      const schema = branches === undefined ? use.last.label : { ...use.last.label, branches };
       return { schema, json: compactJson(Buffer.from(found.json.trim())), encode: found.encode };
     } catch (error) {
       if (error instanceof this.#schemas.ValueError || error instanceof this.#schemas.SchemaError) return { error: error.message };
       throw error;
     }
+  }
+
+  #useOf(id: SchemaId, topic: string, part: RecordPart): IdUse {
+    const last = this.#lastUses[part];
+    if (last?.id === id && last.topic === topic) return last;
+    const subject = `${topic}-${part}`;
+    return (this.#lastUses[part] = { id, topic, subject, key: `${id} ${subject}` });
   }
 
   #idOf(bytes: Uint8Array, headers: readonly Header[], part: RecordPart): SchemaId | null {
@@ -176,17 +203,13 @@ export class RecordDecoder {
   }
 }
 
-function keyOf(id: SchemaId, subject: string): string {
-  return `${id} ${subject}`;
-}
-
 /** Only those with schema ids: a record can have very many. */
 function headersOf(record: RecordView): Header[] {
-  const found = new Map<string, Header>();
+  let found: Map<string, Header> | undefined;
   for (const header of record.headers)
     if (header.value !== null && (header.key === schemaIdHeaders.key || header.key === schemaIdHeaders.value))
-      found.set(header.key, header);
-  return [...found.values()];
+      (found ??= new Map()).set(header.key, header);
+  return found === undefined ? [] : [...found.values()];
 }
 
 function contentOf(part: DecodedPart | null): Uint8Array | undefined {

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { StringDecoder } from "node:string_decoder";
 import { asBuffer } from "@ottla/host";
-import type { DecodedPart, DecodedRecord } from "./decoded-record.ts";
+import type { DecodedPart, DecodedRecord, SchemaLabel } from "./decoded-record.ts";
 import { compactJson, jsonMember, jsonTypeOf, skipSpace } from "./json-parts.ts";
 import { isJson, isJsonSpace } from "./json-syntax.ts";
 
@@ -9,6 +9,8 @@ import { isJson, isJsonSpace } from "./json-syntax.ts";
 const SLICE_BYTES = 128 << 10;
 const BASE64 = Buffer.from("base64");
 const ASCII_ESCAPE = Buffer.from("\\u00");
+/** Records of one schema share a label, unless it has their branches. */
+const labelTexts = new WeakMap<SchemaLabel, string>();
 
 /**
  * Formats a record as one line of JSON. A JSON value is embedded verbatim, which preserves numbers that JavaScript would round. Other text
@@ -51,9 +53,11 @@ export function* recordJsonPieces(
 
 function label(part: "key" | "value", decoded: DecodedPart | null): string {
   if (decoded === null) return "";
-  return decoded.json === undefined
-    ? `,"${part}Error":${JSON.stringify(decoded.error)}`
-    : `,"${part}Schema":${JSON.stringify(decoded.schema)}`;
+  if (decoded.json === undefined) return `,"${part}Error":${JSON.stringify(decoded.error)}`;
+  const { schema } = decoded;
+  const text = labelTexts.get(schema) ?? JSON.stringify(schema);
+  if (schema.branches === undefined) labelTexts.set(schema, text);
+  return `,"${part}Schema":${text}`;
 }
 
 function embedded(prefix: string, json: Buffer): Iterable<string> {
