@@ -146,6 +146,20 @@ test.each(idleCases)("a partition's first record takes under ten seconds after $
   expect(await nodes.demotions()).toEqual([expect.stringMatching(/^Broker 1 is demoted: its disk hangs/)]);
 });
 
+test("a leader that cannot write a record does not blame its followers, so that one of them can take over", slow, async () => {
+  // The lag limit passes before the demotion, as it does when the controllers first have to elect a leader.
+  await using nodes = await Patients.of([1, 2, 3], { "replica.lag.time.max.ms": "2000" });
+  const send = () => nodes.ottla.producer().send("orders", { partition: 1, value: "" });
+  // The followers report the first record after the leader has accepted the second.
+  for (const id of [1, 3]) nodes.host(id).disk.latencyMs = (operation) => (operation.startsWith("sync") ? 100 : 0);
+  const first = send();
+  await nodes.clock.advance(50);
+  sicknesses["whole disk hangs"](nodes.host(2));
+  const beganMs = nodes.clock.monotonicMs();
+  await nodes.clock.run(Promise.all([first, send()]));
+  expect(nodes.clock.monotonicMs() - beganMs).toBeLessThan(10_000);
+});
+
 test("a disk that hangs in an idle cluster is found before a record needs it", slow, async () => {
   await using nodes = await Patients.of([1, 2, 3]);
   await nodes.clock.advance(60_000);

@@ -89,8 +89,18 @@ export class InSyncRules {
       };
     if (remote?.reported.refusesWrites === true && enough.writable) return { nodeId, damaged: false, why: refusesWritesReason(nodeId) };
     if (enough.well && environment.peers.isDemoted(nodeId)) return { nodeId, damaged: false, why: `broker ${nodeId} is demoted` };
-    if (lagMs <= environment.lagMaxMs || (remote !== undefined && this.#isLinkToBlame(remote, nowMs))) return null;
+    if (lagMs <= environment.lagMaxMs) return null;
+    if (remote !== undefined && (this.#isOwnDiskToBlame(remote) || this.#isLinkToBlame(remote, nowMs))) return null;
     return { nodeId, damaged: false, why: `broker ${nodeId} lags by ${(lagMs / 1000).toFixed(1)} s` };
+  }
+
+  /**
+   * Whether a lagging follower has everything that this leader has been able to write. It must stay in the ISR, so that it can take over
+   * from a leader whose disk hangs.
+   */
+  #isOwnDiskToBlame(remote: RemoteReplica): boolean {
+    const { writtenOffset, endOffset } = this.#replica.log;
+    return remote.isAttached && writtenOffset < endOffset && this.heldBy(remote) >= writtenOffset;
   }
 
   /**
