@@ -8135,10 +8135,8 @@ export interface TakenRecords {
   lastOffset: number;
   /** How often they were given out, this time included. */
   deliveries: number;
-  /**
-   * How many deliveries in a row have ended without an acknowledgement under this leader, as when the worker crashes.
-   * Absent if none ever has, and 0 if an acknowledgement has ended the row.
-   */
+  /** How many deliveries in a row have ended without an acknowledgement under this leader, as when the worker crashes.
+   * Absent if none ever has, and 0 if an acknowledgement has ended the row. */
   crashes: number | undefined;
 }
 export const TakenRecords: MessageType<TakenRecords> = messageType<TakenRecords>({
