@@ -3,23 +3,21 @@
 // producer. Then kcat uses a node with 10 000 access rules, which does not sync. At last 1 000 clients log in at once after a restart, each
 // as another user, while a further client sends requests.
 // --rounds N  --kafka-libs DIR; in the environment: RECORDS=300000, CLIENTS=1000, PARTS=tls,java,rules,logins
-import { spawnSync } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { Ottla } from "@ottla/client";
 import { kafka as protocol } from "@ottla/protocol";
-import { command, NodeProcess } from "../test/rigs/node-process.ts";
-import { freePorts } from "../test/rigs/ports.ts";
+import { NodeProcess } from "../test/rigs/node-process.ts";
 import { KafkaWire } from "../test/compat/rig/wire.ts";
 import { loginsAtOnce } from "./support/logins.ts";
 import { cpuSeconds } from "./support/kafka-subject.ts";
 import { createKafkaTopic, withTopic } from "./support/kafka-topic.ts";
 import { produceToKafka } from "./support/kafka-load.ts";
-import { KafkaProcess } from "../test/rigs/kafka/kafka-process.ts";
-import { kcatConsume, kcatProduce, linesOf1KiB } from "./support/librdkafka.ts";
+import { kcatConsume, kcatProduce, linesOf1KiB, SHORT_FETCH_WAIT } from "./support/librdkafka.ts";
 import { benchOptions } from "./support/options.ts";
 import { line, machine, ratio } from "./support/report.ts";
+import { startTlsServers, type TlsServer, type TlsServers } from "./support/tls-servers.ts";
 
 const { rounds, kafkaLibs, directory } = await benchOptions();
 const records = Number(process.env["RECORDS"] ?? 300_000);
@@ -28,13 +26,6 @@ const parts = (process.env["PARTS"] ?? "tls,java,rules,logins").split(",");
 const rules = 10_000;
 /** These rounds do not count. After only one, Kafka's JVM is still getting faster. */
 const warmUpRounds = 3;
-const certificates = join(directory, "certificates");
-const [authority, certificate] = [join(certificates, "ca.pem"), join(certificates, "node-1.pem")];
-const encrypted = ["security.protocol=ssl", `ssl.ca.location=${authority}`];
-const encryptedJava = ["security.protocol=SSL", "ssl.truststore.type=PEM", `ssl.truststore.location=${authority}`];
-
-/** kcat knows that a partition has ended only when a fetch comes back empty, which takes half a second by default. */
-const shortFetchWait = "fetch.wait.max.ms=10";
 
 /** The figures of each round. */
 interface Run {
@@ -48,30 +39,24 @@ interface Run {
 }
 const run = (): Run => ({ produced: [], consumed: [], producedByJava: [], producingCpu: [], consumingCpu: [] });
 
-/** A server with a plain and an encrypted listener. */
-interface Server {
-  readonly name: string;
-  readonly pid: number;
-  readonly addresses: { readonly plain: string; readonly tls: string };
+interface Server extends TlsServer {
   readonly figures: { readonly plain: Run; readonly tls: Run };
 }
 
 console.log(machine());
-const made = spawnSync(process.execPath, [command, "cert", "create", "--dir", certificates, "--node", "1=127.0.0.1"], { encoding: "utf8" });
-if (made.status !== 0) throw new Error(made.stderr);
 const lines = await linesOf1KiB(join(directory, "lines"), records);
 if (parts.includes("tls")) await measureTls();
 if (parts.includes("rules")) await measureRules();
 if (parts.includes("logins")) await measureLogins();
 
 async function measureTls(): Promise<void> {
-  await using running = new AsyncDisposableStack();
-  const servers = await startServers(running);
+  await using started = await startTlsServers(kafkaLibs, directory);
+  const servers = started.servers.map((server) => ({ ...server, figures: { plain: run(), tls: run() } }));
   // The servers take turns at going first, so that neither always inherits the other's writes to the disk.
   for (let round = 0; round < warmUpRounds + rounds; round += 1) {
     for (const listener of ["plain", "tls"] as const)
       for (const server of round % 2 === 0 ? servers : servers.toReversed())
-        await loadListener(server, listener, round, round < warmUpRounds ? run() : server.figures[listener]);
+        await loadListener(started, server, listener, round, round < warmUpRounds ? run() : server.figures[listener]);
   }
   for (const { name, figures } of servers) {
     report(`${name}, plain`, figures.plain);
@@ -82,31 +67,17 @@ async function measureTls(): Promise<void> {
   if (ottla && kafka) compare("Ottla with TLS, of Kafka's speed with TLS", ottla.figures.tls, kafka.figures.tls);
 }
 
-/** Starts a node, and Kafka if its jars are given. Both sync before they acknowledge. */
-async function startServers(running: AsyncDisposableStack): Promise<Server[]> {
-  const server = (name: string, pid: number, plain: string, tls: string): Server => ({
-    name,
-    pid,
-    addresses: { plain, tls },
-    figures: { plain: run(), tls: run() },
-  });
-  const keys = { "ssl.keystore.type": "PEM", "ssl.keystore.location": certificate };
-  const node = await startNode("tls", { ...keys, "log.flush.policy": "commit", listeners: "PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0" });
-  running.defer(() => stop(node, "tls"));
-  const [plain = "", tls = ""] = node.kafkaBootstrap;
-  const ottla = server("Ottla", node.pid, plain, tls);
-  if (!kafkaLibs) return [ottla];
-  const [securedPort, ...ports] = await freePorts(3);
-  const secured = `127.0.0.1:${securedPort}`;
-  const settings = { ...keys, "log.flush.interval.messages": "1" };
-  const kafka = running.use(await KafkaProcess.start(kafkaLibs, join(directory, "kafka"), { fresh: true, ports, secured, settings }));
-  return [ottla, server("Kafka", kafka.pid, kafka.bootstrap, secured)];
-}
-
-async function loadListener({ pid, addresses }: Server, listener: "plain" | "tls", round: number, into: Run): Promise<void> {
+async function loadListener(
+  { authority, kcatSettings }: TlsServers,
+  { pid, addresses }: Server,
+  listener: "plain" | "tls",
+  round: number,
+  into: Run,
+): Promise<void> {
   const isTls = listener === "tls";
+  const encryptedJava = ["security.protocol=SSL", "ssl.truststore.type=PEM", `ssl.truststore.location=${authority}`];
   await withTopic(addresses.plain, `${listener}-${round}`, async (topic) => {
-    await load(pid, addresses[listener], topic, isTls ? encrypted : [], into);
+    await load(pid, addresses[listener], topic, isTls ? kcatSettings : [], into);
     if (!kafkaLibs || !parts.includes("java")) return;
     const task = { topic, records, warmup: records / 2, lingerMs: 5, properties: isTls ? encryptedJava : [] };
     into.producedByJava.push((await produceToKafka(kafkaLibs, addresses[listener], task)).recordsPerSecond);
@@ -213,7 +184,7 @@ async function load(pid: number, bootstrap: string, topic: string, extra: readon
   const atStart = await cpuMsPerMb();
   into.produced.push(await kcatProduce(bootstrap, topic, lines, records, extra));
   const between = await cpuMsPerMb();
-  into.consumed.push(await kcatConsume(bootstrap, topic, records, [shortFetchWait, ...extra]));
+  into.consumed.push(await kcatConsume(bootstrap, topic, records, [SHORT_FETCH_WAIT, ...extra]));
   into.producingCpu.push(between - atStart);
   into.consumingCpu.push((await cpuMsPerMb()) - between);
 }

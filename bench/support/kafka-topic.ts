@@ -28,9 +28,14 @@ export async function createKafkaTopic(
 }
 
 /** Uses a topic with six partitions. It is deleted afterwards, so that writing its pages to disk does not slow the next client down. */
-export async function withTopic<T>(address: string, name: string, use: (topic: string) => Promise<T>): Promise<T> {
+export async function withTopic<T>(
+  address: string,
+  name: string,
+  use: (topic: string) => Promise<T>,
+  { configs = {}, replicationFactor = 1 }: { configs?: Readonly<Record<string, string>>; replicationFactor?: number } = {},
+): Promise<T> {
   const topic = `bench-${process.pid}-${name}`;
-  await createKafkaTopic(address, topic, 6, { "file.delete.delay.ms": "0" });
+  await createKafkaTopic(address, topic, 6, { ...configs, "file.delete.delay.ms": "0" }, replicationFactor);
   try {
     return await use(topic);
   } finally {

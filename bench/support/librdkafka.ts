@@ -40,6 +40,9 @@ export async function kcatProduce(
  * is faster than kcat's main thread, so that a fast broker would look slow. */
 const neverFull = ["queued.min.messages=10000000", "queued.max.messages.kbytes=2000000"];
 
+/** kcat knows that a partition has ended only when a fetch comes back empty, which takes half a second by default. */
+export const SHORT_FETCH_WAIT = "fetch.wait.max.ms=10";
+
 /** Reads a topic up to its end with kcat.
  * @returns records a second */
 export function kcatConsume(bootstrap: string, topic: string, records: number, extra: readonly string[] = []): Promise<number> {

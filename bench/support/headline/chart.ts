@@ -1,5 +1,5 @@
 import { median } from "../report.ts";
-import { RATES, type Recording, type Server } from "./measure.ts";
+import { RATES, type Recording, type Server, valuesOf } from "./recording.ts";
 
 const PLOT = { left: 70, right: 680, top: 70, bottom: 320 };
 const LINES: readonly (readonly [server: Server, label: string, color: string])[] = [
@@ -10,7 +10,7 @@ const LINES: readonly (readonly [server: Server, label: string, color: string])[
 
 /** An SVG of the p99 latency against the load, on a logarithmic scale: the median of the rounds, with a bar for their range. */
 export function latencyChart({ runs }: Recording): string {
-  const all = Object.values(runs).flatMap((figures) => RATES.flatMap((rate) => figures[`p99 at ${rate}`] ?? []));
+  const all = LINES.flatMap(([server]) => RATES.flatMap((rate) => valuesOf(runs, server, `p99 at ${rate}`)));
   const [low, high] = [Math.floor(Math.log10(Math.min(...all))), Math.floor(Math.log10(Math.max(...all))) + 1];
   const x = (rate: number): number => Math.round(PLOT.left + ((PLOT.right - PLOT.left) * rate) / Math.max(...RATES));
   const y = (ms: number): number => Math.round(PLOT.bottom - ((PLOT.bottom - PLOT.top) * (Math.log10(ms) - low)) / (high - low));
@@ -20,7 +20,7 @@ export function latencyChart({ runs }: Recording): string {
   ]);
   const lines = LINES.flatMap(([server, label, color], at) => {
     // Shifted, so that the bars do not cover each other.
-    const points = RATES.map((rate) => ({ left: x(rate) + 4 * (at - 1), values: runs[server][`p99 at ${rate}`] ?? [] }));
+    const points = RATES.map((rate) => ({ left: x(rate) + 4 * (at - 1), values: valuesOf(runs, server, `p99 at ${rate}`) }));
     const bars = points.map(({ left, values }) => `M${left} ${y(Math.min(...values))}V${y(Math.max(...values))}`);
     return [
       `<path d="M${points.map(({ left, values }) => `${left} ${y(median(values))}`).join("L")}" stroke="${color}" stroke-width="2.5" fill="none"/>`,

@@ -1,35 +1,65 @@
 import { median } from "../report.ts";
-import type { Figure, Recording, Server } from "./measure.ts";
+import { type Figure, type Recording, type Run, type Server, valuesOf } from "./recording.ts";
 
-const ROWS: readonly (readonly [label: string, figure: Figure, peer: Server])[] = [
+type Row = readonly [label: string, figure: Figure, peer: Server];
+
+// Any row may be left out, so each label stands alone.
+const ROWS: readonly Row[] = [
   ["kcat produces, records/s", "produced", "Kafka"],
-  ["The same when Kafka syncs too", "produced", "Kafka, synced"],
+  ["kcat produces and Kafka syncs too, records/s", "produced", "Kafka, synced"],
   ["kcat consumes a backlog, records/s", "consumed", "Kafka"],
-  ["p99 latency of librdkafka at 5,000 records/s, ms", "p99 at 5000", "Kafka"],
-  ["The same when Kafka syncs too", "p99 at 5000", "Kafka, synced"],
+  ["Median latency at 5,000 records/s, ms", "p50 at 5000", "Kafka"],
+  ["Median latency when Kafka syncs too, ms", "p50 at 5000", "Kafka, synced"],
+  ["p99 latency at 5,000 records/s, ms", "p99 at 5000", "Kafka"],
+  ["p99 latency when Kafka syncs too, ms", "p99 at 5000", "Kafka, synced"],
   ["A producer's pause when its leader is killed, ms", "failover", "Kafka"],
+  ["One node with TLS: kcat produces and Kafka syncs too, records/s", "produced with TLS", "Kafka, synced"],
+  ["One node with TLS: kcat consumes, records/s", "consumed with TLS", "Kafka, synced"],
   ["One node: from its start to the first record, ms", "start", "Kafka"],
   ["One node: idle memory, MB", "memory", "Kafka"],
   ["`@ottla/test` starts three brokers, ms", "test cluster", "Kafka"],
 ];
 
-/** Each row shows the round with the median lead, so that the lead is the quotient of its figures. It is above 1 where Ottla is better. */
-export function headlineTable({ runs, kafkaVersion }: Recording): string {
-  const text = (value: number): string => value.toLocaleString("en-US", { maximumSignificantDigits: 3 });
-  const leadText = (lead: number): string => lead.toLocaleString("en-US", { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
-  const rows = ROWS.map(([label, figure, peer]) => {
-    const [ours = [], theirs] = [runs.Ottla[figure], runs[peer][figure]];
-    if (theirs === undefined) return `| ${label} | ${text(median(ours))} | | |`;
-    const isMoreBetter = figure === "produced" || figure === "consumed";
-    const rounds = ours
-      .map((our, round) => ({ our, their: theirs[round] ?? Number.NaN }))
-      .map(({ our, their }) => ({ our, their, lead: isMoreBetter ? our / their : their / our }))
-      .toSorted((one, other) => one.lead - other.lead);
-    const middle = rounds[Math.floor((rounds.length - 1) / 2)];
-    if (middle === undefined) throw new Error(`The recording has no figure "${figure}"; measure again`);
-    const leads = rounds.map(({ lead }) => lead);
-    const range = `${leadText(Math.min(...leads))}–${leadText(Math.max(...leads))}`;
-    return `| ${label} | ${text(middle.our)} | ${text(middle.their)} | ${leadText(middle.lead)}x (${range}) |`;
+/** Two runs agree if the larger value is at most this multiple of the smaller one. */
+const AGREEMENT = 1.2;
+
+/** For the README: the medians of all rounds, in the rows on which the runs agree. */
+export function agreedTable({ runs, kafkaVersion }: Recording): string {
+  const rows = ROWS.filter((row) => isAgreed(runs, row)).map((row) => [row[0], ...textsOf(cellsOf(runs, row))]);
+  return table(["", "Ottla", `Kafka ${kafkaVersion}`, "Ottla's lead"], rows);
+}
+
+/** Every row, with the medians of each run. */
+export function runsTable({ runs, kafkaVersion }: Recording): string {
+  const rows = ROWS.map((row) => {
+    const byRun = runs.map((run) => textsOf(cellsOf([run], row)));
+    const cells = [0, 1, 2].map((column) => byRun.flatMap((texts) => texts[column] || []).join(" / "));
+    return [row[0], ...cells, isAgreed(runs, row) ? "yes" : "no"];
   });
-  return [`| | Ottla | Kafka ${kafkaVersion} | Ottla's lead (range) |`, "|---|--:|--:|--:|", ...rows].join("\n");
+  return table(["First run / second run", "Ottla", `Kafka ${kafkaVersion}`, "Ottla's lead", "Agree"], rows);
+}
+
+/** Ottla's median, and if the row has a peer, its median and the lead. The lead is above 1 where Ottla is better. */
+function cellsOf(runs: readonly Run[], [, figure, peer]: Row): number[] {
+  const ours = median(valuesOf(runs, "Ottla", figure));
+  if (Number.isNaN(ours)) throw new Error(`The recording has no figure "${figure}"; measure again`);
+  const theirs = median(valuesOf(runs, peer, figure));
+  if (Number.isNaN(theirs)) return [ours];
+  return [ours, theirs, /^(produced|consumed)/.test(figure) ? ours / theirs : theirs / ours];
+}
+
+function isAgreed(runs: readonly Run[], row: Row): boolean {
+  const byRun = runs.map((run) => cellsOf([run], row));
+  return byRun.every((one) => byRun.every((other) => one.every((value, column) => value <= AGREEMENT * (other[column] ?? 0))));
+}
+
+function textsOf([ours, theirs, lead]: readonly number[]): string[] {
+  const text = (value?: number): string => value?.toLocaleString("en-US", { maximumSignificantDigits: 3 }) ?? "";
+  const leadText = lead?.toLocaleString("en-US", { minimumSignificantDigits: 2, maximumSignificantDigits: 2 });
+  return [text(ours), text(theirs), leadText === undefined ? "" : `${leadText}x`];
+}
+
+function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`.replaceAll("  ", " ");
+  return [line(head), `|---|${"--:|".repeat(head.length - 1)}`, ...rows.map(line)].join("\n");
 }
