@@ -37,6 +37,19 @@ describe.each([
   ["gRPC", 9093],
   ["Kafka's protocol", 9092],
 ])("over %s", { tags: ["slow"] }, (_, port) => {
+  test("an admin call that begins during another one takes only its round trips", async () => {
+    await using nodes = await DistantCluster.start();
+    const admin = nodes.distantClient({ roundTripMs: 10, bytesPerSecond: 10_000_000 }, port).admin();
+    await nodes.run(admin.createTopics([{ name: "orders", partitions: 1 }]));
+    const listEnd = () => admin.listOffsets([{ topic: "orders", partition: 0, at: "latest" }]);
+    await nodes.run(listEnd());
+    const first = listEnd();
+    await nodes.clock.advance(5);
+    const beganMs = nodes.clock.monotonicMs();
+    await nodes.run(Promise.all([first, listEnd()]));
+    expect(nodes.clock.monotonicMs() - beganMs).toBeLessThan(60);
+  });
+
   test.each(LINKS)("a transaction, a group and its lag work without a warning on the %s link", async (_name, link) => {
     await using nodes = await DistantCluster.start();
     const ottla = nodes.distantClient(link, port);

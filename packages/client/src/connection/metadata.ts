@@ -55,7 +55,7 @@ export class Metadata {
   /** The next refresh, while it waits for the running one or for `#notBeforeMs`. All calls of `refresh` share it until it starts. */
   #queued: Promise<void> | null = null;
   #running: Promise<void> = Promise.resolve();
-  /** The next refresh waits until this monotonic time. */
+  /** The next refresh waits until this monotonic time. A running refresh sets it when it ends. */
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   /** Whether the next refresh asks a different broker than the last one did. */
   #shouldSwitchBroker = false;
@@ -238,6 +238,7 @@ export class Metadata {
     const waitMs = this.#notBeforeMs - clock.monotonicMs();
     if (waitMs > 0) await delay(clock, waitMs, closing);
     this.#queued = null;
+    this.#notBeforeMs = Number.POSITIVE_INFINITY;
     this.#running = this.#fetch();
     await this.#running;
   }
@@ -265,7 +266,8 @@ export class Metadata {
       throw error;
     } finally {
       this.#retriedError = null;
-      this.#notBeforeMs = clock.monotonicMs() + MIN_INTERVAL_MS;
+      // A caller that has lifted the minimum interval during this refresh must not wait for it.
+      this.#notBeforeMs = Math.min(this.#notBeforeMs, clock.monotonicMs() + MIN_INTERVAL_MS);
       this.#scheduleMaxAgeRefresh();
       if (!this.#options.closing.aborted && this.#hasMissingLeader()) this.#leaderSearch.scheduleNext();
     }
