@@ -1,4 +1,4 @@
-import type { ConsumerRecord, ListedOffset, TopicPartition } from "@ottla/client";
+import type { CallOptions, ConsumerRecord, ListedOffset, TopicPartition } from "@ottla/client";
 import type { Telemetry } from "@ottla/client/internal";
 import { Limiter } from "@ottla/host";
 import type { GlobalValues } from "../program/global-values.ts";
@@ -20,6 +20,11 @@ import type { ProcessParts } from "../task/process-parts.ts";
 
 /** How many tasks read their changelogs at the same time. */
 const MAX_READING = 8;
+/**
+ * How long the tasks wait together for the ends of their changelogs without progress. Then each asks by itself, so that a partition without
+ * a leader holds up only its own task.
+ */
+const SHARED_SILENCE_MS = 1_000;
 
 export interface TaskOpenerOptions extends Pick<ProcessParts, "ottla" | "clock" | "settings" | "plan" | "layout" | "state"> {
   /** The contents of the global tables. */
@@ -56,12 +61,13 @@ export class TaskOpener {
   constructor(options: TaskOpenerOptions) {
     this.#options = options;
     const { ottla, signal, outbox, layout, limits } = options;
-    this.#listEnds = sharedCall((sources) =>
+    const list = (sources: readonly TopicPartition[], callOptions: CallOptions = {}): Promise<ListedOffset[]> =>
       ottla.admin().listOffsets(
         sources.map((source) => ({ ...source, at: "latest" })),
-        { signal },
-      ),
-    );
+        { ...callOptions, signal },
+      );
+    const listTogether = sharedCall((sources: readonly TopicPartition[]) => list(sources, { silenceMs: SHARED_SILENCE_MS }));
+    this.#listEnds = (sources) => listTogether(sources).catch(() => list(sources));
     // The first limits are learned only between two sessions.
     if (!limits.isEmpty) outbox.rejectionOf = (output) => limits.rejectionOf(layout.fullName(output), output);
   }

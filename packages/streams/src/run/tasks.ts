@@ -78,7 +78,6 @@ export class Tasks {
   /** Opens tasks. Each of them is part of {@link all} once its state is restored. */
   async open(tasks: readonly OpenableTask[]): Promise<void> {
     await Promise.all(tasks.map((task) => this.#open(task)));
-    this.#wake();
   }
 
   /** Removes partitions and their tasks. */
@@ -139,6 +138,7 @@ export class Tasks {
     try {
       const task = await this.#options.open(stage, partition);
       if (isStillAssigned()) this.#running = [...this.#running, new RunningTask(task, inputs)];
+      this.#wake(); // its records may have arrived already, and other tasks may take long to open
     } catch (error) {
       if (isStillAssigned()) throw error;
     }
