@@ -86,3 +86,19 @@ test("writes that wait together share a batch, and keep their order", async () =
   const next = await LevelState.open(host.restart(), "/state", "two");
   expect([next.positionOf(part), next.committedEntries(part).get(key)?.[0]]).toEqual([positionAt(3), 3]);
 });
+
+test("a small write is not split, so that a query sees all of it or nothing", async () => {
+  const host = memoryHost();
+  await using state = await LevelState.open(host, "/state", "one");
+  const write = (names: string[], kib: number) => {
+    const writes = names.map((name) => ({ key: Buffer.from(name), value: Buffer.alloc(kib << 10) }));
+    return state.write([{ ...part, writes, position: { changelog: "c", offset: kib, writtenMs: 1 } }]);
+  };
+  const names = ["a", "b", "c"];
+  const seen: number[] = [];
+  const count = () => seen.push(names.filter((name) => state.committedEntries(part).get(Buffer.from(name)) !== undefined).length);
+  host.disk.fault = (operation) => void (operation === "store batch" && count());
+  await Promise.all([write(["large"], 900), write(names, 100)]);
+  count();
+  expect(seen).toEqual([0, 0, 3]);
+});

@@ -354,11 +354,14 @@ export class LevelState implements LocalState {
    */
   async #batch(operations: readonly StoreOperation[]): Promise<void> {
     const written: Promise<void>[] = [];
+    // A write that fits into one batch stays whole, so that a query never sees a part of it.
+    const bytes = operations.reduce((sum, operation) => sum + sizeOf(operation), 0);
+    if ((this.#waitingBatch?.bytes ?? 0) + bytes > BATCH_BYTES) this.#waitingBatch = null;
     for (const operation of operations) {
       if (this.#waitingBatch === null || this.#waitingBatch.bytes >= BATCH_BYTES) this.#waitingBatch = this.#newBatch();
       const batch = this.#waitingBatch;
       batch.operations.push(operation);
-      batch.bytes += operation.key.length + (operation.type === "put" ? operation.value.length : 0);
+      batch.bytes += sizeOf(operation);
       if (written.at(-1) !== batch.written) written.push(batch.written);
     }
     await Promise.all(written);
@@ -379,6 +382,10 @@ export class LevelState implements LocalState {
     this.#lastWrite = written.catch(() => {}); // the callers get the error
     return { operations, bytes: 0, written };
   }
+}
+
+function sizeOf(operation: StoreOperation): number {
+  return operation.key.length + (operation.type === "put" ? operation.value.length : 0);
 }
 
 /** The range of the keys with this prefix. "~" sorts after every character that is valid in a topic name, and so in the name of a store. */
