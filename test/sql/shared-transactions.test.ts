@@ -127,13 +127,17 @@ function deadlocking({ clock }: Awaited<ReturnType<typeof withClicks>>, isConten
   return { counts, eachRecord };
 }
 
-test("records that deadlock whenever they share a transaction are stored after a few deadlocks", { tags: "slow" }, async () => {
-  await using w = await withClicks(10);
-  const { counts, eachRecord } = deadlocking(w, () => true);
-  await w.run(w.consumer().runExactlyOnce({ database: w.database, eachRecord, deadLetterTopic: "failed" }));
-  expect(await w.stored()).toEqual(w.sent);
-  expect(counts.deadlocks).toBeLessThanOrEqual(3);
-});
+test(
+  "if every transaction with several records deadlocks, the consumer soon uses smaller ones and stores all records",
+  { tags: "slow" },
+  async () => {
+    await using w = await withClicks(10);
+    const { counts, eachRecord } = deadlocking(w, () => true);
+    await w.run(w.consumer().runExactlyOnce({ database: w.database, eachRecord, deadLetterTopic: "failed" }));
+    expect(await w.stored()).toEqual(w.sent);
+    expect(counts.deadlocks).toBeLessThanOrEqual(3);
+  },
+);
 
 test("transactions grow again after a deadlock", { tags: "slow" }, async () => {
   await using w = await withClicks(10);

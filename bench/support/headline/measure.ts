@@ -119,7 +119,7 @@ async function measureClusters(ours: string, theirs: string, lines: string, inTu
   ] as const;
   for (const { bootstrap, topic, configs, warmUpSeconds } of writers) {
     await createKafkaTopic(bootstrap, topic, 6, configs, 3);
-    // Without a linger, for many requests: compilers count calls.
+    // The warm-up has no linger, because JIT compilers optimize code by how often it is called, and a linger means fewer requests.
     await pacedLatency(bootstrap, { topic, rate: QUOTED_RATE, warmup: 0, records: QUOTED_RATE * warmUpSeconds, lingerMs: 0 });
   }
   for (const rate of RATES)

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { RecordDecoder } from "./record-decoder.ts";
 import { recordJson } from "./record-json.ts";
 
-test("each record is labeled with its own schema and message, whatever the record before it had", async () => {
+test("consecutive records with different schemas or Protobuf messages each get their own schema label", async () => {
   const schema = { schemaType: "PROTOBUF", schema: 'syntax = "proto3"; message Order { int32 id = 1; } message Refund { int32 id = 1; }' };
   const registry = new SchemaRegistry({
     request: async ({ path }) => ({ status: 200, body: JSON.stringify(path.includes("/versions") ? [] : schema) }),

@@ -9,14 +9,14 @@ type Schemas = typeof import("@ottla/schemas") & typeof import("@ottla/schemas/i
 /** What is known of an id besides its schema: where it is registered, or why the user may not read it. */
 type IdFacts = { readonly versions: readonly Required<Pick<SchemaLabel, "subject" | "version">>[] } | { readonly denial: string };
 
-/** A schema id in the keys or values of a topic. */
+/** A schema id that was found in a topic's keys or values, with the strings that decoding derives from it. */
 interface IdUse {
   readonly id: SchemaId;
   readonly topic: string;
   readonly subject: string;
-  /** The key of its {@link IdFacts}. */
+  /** The key under which the decoder caches the id's {@link IdFacts}. */
   readonly key: string;
-  /** The last label without branches, and the facts from which it was made. */
+  /** The label of the last decoded record, without that record's union branches. It is reused until the facts change. */
   last?: { readonly label: SchemaLabel; readonly facts: IdFacts };
 }
 
@@ -39,7 +39,7 @@ export class RecordDecoder {
   readonly #parts: readonly RecordPart[];
   /** By id and subject, because an id means another schema in each context of a registry. */
   readonly #facts = new BoundedMap<string, IdFacts>(MAX_IDS);
-  /** Most records have the schemas of the one before, and building their texts for each would slow them down. */
+  /** The schema ids of the previous key and value. Consecutive records mostly share them, which saves building the strings again. */
   readonly #lastUses: Partial<Record<RecordPart, IdUse>> = {};
   readonly #isRegistryOptional: boolean;
   /** Why an optional registry has failed. It is not asked again, because each id would cost another timeout. */

@@ -9,7 +9,7 @@ import { isJson, isJsonSpace } from "./json-syntax.ts";
 const SLICE_BYTES = 128 << 10;
 const BASE64 = Buffer.from("base64");
 const ASCII_ESCAPE = Buffer.from("\\u00");
-/** Records of one schema share a label, unless it has their branches. */
+/** The JSON text of each schema label. A label with union branches belongs to a single record, and is not cached. */
 const labelTexts = new WeakMap<SchemaLabel, string>();
 
 /**

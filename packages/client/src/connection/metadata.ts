@@ -55,7 +55,7 @@ export class Metadata {
   /** The next refresh, while it waits for the running one or for `#notBeforeMs`. All calls of `refresh` share it until it starts. */
   #queued: Promise<void> | null = null;
   #running: Promise<void> = Promise.resolve();
-  /** The next refresh waits until this monotonic time. A running refresh sets it when it ends. */
+  /** The next refresh waits until this monotonic time. It is infinite during a refresh, unless a caller asks to skip the wait. */
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   /** Whether the next refresh asks a different broker than the last one did. */
   #shouldSwitchBroker = false;
@@ -266,7 +266,7 @@ export class Metadata {
       throw error;
     } finally {
       this.#retriedError = null;
-      // A caller that has lifted the minimum interval during this refresh must not wait for it.
+      // If a caller has asked during this refresh to skip the minimum interval, the earlier time stays.
       this.#notBeforeMs = Math.min(this.#notBeforeMs, clock.monotonicMs() + MIN_INTERVAL_MS);
       this.#scheduleMaxAgeRefresh();
       if (!this.#options.closing.aborted && this.#hasMissingLeader()) this.#leaderSearch.scheduleNext();

@@ -12,7 +12,7 @@ const WORK_MS = 5;
  * run again after a kill.
  */
 const MAX_RECORDS = 50;
-/** A worker waits this long for those confirmations. Then it goes on with one prefetched record for each callback, until they come. */
+/** How long a worker stops fetching to await confirmations. After that it prefetches one record for each callback until they arrive. */
 const CONFIRMATION_WAIT_MS = 100;
 /** Several brokers are fetched from in parallel, and each may fill all the room. So the queue keeps this multiple of the prefetch. */
 const MAX_RESPONSES = 4;
@@ -25,7 +25,7 @@ export class Prefetch {
   #maxRecords = MAX_RECORDS;
   /** The moving average of a callback's duration. It begins as slow, so the prefetch grows only as callbacks prove fast. */
   #averageMs = MAX_WAIT_MS;
-  /** The wait for confirmations; null if the last large prefetch did not have to wait. */
+  /** The timer of {@link CONFIRMATION_WAIT_MS}; "over" once it has fired; null while unconfirmed records do not hold up fetching. */
   #wait: Timer | "over" | null = null;
   #isWakeScheduled = false;
 
@@ -36,7 +36,7 @@ export class Prefetch {
     this.#onRoom = onRoom;
   }
 
-  /** Called when a broker has confirmed the acknowledgement of a finished record. */
+  /** Called when a broker answers that it has stored this worker's acknowledgement of a record. */
   onConfirmed(): void {
     if (this.#wait === null || this.#isWakeScheduled) return;
     this.#isWakeScheduled = true;

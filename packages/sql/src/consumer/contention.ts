@@ -1,8 +1,10 @@
 import type { Clock } from "@ottla/runtime";
 
+/** After a conflict, a transaction gets the records of the failed one divided by this. */
 const DIVISOR = 8;
+/** Each quiet period without a further conflict multiplies the limit by this. */
 const GROWTH = 4;
-/** The limit grows after this multiple of the time that the last conflict has cost, so conflicts cost about a tenth of the time. */
+/** A quiet period lasts this many times as long as the failed transaction did, so conflicts waste about a tenth of the time. */
 const QUIET_FACTOR = 10;
 const MAX_QUIET_MS = 10_000;
 
@@ -19,7 +21,7 @@ export class Contention {
     this.#clock = clock;
   }
 
-  /** The most records in the next transaction. */
+  /** The maximum number of records that the next transaction may have. */
   get limit(): number {
     if (this.#last === null) return Infinity;
     const { limit, atMs, quietMs } = this.#last;

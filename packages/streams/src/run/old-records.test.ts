@@ -66,7 +66,7 @@ function backlogIn(count: number) {
   return { clock, oldMs, partitions, drain };
 }
 
-test("a backlog that does not grow is held up once, however many partitions run empty", async () => {
+test("processing of a backlog that gets no new records pauses only once, however many partitions run empty", async () => {
   const { clock, drain } = backlogIn(100);
   expect(drain()).toBe(1);
   await clock.advance(200);

@@ -7,7 +7,7 @@ const OLD_MS = 10_000;
 /** How long the other inputs wait for one that has run out of old records. */
 const MAX_WAIT_MS = 200;
 
-/** The wait for the inputs that were found empty at one moment. */
+/** A pause in processing, which gives the input partitions that have just run out of records time to get more. */
 interface Wait {
   readonly sinceMs: number;
   /** The inputs that were being fetched when the wait began, so that any records written to them meanwhile would have arrived. */
@@ -25,13 +25,13 @@ interface Wait {
  */
 export class BacklogWait {
   readonly #clock: Clock;
-  /** The wait for each empty input. The entry stays until that input has records again, so that the others wait only once. */
+  /** The pause that each empty input has caused. An input causes no second pause until it has had records again. */
   readonly #waits = new WeakMap<Input, Wait>();
   /** The end offset of each input at the last update. */
   readonly #endOffsets = new WeakMap<Input, number>();
-  /** The waits that are not over yet, and during which no partition has grown. */
+  /** The pauses that are still running, and during which no partition has got new records. */
   readonly #quietWaits = new Set<Wait>();
-  /** The inputs for which such a wait counts. */
+  /** The inputs that were fetched throughout a pause in which no partition grew. They cause no pause when they run empty. */
   #settled = new WeakSet<Input>();
 
   constructor(clock: Clock) {

@@ -21,8 +21,8 @@ import type { ProcessParts } from "../task/process-parts.ts";
 /** How many tasks read their changelogs at the same time. */
 const MAX_READING = 8;
 /**
- * How long the tasks wait together for the ends of their changelogs without progress. Then each asks by itself, so that a partition without
- * a leader holds up only its own task.
+ * Tasks that open together list the end offsets of their changelogs in one call. If that call makes no progress for this long, each task
+ * makes its own, so that a partition without a leader holds up only one task.
  */
 const SHARED_SILENCE_MS = 1_000;
 
@@ -136,7 +136,7 @@ export class TaskOpener {
     for (const copy of copies) this.#restoring.add(copy);
     try {
       const ends = await this.#listEnds(copies.map(({ source }) => source));
-      // The copies begin before the task waits for its turn. If its partition is assigned anew meanwhile, the newer copies then fence these.
+      // The restorers begin before the task queues for reading, so that those of a later assignment of this partition fence them.
       await Promise.all(copies.map((copy) => copy.begin(endOf(copy.source, ends))));
       await (copies.some(({ offset, end }) => offset < end) ? this.#reading.run(restoreAll, signal) : restoreAll());
     } finally {

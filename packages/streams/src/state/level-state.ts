@@ -77,7 +77,7 @@ export class LevelState implements LocalState {
   /** The number of the next batch. */
   #nextBatch: number;
   #lastWrite: Promise<void> = Promise.resolve();
-  /** The last batch, as long as it waits for its turn and so can take more operations. */
+  /** The newest LevelDB batch, until its write begins. Further operations can be added to it meanwhile. */
   #waitingBatch: Batch | null = null;
 
   private constructor(host: StateHost, stateDirectory: StateDirectory, name: string) {

@@ -63,7 +63,7 @@ test("keys are stored as their codec writes them, and found again after a restar
   );
 });
 
-test("a partition that has encoded nothing yet assumes the largest values of the store's other partitions", () => {
+test("a store partition without writes estimates its value size as the largest that the other partitions have measured", () => {
   const sizes: ValueSizes = new Map();
   const changed = (name: string, value: string): Store<string, string> => {
     const definition = { name, meaning: "text", key: string(), value: string() };

@@ -95,8 +95,8 @@ export class InSyncRules {
   }
 
   /**
-   * Whether a lagging follower has everything that this leader has been able to write. It must stay in the ISR, so that it can take over
-   * from a leader whose disk hangs.
+   * Whether a follower lags only by records that this leader has not been able to write. The follower must then stay in the ISR, so
+   * that it can take over from a leader whose disk hangs.
    */
   #isOwnDiskToBlame(remote: RemoteReplica): boolean {
     const { writtenOffset, endOffset } = this.#replica.log;
