@@ -1,6 +1,7 @@
 /**
  * Limits on the number of items in what clients send, for the Kafka, gRPC and HTTP listeners. Limits on bytes are not enough: an item of
- * one or two bytes becomes an object of about 100, and compression shrinks it to nothing. docs/reference/limits.md lists them.
+ * one or two bytes becomes an object of about 100, and compression shrinks it to nothing.
+ * docs/internals/mechanisms/flow-control.md lists them.
  */
 export const limits = {
   /** The items of all lists in one request, including nested lists. The decoders count them before they build anything larger. */

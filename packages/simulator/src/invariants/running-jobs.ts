@@ -1,7 +1,7 @@
 import { getOrCreate } from "@ottla/host";
 import { Violation } from "./violation.ts";
 
-/** How long a new leader waits for a member, as specified in docs/reference/share-groups.md. */
+/** How long a new leader waits for a member, as specified in docs/internals/mechanisms/share-groups.md. */
 const HANDOVER_MS = 15_000;
 
 /** A leader of a partition, in one epoch. */
