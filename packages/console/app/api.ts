@@ -106,7 +106,7 @@ export function post(path: string, body: string, options: RequestOptions = {}): 
  * @throws RequestError, as does the stream of the response's body; or the reason of `signal` */
 export async function request(path: string, { silenceMs = SILENCE_MS, ...options }: RequestOptions = {}): Promise<Response> {
   const headers = new Headers(options.headers);
-  // With this header the node does not make the browser open its own dialog for the password, and tells the console from a service.
+  // This header keeps the node from asking for the browser's own password dialog. It also marks the request as the console's.
   headers.set("x-requested-with", CONSOLE_CLIENT_ID);
   const response = await fetchUnlessSilent(path, { ...options, headers }, silenceMs, {
     silent: () => new RequestError("timeout", `${serverName()} has not answered within ${durationText(silenceMs)}.`),
@@ -133,13 +133,13 @@ async function refusalOf(response: Response): Promise<RequestError> {
   } catch {
     // Some errors are plain text.
   }
-  // The node's own text tells programs how to send credentials.
+  // The node's own message explains how a program sends credentials, which would not help the user.
   if (response.status === 401 && isServedByNode) return new RequestError("refused", SESSION_ENDED, response.status, body);
   const message = (typeof body["message"] === "string" ? body["message"] : text).trim();
   return new RequestError("refused", message || `The server answers with status ${response.status}`, response.status, body);
 }
 
-/** For a list that a page can do without. A server that does not answer still fails the load, because the rest of it has grown old. */
+/** Turns the refusal of an optional list into an empty list. Other errors still fail the page's load, because its data is then stale. */
 export function noneIfRefused(error: unknown): [] {
   if (error instanceof RequestError && error.kind === "refused") return [];
   throw error;

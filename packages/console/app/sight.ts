@@ -37,7 +37,7 @@ export function useSight(): Sight | undefined {
   return useContext(SightContext);
 }
 
-/** Loads the sight of the user, and follows changes of the ACLs. */
+/** Loads what the user may see, and follows changes of the ACLs. */
 export function useLoadedSight(visitor: AuthState | undefined): Sight | undefined {
   const isKafka = visitor?.target?.kind === "kafka";
   const load = async (): Promise<Sight | undefined> => {

@@ -8,12 +8,12 @@ const MAX_VALUE_LENGTH = 1000;
 /** The item of an entry that stands for others which the history lacks. Without a resource, those may concern any topic. */
 export const NOT_LISTED = "not listed";
 
-/** Whether only changes need this ACL operation. */
+/** Whether this ACL operation is needed only by requests that change something. */
 export function isRightToChange(operation: unknown): boolean {
   return operation === "create" || operation === "delete" || operation === "alter" || operation === "alterConfigs";
 }
 
-/** The calls and commands with which an administrator changes something. A new one is among them by the rights that it needs. */
+/** The calls and commands with which an administrator changes something. The rights that a call needs decide, so new calls count too. */
 export const changingCalls: ReadonlySet<string> = new Set([
   ...Object.entries(requiredRights).flatMap(([name, rights]) => (Object.values(rights).some(isRightToChange) ? name : [])),
   "alterShareOffsets",

@@ -54,7 +54,7 @@ export function isGrowing(points: Points): boolean {
   const [first = last] = recent;
   const middle = recent[Math.floor(recent.length / 2)] ?? last;
   if (recent.length < 5 || last.lag - first.lag < 10 || last.lag <= middle.lag) return false;
-  // It has begun to fall.
+  // A lag that is a tenth below its recent peak has begun to fall.
   if (recent.some(({ lag }) => lag * 0.9 > last.lag)) return false;
   const mean = (of: (point: Points[number]) => number): number => recent.reduce((sum, point) => sum + of(point), 0) / recent.length;
   const [meanMs, meanLag] = [mean(({ timeMs }) => timeMs), mean(({ lag }) => lag)];

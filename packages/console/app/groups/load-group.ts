@@ -27,7 +27,7 @@ export async function loadGroup(group: string, kind: Target["kind"], before: Gro
   const jobs = isShare && kind === "ottla" ? await callAdmin("shareProgress", group) : [];
   const lags = isShare ? [] : await loadPartitionLags(group, before?.lags);
   rememberLag(group, totalLag(isShare ? jobs.map(({ left }) => ({ lag: left })) : lags));
-  // The topic matters to the verdict only where a leader has forgotten its counts.
+  // The verdict needs to know of a dead-letter topic only if a leader does not report its count of dead jobs.
   const topics = jobs.some(({ givenUp }) => givenUp === null) ? await callAdmin("listTopics").catch(noneIfRefused) : [];
   const hasDeadLetterTopic = topics.some((topic) => topic === defaultDeadLetterTopic(group));
   const verdict = await loadVerdict({ described, lags, jobs, hasDeadLetterTopic, hasExtensions: kind === "ottla" });

@@ -44,7 +44,7 @@ export function ImportDialog({ title, checked, ended }: ImportDialogProps): JSX.
   useLayoutEffect(() => {
     element.current?.showModal();
     void write();
-    // Only this page knows where the import continues.
+    // The browser must ask before the user leaves, because only this page knows where the import continues.
     const confirmLeaving = (event: Event): void => event.preventDefault();
     addEventListener("beforeunload", confirmLeaving);
     return () => {

@@ -1,7 +1,7 @@
 // How much of a file is stored, and where its import continues.
 import { count, plural } from "../format.ts";
 
-/** A place in the file. Every record before `line` is stored, below `offsets` in the partitions. */
+/** A place in the file. Every record before `line` is stored, at an offset below its partition's entry in `offsets`. */
 interface Checkpoint {
   readonly line: number;
   /** How many records are before the line. */

@@ -59,4 +59,4 @@ test.each([
   ['value~"salt and pepper"', null],
   ["key=a and value.ok=true", null],
   ["tea and value~salt and pepper", null],
-])("%j may mean the text and the condition %j", (input, meant) => expect(withTextFirst(input)).toBe(meant));
+])("for the search %j, the suggestion with its text first is %j", (input, meant) => expect(withTextFirst(input)).toBe(meant));

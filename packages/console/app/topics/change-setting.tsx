@@ -14,7 +14,7 @@ const TYPING_PAUSE_MS = 300;
 
 interface Props {
   readonly topic: string;
-  /** As the user saw it. */
+  /** The setting as the page showed it when the dialog opened. */
   readonly setting: Setting;
   /** The documentation of the setting. */
   readonly children: ComponentChildren;

@@ -10,7 +10,7 @@ import { hasPolicy, type Setting } from "./cleanup.ts";
 import { loadOffsets, type OffsetRange } from "./partition-facts.ts";
 import { RecentClients } from "./topic-clients.tsx";
 
-/** A topic whose brokers do not answer must still be deleted soon. */
+/** The time limit for listing a topic's clients. It is short, so that brokers that do not answer cannot hold up a deletion. */
 const CLIENTS_TIMEOUT_MS = 5_000;
 
 /** A topic as a dialog shows it. */
@@ -64,7 +64,7 @@ export function EmptyTopic({ topic, settings, close }: { topic: string; settings
   };
   const trim = npxCommand("topic trim", [topic], ["--before", "end"]);
   if (hasPolicy(settings, "compact") && !hasPolicy(settings, "delete")) {
-    // A question would take the next of the pasted lines for its answer.
+    // The user pastes these commands together. Without --execute, the first would read the next line as its confirmation.
     const setPolicy = (policy: string): string => npxCommand("topic alter", [topic], ["--set", `cleanup.policy=${policy}`, "--execute"]);
     const command = [setPolicy("compact,delete"), trim, setPolicy("compact")].join("\n");
     return (

@@ -12,7 +12,7 @@ export const ShownTopicContext = createContext<RequireShownTopic>(() => Promise.
 /** Remembers which topic has this name when a view of it opens. The result is the value for {@link ShownTopicContext}. */
 export function useShownTopic(topic: string, view: string): RequireShownTopic {
   return useMemo(() => {
-    // If this fails, the view has not shown an earlier topic either.
+    // If this lookup fails, the view's own requests have failed too, so the user has seen no topic that a later one could replace.
     const shownId = findTopicId(topic).catch(() => null);
     return async () => {
       const [shown, current] = await Promise.all([shownId, findTopicId(topic)]);

@@ -44,8 +44,8 @@ function describeRequest({ case: item, value }: Command): AuditedChange {
 
 /**
  * Whether a commit is an administrator's. Ottla's admin client says so. In Kafka's protocol, a tool commits just like a consumer that
- * assigns its own partitions. There a commit without leader epoch counts as a reset if it moves backwards, if the group's
- * consumers are members, or if Kafka's admin client sends it. A member's commit counts only if it comes from kafkajs, alone in its group,
+ * assigns its own partitions. There a commit without leader epoch counts as a reset if it moves backwards, if the group
+ * has had members, or if Kafka's admin client sends it. A member's commit counts only if it comes from kafkajs, alone in its group,
  * and goes back behind an offset from before it joined.
  */
 function isReset({ entry: { state }, member, requester, allowEmptyGroup: isKafkaProtocol }: Context, command: Command): boolean {
@@ -58,7 +58,7 @@ function isReset({ entry: { state }, member, requester, allowEmptyGroup: isKafka
   return topics.some(({ topicId, partitions, offsets, leaderEpochs, metadata }) => {
     const id = uuidFromBytes(topicId);
     return offsets.some((offset, at) => {
-      // Over gRPC, only Ottla's consumers get here with their mark.
+      // A commit with a leader epoch is a consumer's. So is one over gRPC with the metadata that Ottla's consumers put on their commits.
       if ((leaderEpochs[at] ?? -1) >= 0 || (!isKafkaProtocol && metadata[at] === ONLY_FOR)) return false;
       if (isTool) return true;
       const stored = state.offsets.get(group, id, partitions[at] ?? 0);

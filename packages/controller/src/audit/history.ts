@@ -23,7 +23,7 @@ const sectionContents = new Map<pb.AuditRecord_Section, string>([
   [REPEATED, "repeats of an action"],
 ]);
 
-/** The entries that a stored entry only counts. The leader logs them once that one is committed. */
+/** For an entry that says "N more changes", those changes. The leader logs them once that entry is committed. */
 const countedEntries = new WeakMap<pb.AuditEntry, readonly pb.AuditEntry[]>();
 
 /** Appends the entries of one request. It may fill a tenth of a section, and one more entry counts what is beyond that. */
@@ -33,7 +33,7 @@ export function writeAuditEntries(pending: PendingEntry, entries: readonly pb.Au
   const write = (section: pb.AuditRecord_Section, each: pb.AuditEntry): pb.AuditEntry => {
     const entry = { ...each, number: state.audit.lastNumber + 1, timeMs };
     const series = seriesOf(entry);
-    // Comparing the resource first spares most entries the text of their series.
+    // The resource is compared first, because `seriesOf` has to build a string.
     const isRecentRepeat = (old: pb.AuditEntry): boolean =>
       old.resource === entry.resource && timeMs - old.timeMs < SERIES_GAP_MS && seriesOf(old) === series;
     const isRoutine =
@@ -82,7 +82,7 @@ export function describeChanges({ entry }: Context, { topic, beforeNumber }: pb.
   return { entries, nextBeforeNumber: found.length > PAGE_SIZE ? (entries.at(-1)?.number ?? 0) : 0 };
 }
 
-/** Wherever entries are missing, a note takes the place and the number of one more, so that no history looks complete when it is not. */
+/** Where entries are missing, the oldest remaining one is replaced by a note that says so, so that no history wrongly looks complete. */
 function shownEntries(state: State, section: pb.AuditRecord_Section): pb.AuditEntry[] {
   const entries = entriesOf(state, section);
   const dropped = entries.splice(0, state.audit.section(section).lastNumber > entries.length ? 1 : 0).map(({ number, timeMs }) => {

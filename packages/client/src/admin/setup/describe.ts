@@ -11,7 +11,7 @@ import { readableValue } from "./values.ts";
 
 /** The topics of brokers, of other registries, and of Ottla's libraries. */
 const MADE_BY_ITSELF = /^(?:__|_schemas$|_confluent|_redpanda|ottla-(?:dead-letters-|schedule-|outbox-|send-back$))/;
-/** A stream application sets this on each topic of its own. A name alone does not tell them from a user's topics. */
+/** A stream application sets this on each topic of its own. Their names alone do not distinguish them from a user's topics. */
 const STREAM_MARK = "message.timestamp.after.max.ms";
 
 /** Implements `Admin.describeSetup`. */

@@ -20,7 +20,7 @@ export async function findCutOff(
   const revoking = [...removed.filter(({ deny }) => !deny), ...added.filter(({ deny }) => deny)].filter(
     ({ resourceType, operation }) => resourceType === "topic" && ["read", "write", "all"].includes(operation),
   );
-  // Kafka does not tell the users of a topic's clients.
+  // Kafka does not report as which users a topic's clients have logged in.
   if (revoking.length === 0 || !cluster.isOttla) return found;
   const after = [...new Set(before).difference(new Set(removed)), ...added];
   const topics = (await admin.listTopics(call)).filter((resource) =>

@@ -49,7 +49,7 @@ async function rejectHidden({ admin, call }: Planning, unlisted: readonly TopicS
   });
 }
 
-/** By topic. A partition that is being moved has more replicas for a while. */
+/** Returns each topic's replication factor, without the extra replicas that a partition has while it is being moved. */
 export async function replicationFactors(
   admin: Admin,
   cluster: Cluster,
@@ -57,7 +57,7 @@ export async function replicationFactors(
   call: CallOptions,
 ): Promise<Map<string, number>> {
   const needsMoves = !cluster.traits.metadataHasMoves && topics.some(({ partitions }) => partitions.every((p) => p.replicas.length > 1));
-  // The moves need a permission on the cluster, which the owner of a few topics lacks.
+  // Listing the moves needs a permission on the cluster, which the owner of a few topics lacks.
   const moves = needsMoves ? await admin.listReassignments(call).catch(nullIfRejected) : null;
   const movesOf = Map.groupBy(moves ?? [], ({ topic }) => topic);
   return new Map(

@@ -16,7 +16,7 @@ export async function planUsers(planning: Planning, users: NonNullable<Setup["us
   rejectRepeated("users", principals);
   const { admin, cluster, call, problems, skipped, warnings, steps } = planning;
   const { enabled, superUsers, acls: before } = await admin.describeAcls({}, call);
-  // Only over gRPC are rules kept for the day on which an authorizer is turned on.
+  // Without an authorizer, a cluster accepts new rules only over gRPC. They take effect when an authorizer is turned on.
   if (!enabled && !cluster.traits.isAlwaysOttla)
     return void skipped.push("Rights are left out, because this cluster has no authorizer: everybody may do everything");
   if (!enabled) warnings.push("Rights have no effect yet, because this cluster has no authorizer");
@@ -36,7 +36,7 @@ export async function planUsers(planning: Planning, users: NonNullable<Setup["us
     } catch (error) {
       problems.push(`Cannot add the rule "${wordsOf(acl)}": ${messageOf(error)}`);
     }
-  // No call only validates new rules, but this one needs the same permission.
+  // `createAcls` has no dry run, so a dry run of `deleteAcls`, which needs the same permission, shows whether the caller has it.
   const mayChange = await validate(planning, admin.deleteAcls([anyChanged], { ...call, validateOnly: true, force: true }));
 
   const risks = enabled && mayChange ? await checkRuleChange(planning, { before, added, removed, superUsers, topics }) : null;
