@@ -37,9 +37,11 @@ async function start(options: kafkajs.ProducerConfig = {}, configs: Record<strin
   stack.defer(() => producer.disconnect());
   await producer.connect();
   const sent: string[] = [];
-  /** Sends a record to each partition. */
-  async function send(sender: Pick<kafkajs.Producer, "send"> = producer, acks = -1): Promise<void> {
-    const messages = PARTITIONS.map((partition) => ({ partition, value: `${partition} ${String(sent.length).padStart(6, "0")}` }));
+  /** Sends `count` records to each partition. */
+  async function send(sender: Pick<kafkajs.Producer, "send"> = producer, acks = -1, count = 1): Promise<void> {
+    const messages = PARTITIONS.flatMap((partition) =>
+      Array.from({ length: count }, (_, at) => ({ partition, value: `${partition} ${String(sent.length + at).padStart(6, "0")}` })),
+    );
     sent.push(...messages.map(({ value }) => value));
     await sender.send({ topic: "orders", messages, acks });
   }
@@ -116,4 +118,16 @@ test("kafkajs loses no record when a node stops gracefully", slow, async () => {
   await Promise.all(Array.from({ length: 5 }, () => cluster.whileSending(cluster.send, async () => stopped)));
   // Without idempotence, a write that was waiting for its commit may be stored twice.
   expect([...new Set(await cluster.stored())].toSorted()).toEqual(cluster.sent());
+});
+
+test.for([
+  { sizes: "one size", counts: [1] },
+  { sizes: "several sizes", counts: [1, 2, 3] },
+])("idempotent kafkajs stores sends of $sizes once when a node stops gracefully", slow, async ({ counts }) => {
+  await using cluster = await start({ idempotent: true });
+  let sends = 0;
+  const send = (): Promise<void> => cluster.send(cluster.producer, -1, counts[sends++ % counts.length]);
+  await cluster.whileSending(send, async () => cluster.nodes[0]?.close());
+  await send();
+  expect(await cluster.stored()).toEqual(cluster.sent());
 });

@@ -160,7 +160,7 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 
 ## kafkajs can drop records when a broker fails
 
-If one \`send\` of kafkajs 2.2.4 goes to several brokers and one of them fails it, for example because that broker dies, kafkajs may resolve the call without some of the records, as it does on Kafka; the [drop-in](../guides/kafkajs.md) does not. With \`idempotent: true\` or transactions, that can also happen to a send at the moment in which a stopping broker closes the connection.
+Use the [drop-in](../guides/kafkajs.md) to produce to a cluster of several brokers. If one \`send\` of kafkajs 2.2.4 goes to several brokers and one of them dies, kafkajs may resolve the call without the records for that broker, as it does on Kafka. No broker ever sees those records. A graceful stop can have the same effect on a send in a transaction, and on one that waits behind other sends of an idempotent producer.
 
 A move of a leader loses nothing, because the old leader forwards the records to the new one. It does so for clients that send Produce up to version 7 and do not name their software, and for six minutes, so do not raise kafkajs's \`metadataMaxAge\` above its default of five.
 

@@ -9,6 +9,7 @@ import type { Follower } from "./follower/follower.ts";
 import type { InSyncProposal } from "./leader/in-sync.ts";
 import type { Leader } from "./leader/leader.ts";
 import type { ProducerLimit } from "./producers/producer-limit.ts";
+import type { ProducedBatch } from "./producers/producers.ts";
 import type { RefusedBatchLookup } from "./producers/refused-batches.ts";
 import type { Replica } from "./replica.ts";
 
@@ -157,6 +158,8 @@ export interface ProduceOptions {
   readonly checked?: RecordTimes | null;
   /** Thrown if the batch is well-formed and in sequence, but not in the log yet. */
   readonly refusalUnlessDuplicate?: ProtocolError | null;
+  /** The producer's last batch, if this one begins with the same sequence number but is known to have new records. */
+  readonly reusesSequenceOf?: ProducedBatch | undefined;
 }
 
 /** An appended batch. */

@@ -5,7 +5,9 @@ import {
   decompress,
   decompressSync,
   provesCorruption,
+  readBatchHeader,
   RecordCheck,
+  RecordScanner,
   type RecordTimes,
   type SchemaIdScan,
   view,
@@ -69,6 +71,27 @@ export class BatchChecker {
     const check = new RecordCheck(header, bytes, 0, schemaIds);
     while (!check.advance(STEP_BYTES)) await new Promise<void>((resolve) => this.#clock.soon(resolve));
     return { bytes, times: check.times };
+  }
+
+  /** Whether the records that both batches have, counted from the first, are equal in their keys, values and headers.
+   * @throws as {@link check} */
+  async beginWithSameRecords(first: Uint8Array, second: Uint8Array): Promise<boolean> {
+    const [one, other] = [await this.#open(first), await this.#open(second)];
+    for (let pauseAt = STEP_BYTES; one.record.next() && other.record.next();) {
+      if (one.record.keyLength !== other.record.keyLength || Buffer.compare(one.content(), other.content()) !== 0) return false;
+      if (one.record.end < pauseAt) continue;
+      pauseAt = one.record.end + STEP_BYTES;
+      await new Promise<void>((resolve) => this.#clock.soon(resolve));
+    }
+    return true;
+  }
+
+  /** A scanner over the records of a batch. `content` gives the bytes of the current record from its key on. */
+  async #open(batch: Uint8Array): Promise<{ readonly record: RecordScanner; content(): Uint8Array }> {
+    const header = readBatchHeader(batch);
+    const { bytes } = await this.check(batch, header);
+    const record = new RecordScanner(header, bytes, 0, bytes.length);
+    return { record, content: () => view(bytes, record.keyStart, record.end) };
   }
 
   #chargeInline(bytes: number): void {

@@ -86,6 +86,11 @@ export class BatchPreparation {
     return appended;
   }
 
+  /** See {@link BatchChecker.beginWithSameRecords}. */
+  beginWithSameRecords(first: Uint8Array, second: Uint8Array): Promise<boolean> {
+    return this.#slots.run(() => this.#checker.beginWithSameRecords(first, second));
+  }
+
   async #appendAfter<T>(
     previousAppend: Promise<unknown> | undefined,
     partition: Partition,

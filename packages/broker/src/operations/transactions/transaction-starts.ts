@@ -14,6 +14,8 @@ export interface ProducerOfBatch {
   readonly transactionalId: string;
   /** Whether the partition becomes part of the transaction with its first batch. Otherwise it must have been added before. */
   readonly addsPartitions: boolean;
+  /** Whether the batch is known to have new records, although its sequence number is that of a duplicate. */
+  readonly reusesSequence?: boolean;
 }
 
 interface TransactionStart {
@@ -52,7 +54,7 @@ export class TransactionStarts {
     // No verification is needed if the batch continues a transaction that is already open in this partition. But a new leader's log may
     // lack the end marker of a transaction that has ended.
     const needsNoVerification = (): boolean =>
-      !partition.producers.beginsTransaction(header) && !partition.leader?.mayHaveEnded(header.producerId);
+      !partition.producers.beginsTransaction(header, producer.reusesSequence) && !partition.leader?.mayHaveEnded(header.producerId);
     if (previousAppend === undefined && needsNoVerification()) return null;
     const appended = (previousAppend ?? Promise.resolve()).then(async () => {
       // Check again: a batch ahead in the queue may have begun the transaction meanwhile.
@@ -86,7 +88,7 @@ async function findTransaction(
   context: RequestContext,
   partition: Partition,
   header: BatchHeader,
-  { transactionalId, addsPartitions }: ProducerOfBatch,
+  { transactionalId, addsPartitions, reusesSequence }: ProducerOfBatch,
 ): Promise<TransactionStart> {
   const { topicId, index, topicName, leader, producers } = partition;
   const { producerId, producerEpoch } = header;
@@ -104,7 +106,7 @@ async function findTransaction(
     // If the transaction is still open, the batch continues it and needs no verification.
     if (leader?.mayHaveEnded(producerId)) {
       await leader.inheritedTransactions.whenAnswered(context.deadlineMs - components.clock.monotonicMs());
-      if (!producers.beginsTransaction(header)) return { transaction: null, refusal: null };
+      if (!producers.beginsTransaction(header, reusesSequence)) return { transaction: null, refusal: null };
     }
     // Joining would begin a transaction, whose timeout would hide this error from the producer.
     leader?.requireNotInDoubt(producerId);

@@ -201,6 +201,7 @@ export class Leader {
       transaction = null,
       checked = null,
       refusalUnlessDuplicate = null,
+      reusesSequenceOf,
     }: ProduceOptions,
   ): AppendedBatch {
     const { settings, log, producers, producerAccount, environment, metrics, name } = this.replica;
@@ -214,8 +215,9 @@ export class Leader {
     // The producers' state does not match the log during a truncation, and after a failure of the log.
     if (!producers.matchesLog) throw logNotWritable(`append to ${name}`, log.failure);
     this.requireNotInDoubt(header.producerId);
+    const isKnownToBeNew = reusesSequenceOf !== undefined && reusesSequenceOf === producers.lastWithSameSequence(header);
     // Checks the producer epoch and the sequence numbers. For a duplicate it returns the batch that was appended before.
-    const original = producers.checkSequence(header, refusedBefore);
+    const original = isKnownToBeNew ? null : producers.checkSequence(header, refusedBefore);
     if (original !== null) return this.#acknowledgeDuplicate(original, acks, timeoutMs);
     producers.requireTransaction(header, transaction);
     if (refusalUnlessDuplicate !== null) throw refusalUnlessDuplicate;

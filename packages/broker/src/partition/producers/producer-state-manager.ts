@@ -101,8 +101,13 @@ export class ProducerStateManager {
   }
 
   /** Whether a batch is the first of its transaction in this partition: see {@link Producers.beginsTransaction}. */
-  beginsTransaction(header: BatchHeader): boolean {
-    return this.#producers.beginsTransaction(header);
+  beginsTransaction(header: BatchHeader, isNew = false): boolean {
+    return this.#producers.beginsTransaction(header, isNew);
+  }
+
+  /** See {@link Producers.lastWithSameSequence}. */
+  lastWithSameSequence(header: BatchHeader): ProducedBatch | null {
+    return this.#producers.lastWithSameSequence(header);
   }
 
   /**

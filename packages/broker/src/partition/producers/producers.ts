@@ -132,6 +132,13 @@ export class Producers {
     return (isControl ? state?.ended?.offset : state?.batches.at(-1)?.baseOffset) === baseOffset;
   }
 
+  /** The last batch of a producer, if the given batch begins with the same sequence number; otherwise null. */
+  lastWithSameSequence({ producerId, producerEpoch, baseSequence }: BatchHeader): ProducedBatch | null {
+    const state = this.#states.get(producerId);
+    const last = state?.epoch === producerEpoch ? state.batches.at(-1) : undefined;
+    return last?.baseSequence === baseSequence ? last : null;
+  }
+
   /** Decides whether a batch comes next in its producer's sequence.
    * @returns the original batch if this one is a duplicate, else null
    * @param refusedBefore finds an earlier batch of the producer that this broker has refused
@@ -189,14 +196,15 @@ export class Producers {
   /**
    * Whether a batch is the first of its transaction in this partition, and no duplicate. The leader must then ask the controllers which
    * transaction of the producer is open.
+   * @param isNew whether the batch is known to be no duplicate, whatever its sequence number
    */
-  beginsTransaction(header: BatchHeader): boolean {
+  beginsTransaction(header: BatchHeader, isNew = false): boolean {
     const { producerId, producerEpoch, isTransactional } = header;
     const state = this.#states.get(producerId);
     if (!isTransactional || (state !== undefined && producerEpoch < state.epoch)) return false;
     // The producer is unknown, or has a new epoch.
     if (state?.epoch !== producerEpoch) return true;
-    if (this.#earlier.originalOf(header, state) !== null) return false;
+    if (!isNew && this.#earlier.originalOf(header, state) !== null) return false;
     return this.transactions.openSince(producerId) === -1;
   }
 

@@ -84,10 +84,10 @@ function append({ operations, components }: KafkaComponents, { version, context,
     }
   }
   const producer = { transactionalId: body.transactionalId ?? "", addsPartitions: version >= FIRST_THAT_ADDS_PARTITIONS };
-  const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer };
   const { connection } = pending;
   // Nothing in a request identifies kafkajs. But it never names its software (KIP-511), unlike the current versions of other clients.
   const mayBeKafkajs = version <= LAST_OF_KAFKAJS && connection.softwareName === "";
+  const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer, mayReuseSequences: mayBeKafkajs };
   if (!mayBeKafkajs || components.image.brokers.size < 2) return operations.call("produce", context, request);
   connection.forwarder ??= new Forwarder(components);
   return connection.forwarder.produce(context, request, (here) => operations.call("produce", context, here));
