@@ -1,7 +1,8 @@
 /** What becomes of a batch that has the sequence number of its producer's last one, as kafkajs sends after a request without a response. */
-import { encodeBatch, type ErrorName, errorName, kafka } from "@ottla/protocol";
+import { Log } from "@ottla/log";
+import { crc32c, encodeBatch, type ErrorName, errorName, kafka } from "@ottla/protocol";
 import { TransactionsV1Connection } from "@ottla/testbed";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { cluster } from "./three-nodes.test.kit.ts";
 
 const slow = { tags: "slow" } as const;
@@ -12,43 +13,58 @@ interface SendOptions {
   readonly nodeId?: number | undefined;
   readonly version?: number;
   readonly codec?: "none" | "gzip";
+  readonly client?: "kafkajs" | "Java" | "Sarama";
+  readonly producer?: { readonly transactionalId: string | null; readonly producerId: number; readonly producerEpoch: number };
+  /** By default each batch has a later timestamp than the one before, like a retry of kafkajs. */
+  readonly timestamp?: number;
+  /** How often the request has the batch. */
+  readonly copies?: number;
 }
 
-/** A partition that node 1 leads. Each batch gets a later timestamp than the one before, like a retry of kafkajs. */
+/** Changes the header of a batch to what this client writes. */
+function writeAs(client: SendOptions["client"], batch: Uint8Array): void {
+  const [leaderEpochAt, crcAt, attributesAt, maxTimestampAt] = [12, 17, 21, 35];
+  const header = new DataView(batch.buffer, batch.byteOffset);
+  header.setInt32(leaderEpochAt, client === "Java" ? -1 : 0);
+  if (client === "Sarama") header.setBigInt64(maxTimestampAt, -1n);
+  header.setUint32(crcAt, crc32c(batch.subarray(attributesAt)));
+}
+
+/** A partition that node 1 leads. */
 async function start(configs: Record<string, string> = {}) {
   const nodes = await cluster();
   const { clock, ottla, program } = nodes;
   await clock.run(ottla.admin().createTopic({ name: place.topic, assignments: [[1, 2, 3]], configs }));
-  const options = { maxFrameBytes: 1 << 20, signal: new AbortController().signal };
-  const dial = (nodeId = 1) => clock.run(program.network.dialFramed({ host: `node-${nodeId}`, port: 9092 }, options));
+  const limits = { maxFrameBytes: 1 << 20, signal: new AbortController().signal };
+  const dial = (nodeId = 1) => clock.run(program.network.dialFramed({ host: `node-${nodeId}`, port: 9092 }, limits));
+  async function send(baseSequence: number, values: string[], options: SendOptions = {}): Promise<ErrorName> {
+    await clock.advance(10);
+    const { nodeId, version = 7, codec = "none", client = "kafkajs", timestamp = clock.wallMs(), copies = 1 } = options;
+    const { transactionalId, ...identity } = options.producer ?? { transactionalId: null, producerId: 7, producerEpoch: 0 };
+    const toEncode = values.map((value) => ({ key: null, value: Buffer.from(value), timestamp }));
+    const fields = { ...identity, baseSequence, isTransactional: transactionalId !== null };
+    const records = await clock.run(encodeBatch(toEncode, { ...fields, codec, codecs: program.codecs }));
+    writeAs(client, records);
+    const topicData = [{ name: place.topic, partitionData: Array.from({ length: copies }, () => ({ index: 0, records })) }];
+    const request = { transactionalId, acks: -1, timeoutMs: 30_000, topicData };
+    const connection = await dial(nodeId);
+    void connection.send(kafka.encodeRequest(apis.produce, version, { correlationId: 1, clientId: "shop", unknownTags: [] }, request));
+    const frame = await clock.run(connection.frames[Symbol.asyncIterator]().next());
+    connection.close();
+    const { responses } = kafka.decodeResponse(apis.produce, version, frame.value as Uint8Array).body;
+    return errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1);
+  }
   return {
     ...nodes,
-    async send(baseSequence: number, values: string[], { nodeId = 1, version = 7, codec = "none" }: SendOptions = {}) {
-      await clock.advance(10);
-      const toEncode = values.map((value) => ({ key: null, value: Buffer.from(value), timestamp: clock.wallMs() }));
-      const records = await clock.run(
-        encodeBatch(toEncode, { producerId: 7, producerEpoch: 0, baseSequence, codec, codecs: program.codecs }),
-      );
-      const topicData = [{ name: place.topic, partitionData: [{ index: 0, records }] }];
-      const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData };
-      const connection = await dial(nodeId);
-      void connection.send(kafka.encodeRequest(apis.produce, version, { correlationId: 1, clientId: "shop", unknownTags: [] }, request));
-      const frame = await clock.run(connection.frames[Symbol.asyncIterator]().next());
-      connection.close();
-      const { responses } = kafka.decodeResponse(apis.produce, version, frame.value as Uint8Array).body;
-      return errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1);
-    },
+    send,
     /** @returns a function that sends these values in one transaction, all with sequence 0, and gives the result of each send */
-    async transactions() {
+    async transactions(options: SendOptions = {}) {
       const connection = new TransactionsV1Connection(await dial());
       const producer = await clock.run(connection.initProducerId("shop", 60_000));
       return async (values: string[], end: "commit" | "abort"): Promise<ErrorName[]> => {
         expect(await clock.run(connection.addPartition(producer, place))).toBe("NONE");
         const results: ErrorName[] = [];
-        for (const value of values) {
-          await clock.advance(10);
-          results.push(await clock.run(connection.produce(producer, place, { value, sequence: 0, timestamp: clock.wallMs() })));
-        }
+        for (const value of values) results.push(await send(0, [value], { ...options, producer }));
         expect(await clock.run(connection.end(producer, end))).toBe("NONE");
         await clock.advance(1000);
         return results;
@@ -115,4 +131,61 @@ test("new records in the same transaction are rejected, and the producer can rep
   expect(await transaction(["a", "b"], "abort")).toEqual(["NONE", "OUT_OF_ORDER_SEQUENCE_NUMBER"]);
   expect(await transaction(["a"], "commit")).toEqual(["NONE"]);
   expect(await at.stored()).toEqual(["a"]);
+});
+
+test("new records are stored if another broker forwards them to the leader", slow, async () => {
+  await using at = await start();
+  await at.send(0, ["a"]);
+  for (const value of ["a", "b", "b"]) expect(await at.send(0, [value], { nodeId: 2 })).toBe("NONE");
+  expect(await at.stored()).toEqual(["a", "b"]);
+});
+
+test("a late copy of a batch is not stored after new records have taken its sequence number", slow, async () => {
+  await using at = await start();
+  const timestamp = at.clock.wallMs();
+  for (const value of ["a", "b", "a"]) expect(await at.send(0, [value], { timestamp })).toBe("NONE");
+  expect(await at.stored()).toEqual(["a", "b"]);
+});
+
+test("a retry with more records is not acknowledged as a duplicate of an older batch with its sequence numbers", slow, async () => {
+  await using at = await start();
+  await at.send(0, ["a", "b"]);
+  await at.send(0, ["c"]);
+  expect(await at.send(0, ["c", "d"])).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+});
+
+test("a retry of Sarama is a duplicate, although its interceptors have changed the records again", slow, async () => {
+  await using at = await start();
+  for (const value of ["a+", "a++"]) expect(await at.send(0, [value], { client: "Sarama" })).toBe("NONE");
+  expect(await at.stored()).toEqual(["a+"]);
+});
+
+test("a late copy of an aborted batch of Java's producer does not join the next transaction", slow, async () => {
+  await using at = await start();
+  const transaction = await at.transactions({ client: "Java", timestamp: at.clock.wallMs() });
+  await transaction(["a"], "abort");
+  await transaction(["a"], "commit");
+  expect(await at.stored()).toEqual([]);
+});
+
+test("a retry is acknowledged if its records expand too far to be compared", slow, async () => {
+  await using at = await start();
+  const values = ["a".repeat(65 << 20)];
+  expect(await at.send(0, values, { codec: "gzip" })).toBe("NONE");
+  expect(await at.send(0, values, { codec: "gzip" })).toBe("NONE");
+});
+
+test("a request with many small batches does not make the leader hold as many copies of a large one", slow, async () => {
+  await using at = await start();
+  await at.send(0, ["a", "b".repeat(500_000)]);
+  const readLog = Reflect.get(Log.prototype, "read");
+  const read = vi.spyOn(Log.prototype, "read");
+  onTestFinished(() => read.mockRestore());
+  let mostAtOnce = 0;
+  read.mockImplementation(function (this: Log, options) {
+    mostAtOnce = Math.max(mostAtOnce, read.mock.settledResults.filter(({ type }) => type === "incomplete").length);
+    return readLog.call(this, options);
+  });
+  await at.send(0, ["a"], { copies: 50 });
+  expect(mostAtOnce).toBe(1);
 });

@@ -24,13 +24,16 @@ export function produce({ operations, metrics }: HandlerComponents, frame: Uint8
     // Clients over gRPC name topics by their ids alone.
     return { topicId, topic: topicId, partition, records, refusal: null };
   });
+  const isFromBroker = isBroker(request.context.principal);
   const produced = operations.call("produce", request.context, {
     acks,
     timeoutMs,
     bytes: request.bytes,
     partitions: batches,
     // A broker has no transactions of its own. It forwards for a Kafka client, which must have added the partitions itself.
-    producer: { transactionalId, addsPartitions: !isBroker(request.context.principal) },
+    producer: { transactionalId, addsPartitions: !isFromBroker },
+    // That client may be kafkajs.
+    mayReuseSequences: isFromBroker,
   });
   // The ids are copied: they are views of the whole request.
   const repeated = partitions.map(({ topicId, partition }) => ({ topicId: topicId.slice(), partition }));

@@ -76,19 +76,25 @@ export class BatchPreparation {
     const ready = previousAppend === undefined ? this.#tryPrepareInline(partition, batch, this.#schemas.arrival) : null;
     const appended =
       ready !== null && ready !== NEEDS_CATCH_UP ? append(ready) : this.#appendAfter(previousAppend, partition, batch, ready, append);
-    if (!(appended instanceof Promise)) return appended;
-    const queueTail = appended
+    return appended instanceof Promise ? this.#enqueue(partition, appended) : appended;
+  }
+
+  /** Runs other work that reads or decompresses batches. It waits for its turn like a batch of the partition, so the same limits apply. */
+  runInOrder<T>(partition: Partition, work: (checker: BatchChecker) => Promise<T>): Promise<T> {
+    const previous = this.#queues.get(partition) ?? Promise.resolve();
+    const result = previous.then(() => this.#slots.run(() => work(this.#checker)));
+    return this.#enqueue(partition, result);
+  }
+
+  /** Makes the partition's later batches wait for this work. */
+  #enqueue<T>(partition: Partition, work: Promise<T>): Promise<T> {
+    const queueTail = work
       .catch(() => {})
       .then(() => {
         if (this.#queues.get(partition) === queueTail) this.#queues.delete(partition);
       });
     this.#queues.set(partition, queueTail);
-    return appended;
-  }
-
-  /** See {@link BatchChecker.beginWithSameRecords}. */
-  beginWithSameRecords(first: Uint8Array, second: Uint8Array): Promise<boolean> {
-    return this.#slots.run(() => this.#checker.beginWithSameRecords(first, second));
+    return work;
   }
 
   async #appendAfter<T>(

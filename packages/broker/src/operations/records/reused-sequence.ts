@@ -7,11 +7,12 @@ import { type BatchHeader, ProtocolError, readBatchHeader, tryReadBatchHeader } 
 import type { Partition } from "../../partition/partition.ts";
 import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import type { Components } from "../components.ts";
+import type { BatchChecker } from "./batch-checker.ts";
 
 /**
  * Finds out whether a batch has new records, although it begins with the sequence number of its producer's last batch.
- * @returns null if it has another sequence number. Otherwise a promise of that last batch if the records are new, or of null if they are
- * a retry. The promise rejects if the batch must not be appended
+ * @returns null if there is nothing to compare. Otherwise a promise of that last batch if the records are new, or of null if the sequence
+ * numbers alone decide. The promise rejects if the batch must not be appended
  */
 export function findReusedSequence(
   components: Components<"batchPreparation">,
@@ -20,27 +21,36 @@ export function findReusedSequence(
   timeoutMs: number,
 ): Promise<ProducedBatch | null> | null {
   const header = tryReadBatchHeader(batch);
-  const last = header && partition.producers.lastWithSameSequence(header);
-  if (header === null || last === null) return null;
+  if (header === null || !mayBeFromKafkajs(header)) return null;
+  const last = partition.producers.lastWithSameSequence(header);
+  if (last === null) return null;
   return hasNewRecords(components, partition, { batch, header, last }, timeoutMs).then((isNew) => (isNew ? last : null));
+}
+
+/**
+ * Other clients never reuse a sequence number, so a comparison could only store their records twice. Sarama before 1.46, for example, lets
+ * its interceptors change the records of a retry. Most of its versions leave out the largest timestamp, and Java's and Python's clients
+ * write -1 as the leader epoch.
+ */
+function mayBeFromKafkajs({ leaderEpoch, maxTimestamp }: BatchHeader): boolean {
+  return leaderEpoch === 0 && maxTimestamp !== -1;
 }
 
 async function hasNewRecords(
   { batchPreparation }: Components<"batchPreparation">,
-  { leader, log, producers, index, topicName }: Partition,
+  partition: Partition,
   { batch, header, last }: { readonly batch: Uint8Array; readonly header: BatchHeader; readonly last: ProducedBatch },
   timeoutMs: number,
 ): Promise<boolean> {
+  const { leader, producers, index, topicName } = partition;
   const { producerId } = header;
-  const { baseOffset, lastOffset } = last;
   if (leader?.mayHaveEnded(producerId)) await leader.inheritedTransactions.whenAnswered(timeoutMs);
   // After an abort, an application often sends the same records again.
-  if (producers.isAborted({ ...header, baseOffset, lastOffset })) return true;
-  if (last.crc === (header.crc | 0) || baseOffset < log.startOffset) return false;
-  // The checksum does not tell, because kafkajs gives the records of a retry new timestamps.
-  const [stored] = (await log.read({ from: baseOffset, until: lastOffset + 1, maxBytes: 1 })).parts;
-  const isWhole = stored !== undefined && readBatchHeader(stored).recordCount === lastOffset + 1 - baseOffset;
-  if (!isWhole || (await batchPreparation.beginWithSameRecords(stored, batch))) return false;
+  if (producers.isAborted({ ...header, baseOffset: last.baseOffset, lastOffset: last.lastOffset })) return true;
+  // An exact copy is never new. A broker that forwards batches may also repeat the one before the last.
+  if (producers.get(producerId)?.batches.some(({ crc }) => crc === (header.crc | 0))) return false;
+  // Another checksum proves nothing, because kafkajs gives the records of a retry new timestamps.
+  if (!(await batchPreparation.runInOrder(partition, (checker) => differsFromStored(checker, partition, last, batch)))) return false;
   if (producers.openSince(producerId) === -1) return true;
   // kafkajs spreads records without a key anew for a retry, so the transaction may have these records in another partition.
   throw new ProtocolError(
@@ -48,4 +58,22 @@ async function hasNewRecords(
     `Cannot append to partition ${index} of topic ${topicName}: producer ${producerId} has already sent other records with sequence ${header.baseSequence} in this transaction; abort the transaction and repeat it`,
     { notAppended: true },
   );
+}
+
+/** False also if the two cannot be compared: one of them cannot be decompressed, or the log no longer has all records of the stored one. */
+async function differsFromStored(
+  checker: BatchChecker,
+  { log }: Partition,
+  { baseOffset, lastOffset }: ProducedBatch,
+  batch: Uint8Array,
+): Promise<boolean> {
+  try {
+    const [stored] = (await log.read({ from: baseOffset, until: lastOffset + 1, maxBytes: 1 })).parts;
+    const isWhole = stored !== undefined && readBatchHeader(stored).recordCount === lastOffset + 1 - baseOffset;
+    return isWhole && !(await checker.beginWithSameRecords(stored, batch));
+  } catch (error) {
+    // After a storage error the client retries, perhaps at a leader that can read the batch.
+    if (error instanceof ProtocolError && error.error !== "KAFKA_STORAGE_ERROR") return false;
+    throw error;
+  }
 }

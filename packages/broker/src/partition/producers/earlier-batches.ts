@@ -37,6 +37,9 @@ export class EarlierBatches {
     const oldestOffset = (state.batches.at(-1)?.lastOffset ?? 0) - MAX_AGE_OFFSETS;
     // An earlier batch may be days old, and some clients can be made to number new records from 0 again. So the content must match too.
     const isSame = (batch: ProducedBatch): boolean => matches(batch) && batch.crc === (crc | 0) && batch.baseOffset > oldestOffset;
-    return state.batches.findLast(matches) ?? this.#batches.get(state)?.find(isSame) ?? null;
+    // If kafkajs has reused a sequence number, only the newest batch that begins with it counts.
+    const newest = state.batches.findLast((batch) => batch.baseSequence === baseSequence);
+    if (newest !== undefined && matches(newest)) return newest;
+    return this.#batches.get(state)?.find(isSame) ?? null;
   }
 }
