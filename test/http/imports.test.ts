@@ -45,11 +45,29 @@ test("only the node and the user that have checked a file write it, and only onc
   expect(await write("once", "import=b&after=check", "1")).toMatchObject(refusal("interrupted"));
 });
 
-test("a comparison says that it is not certain if another producer may have written equal records", { tags: "slow" }, async () => {
+/** Imports the rows as the console does. @returns the parameters with which the console continues if it has missed that they are stored */
+async function importUnnoticed(topic: string, rows: string, format = "json"): Promise<string> {
+  await call("admin/createTopic", JSON.stringify([{ name: topic }, { ifNotExists: true }]));
+  const { result } = (await (await call("admin/describeTopics", JSON.stringify([[topic]]))).json()) as { result: { id: string }[] };
+  const options = `format=${format}&topic-id=${result[0]?.id}`;
+  await write(topic, `${options}&import=check-${topic}&dry-run`, rows);
+  await write(topic, `${options}&import=${topic}&after=check-${topic}`, rows);
+  const { status } = (await (await call(`imports/${topic}`)).json()) as { status: { producerIds: number[] } };
+  return `${options}&stored-since=0,0&stored-by=${status.producerIds.join()}`;
+}
+
+test("a comparison does not take another producer's equal records for those of the import", { tags: "slow" }, async () => {
+  await write("equal", "", "1\n2");
+  expect(await write("equal", "import=d&dry-run&stored-since=0,0", "1\n2\n3")).toMatchObject(refusal("another producer"));
+  const since = await importUnnoticed("equal", "1");
+  expect(await write("equal", `import=e&dry-run&${since}`, "1\n2\n3")).toMatchObject(refusal("another producer"));
+});
+
+test("an import continues beside another producer that has written none of the missing records", { tags: "slow" }, async () => {
+  const since = await importUnnoticed("shared", "1\n2");
   await write("shared", "", "1\n9");
-  expect(await write("shared", "import=d&dry-run&stored-since=0,0", "1\n2")).toMatchObject(refusal("another producer"));
-  expect(await write("shared", "import=e&dry-run&stored-since=0,0", "2\n3")).toMatchObject({ valid: 2 });
-  expect(await write("shared", "import=f&dry-run&stored-since=0,0", "1\n9\n2")).toMatchObject({ valid: 1 });
+  expect(await write("shared", `import=f&dry-run&${since}`, "1\n2\n3")).toMatchObject({ valid: 1 });
+  expect(await write("shared", `import=f2&${since}`, "1\n2\n3")).toMatchObject({ written: 1 });
 });
 
 test("a comparison says that it is not certain if records have been removed", { tags: "slow" }, async () => {
@@ -60,10 +78,8 @@ test("a comparison says that it is not certain if records have been removed", { 
 
 test("a comparison tells apart equal records of different partitions", { tags: "slow" }, async () => {
   const rows = ['{"partition":0,"value":1}', '{"partition":1,"value":1}'];
-  await write("placed", "format=json-records", rows[1] ?? "");
-  expect(await write("placed", "format=json-records&import=h&stored-since=0,0", rows.join("\n"))).toMatchObject({
-    offsets: [{ partition: 0 }],
-  });
+  const since = await importUnnoticed("placed", rows[1] ?? "", "json-records");
+  expect(await write("placed", `import=h&${since}`, rows.join("\n"))).toMatchObject({ offsets: [{ partition: 0 }] });
 });
 
 test("a dry run rejects a record that is too large", { tags: "slow" }, async () => {

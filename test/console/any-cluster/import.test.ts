@@ -214,4 +214,20 @@ describeConsole("importing a file", (served) => {
     await page.getByText(`Written to ${topic}: 3,000`).waitFor();
     expect((await valuesOf(topic)).toSorted()).toEqual(values.toSorted());
   });
+
+  test("after a restart of the server, Continue does not skip rows because another producer has written equal ones", async () => {
+    const values = numbered(3000);
+    const { topic, dialog, link } = await importAThird(values);
+    link.isForgetful = true;
+    link.cut();
+    await dialog.getByText("At least 1,000 of the file's 3,000 records are stored").waitFor();
+    link.isForgetful = false;
+    await using other = served.ottla.producer();
+    await other.send(topic, { value: values[2000] ?? "" });
+    await click(dialog, "Continue");
+    await dialog
+      .getByText("It is not certain which records from line 1001 on are stored, because the topic has a record like that of line 2001")
+      .waitFor();
+    expect(await valuesOf(topic)).toHaveLength(1001);
+  });
 });

@@ -31,10 +31,10 @@ export interface PipelineOptions {
  */
 export class Pipeline {
   readonly accumulator: RecordAccumulator;
+  readonly producerIds: ProducerIds;
   readonly #cluster: Cluster;
   readonly #settings: ProducerSettings;
   readonly #options: PipelineOptions;
-  readonly #producerIds: ProducerIds;
   readonly #senders = new Map<number, Sender>();
   readonly #backoff: RetryBackoff;
   readonly #responses: ResponseHandler;
@@ -48,7 +48,7 @@ export class Pipeline {
     const pendingRecords = new PendingRecords(options.onBufferFreed, id && ((queue, batch) => id.onAcknowledged(queue, batch)));
     const { clock, random } = options.cluster.host;
     this.#backoff = new RetryBackoff(clock, random, (queue) => this.wake(queue));
-    this.#producerIds = new ProducerIds({
+    this.producerIds = new ProducerIds({
       cluster: options.cluster,
       onIdReady: (queue) => this.wake(queue),
       onIdFailed: (queue, error) => this.#producerIdFailed(queue, error),
@@ -146,9 +146,7 @@ export class Pipeline {
     const { metadata } = this.#cluster;
     if (lastRetry !== null && lastRetry.atMs >= sinceMs) return lastRetry.error;
     if (metadata.leadership(topic.id, partition) === null) return `${topic.name}-${partition} has no leader`;
-    return (
-      this.#options.transactionalId?.lastError ?? (queue.awaitsProducerId ? this.#producerIds.lastError : null) ?? metadata.lastError()
-    );
+    return this.#options.transactionalId?.lastError ?? (queue.awaitsProducerId ? this.producerIds.lastError : null) ?? metadata.lastError();
   }
 
   #noteRetry(queue: PartitionQueue, error: ProtocolError): void {
@@ -159,7 +157,7 @@ export class Pipeline {
   /** @returns false if an id has to be requested first, or the records have failed */
   #assignProducerId(queue: PartitionQueue): boolean {
     const { transactionalId } = this.#options;
-    if (transactionalId === null) return this.#producerIds.assign(queue);
+    if (transactionalId === null) return this.producerIds.assign(queue);
     if (queue.producerId === null) {
       queue.useProducerId(transactionalId.identity);
       return true;

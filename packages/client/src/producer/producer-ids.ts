@@ -19,6 +19,8 @@ export class ProducerIds {
   #request: Promise<void> | null = null;
   /** The last error that was retried since an id last arrived. */
   lastError: ProtocolError | null = null;
+  /** Called with each new id, before a batch is sent with it. */
+  onNewId: (producerId: number) => void = () => {};
 
   constructor(options: ProducerIdsOptions) {
     this.#options = options;
@@ -59,6 +61,7 @@ export class ProducerIds {
       limits,
     );
     this.lastError = null;
+    this.onNewId(answer.producerId);
     this.#newest = { producerId: answer.producerId, epoch: answer.producerEpoch, isTransactional: false };
   }
 }

@@ -214,6 +214,12 @@ export class Producer implements AsyncDisposable {
     this.#topicQueues.pinnedIds.set(topic, id);
   }
 
+  /** Reports each producer id that this producer gets from now on, before it sends a batch with it.
+   * @internal */
+  watchProducerIds(listener: (producerId: number) => void): void {
+    this.#pipeline.producerIds.onNewId = listener;
+  }
+
   /** The leader's response to the last batch that the partition has stored.
    * @internal */
   lastAcknowledgement(topic: string, partition: number): pb.ProducedPartition | undefined {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { advanced, storedText } from "./import-position.ts";
 
-const before = { line: 11, records: 10, stored: 10, offsets: [10], isExact: true };
+const before = { line: 11, records: 10, stored: 10, offsets: [10], isExact: true, producerIds: [] };
 const checkpoint = { line: 16, records: 5, offsets: [15] };
 
 test.each([
@@ -17,7 +17,7 @@ test.each([
   ["a refusal before the first record", { records: 0, checkpoint: null, isExact: false }, true, 11, "10 of the file's 90"],
   ["no news", null, false, 11, "At least 10 "],
 ])("the position after %s", (_, status, isFinal, line, text) => {
-  const position = advanced(before, status, { isFinal });
+  const position = advanced(before, status && { ...status, producerIds: [] }, { isFinal });
   expect(position.line).toBe(line);
   expect(storedText(position, 90).slice(0, text.length)).toBe(text);
 });

@@ -14,6 +14,7 @@ export interface UploadStatus {
   readonly records: number;
   readonly checkpoint: Checkpoint | null;
   readonly isExact: boolean;
+  readonly producerIds: readonly number[];
 }
 
 export interface ImportPosition extends Checkpoint {
@@ -21,6 +22,8 @@ export interface ImportPosition extends Checkpoint {
   readonly stored: number;
   /** Whether no record from `line` on is stored. Otherwise the server has to compare those with the topic. */
   readonly isExact: boolean;
+  /** The producer ids of all uploads so far, by which the server recognizes their records. */
+  readonly producerIds: readonly number[];
 }
 
 /** The position after an upload that began at `before`.
@@ -29,8 +32,9 @@ export function advanced(before: ImportPosition, status: UploadStatus | null, { 
   if (status === null) return { ...before, isExact: false };
   const { checkpoint } = status;
   const stored = Math.max(before.stored, before.records + status.records);
-  if (checkpoint === null) return { ...before, stored, isExact: before.isExact && isFinal && status.records === 0 };
-  return { ...checkpoint, records: before.records + checkpoint.records, stored, isExact: isFinal && status.isExact };
+  const producerIds = [...before.producerIds, ...status.producerIds];
+  if (checkpoint === null) return { ...before, stored, producerIds, isExact: before.isExact && isFinal && status.records === 0 };
+  return { ...checkpoint, records: before.records + checkpoint.records, stored, producerIds, isExact: isFinal && status.isExact };
 }
 
 export function storedText({ line, stored, isExact }: ImportPosition, total: number): string {

@@ -51,7 +51,7 @@ export async function checkFile(upload: Upload, signal: AbortSignal, onChecked: 
   const queries = Array.from({ length: upload.partitions }, (_, partition) => ({ topic: upload.topic, partition, at: "latest" as const }));
   const ends = await callAdmin("listOffsets", queries).catch((error: unknown) => Promise.reject(refusal(error)));
   if (signal.aborted) throw refusal("The import was cancelled");
-  const position = { line: 1, records: 0, stored: 0, offsets: ends.map(({ offset }) => offset), isExact: true };
+  const position = { line: 1, records: 0, stored: 0, offsets: ends.map(({ offset }) => offset), isExact: true, producerIds: [] };
   return { ...upload, checkId, total, position, hints: hints.map((hint) => asSentence(inDialogWords(hint))) };
 }
 
@@ -90,10 +90,10 @@ export async function writeFile(
     return earlier && { ...earlier, reason: reasonOf(error) };
   }
   const before = earlier?.position ?? checked.position;
-  const from = [
-    ["continue-at", String(before.line)],
-    before.isExact ? (["after", earlier?.id ?? checked.checkId] as const) : (["stored-since", before.offsets.join()] as const),
-  ] as const;
+  const from: [string, string][] = [["continue-at", String(before.line)]];
+  if (before.isExact) from.push(["after", earlier?.id ?? checked.checkId]);
+  else from.push(["stored-since", before.offsets.join()]);
+  if (!before.isExact && before.producerIds.length > 0) from.push(["stored-by", before.producerIds.join()]);
   if (earlier !== null && !before.isExact) {
     // Only at the end of the file does the server know whether it can rely on the comparison.
     const compared = await send(checked, newId(), [...from, ["dry-run", ""]], signal, () => {});

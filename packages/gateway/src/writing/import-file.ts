@@ -6,7 +6,7 @@ import { type Failure, failureOf } from "../http/reply.ts";
 import type { ImportProgress } from "./import-progress.ts";
 import { StoredSince } from "./stored-since.ts";
 
-export const importParameters = ["import", "after", "continue-at", "stored-since"];
+export const importParameters = ["import", "after", "continue-at", "stored-since", "stored-by"];
 
 /** Marks each option that a message names. The console replaces the mark with the label of its field. */
 export const markedWording: Wording = {
@@ -21,13 +21,9 @@ export function markedFailureOf(error: unknown): Failure | null {
   return failure !== null && hasAdvice ? { ...failure, message: worded(error.advice, markedWording) } : failure;
 }
 
-export interface ImportFilter {
-  /** Decides for each record of the file, as it would be stored, whether to go on with it. */
-  isWanted(input: InputRecord): boolean;
-  /** Call it at the end of the file.
-   * @throws InputError in a dry run, if the comparison with the topic is not reliable */
-  finish(): void;
-}
+/** Decides for each record of the file, as it would be stored, whether to go on with it.
+ * @throws InputError in a dry run, if the comparison with the topic is not reliable */
+export type ImportFilter = (input: InputRecord) => boolean;
 
 /** Sets the first checkpoint of an import, and returns the filter that leaves out what an earlier request has stored.
  * @throws UsageError, InputError, ProtocolError */
@@ -39,29 +35,25 @@ export async function beginImport(
 ): Promise<ImportFilter> {
   const given = new Parameters(new URLSearchParams([...query].filter(([name]) => importParameters.includes(name))), importParameters);
   const firstLine = given.integer("continue-at", 1) ?? 1;
-  const offsets = offsetsOf(given.text("stored-since"));
+  const offsets = numbersOf(given.text("stored-since"), "stored-since must have an offset for each partition, such as 120,0,57");
+  const producerIds = numbersOf(given.text("stored-by"), "stored-by must have producer ids, such as 4,9") ?? [];
   const admin = client.ottla.admin();
   const partitions = (await findTopic(admin, topic, signal))?.partitions ?? [];
   const queries = partitions.map(({ partition }) => ({ topic, partition, at: "latest" as const }));
   const ends = (await admin.listOffsets(queries, { signal, isolation: "read_uncommitted" })).map(({ offset }) => offset);
-  const stored = offsets === null ? null : await StoredSince.read(client, topic, { offsets, ends }, signal);
+  const stored = offsets === null ? null : await StoredSince.read(client, topic, { offsets, ends, producerIds }, signal);
   if (stored?.hasGaps === true)
     throw unsureError(firstLine, "the topic has lost records to compaction or retention, or has had transactions");
-  const gained = stored?.size ?? 0;
-  progress.begin(firstLine, ends, gained);
-  return {
-    isWanted: ({ line, record }) => {
-      if (line < firstLine) return false;
-      const isStored = stored?.take(record) === true;
-      if (isDryRun) progress.countValid();
-      else if (isStored) progress.settle(progress.add(line), "found");
-      return !isStored;
-    },
-    finish: () => {
-      // Records that the file lacks are another producer's, and so may be those that it has. The console asks with a dry run.
-      if (isDryRun && stored !== null && stored.size > 0 && stored.size < gained)
-        throw unsureError(firstLine, "another producer has written to the topic too, and its records may equal those of the file");
-    },
+  progress.begin(firstLine, ends, stored?.own.size ?? 0);
+  return ({ line, record }) => {
+    if (line < firstLine) return false;
+    const isStored = stored?.own.take(record) === true;
+    // The import may have written with a producer id that the console has not heard of. The console asks with a dry run before it writes.
+    if (isDryRun && !isStored && stored?.others.take(record) === true)
+      throw unsureError(firstLine, `the topic has a record like that of line ${line}, which may be from another producer`);
+    if (isDryRun) progress.countValid();
+    else if (isStored) progress.settle(progress.add(line), "found");
+    return !isStored;
   };
 }
 
@@ -72,8 +64,8 @@ function unsureError(line: number, reason: string): InputError {
   );
 }
 
-function offsetsOf(text: string | undefined): number[] | null {
+function numbersOf(text: string | undefined, complaint: string): number[] | null {
   if (text === undefined) return null;
   if (/^\d{1,16}(,\d{1,16})*$/.test(text)) return text.split(",").map(Number);
-  throw new UsageError("stored-since must have an offset for each partition, such as 120,0,57");
+  throw new UsageError(complaint);
 }

@@ -18,6 +18,8 @@ export interface ImportStatus {
   readonly checkpoint: Checkpoint | null;
   /** Whether no record from the line of the checkpoint on is stored or in flight. */
   readonly isExact: boolean;
+  /** The producer ids with which this request writes. They tell its records from the equal records of other producers. */
+  readonly producerIds: readonly number[];
 }
 
 /** A record that was handed to the producer. */
@@ -29,17 +31,22 @@ export interface Sent {
 /** Follows the records of one request, whose partitions acknowledge them in any order. */
 export class ImportProgress {
   #records = 0;
+  #producerIds: readonly number[] = [];
   #checkpoint: { line: number; records: number; offsets: number[] } | null = null;
   /** The records from the checkpoint on, in the order of the file. */
   readonly #open = new Fifo<Sent>();
-  /** How many records that the topic had at the beginning may still be found in the file, or lie after the checkpoint. */
+  /** How many records that earlier requests have stored may still be found in the file, or lie after the checkpoint. */
   #earlierRecords = 0;
 
   /** @param offsets the end offset of each partition
-   * @param earlierRecords how many records the topic has gained since the checkpoint of an earlier request */
+   * @param earlierRecords how many records earlier requests have stored since their checkpoint */
   begin(line: number, offsets: readonly number[], earlierRecords: number): void {
     this.#checkpoint = { line, records: 0, offsets: [...offsets] };
     this.#earlierRecords = earlierRecords;
+  }
+
+  addProducerId(producerId: number): void {
+    this.#producerIds = [...this.#producerIds, producerId];
   }
 
   countValid(): void {
@@ -76,6 +83,7 @@ export class ImportProgress {
       records: this.#records,
       checkpoint: checkpoint && { ...checkpoint, offsets: Array.from(checkpoint.offsets, (offset: number | undefined) => offset ?? 0) },
       isExact: checkpoint !== null && [...this.#open].every(({ outcome }) => outcome === "not-appended"),
+      producerIds: this.#producerIds,
     };
   }
 }

@@ -117,6 +117,7 @@ async function write(
   const { format: chosen, encoding, isDryRun, topicId } = writeOptionsOf(query, type);
   await using ownProducer = topicId === undefined ? null : await producerForTopic(client, topic, topicId, signal);
   const producer = ownProducer ?? client.producer;
+  if (progress !== null) ownProducer?.watchProducerIds((producerId) => progress.addProducerId(producerId));
   const filter = progress && (await beginImport(client, { topic, query, isDryRun }, progress, signal));
   const check = isDryRun ? await recordCheckOf(client.ottla.admin(), topic, { isCompressed: false, signal }) : null;
   using encoder = encoding && thread.encoder({ topic, encoding }, client, signal);
@@ -154,7 +155,7 @@ async function write(
     for await (const input of encoder?.encodeAll(guard.counted(inputs)) ?? inputs) {
       const { line, record } = input;
       countRecord(record);
-      if (filter?.isWanted(input) === false) continue;
+      if (filter?.(input) === false) continue;
       check?.(line, record);
       valid++;
       if (isDryRun) continue;
@@ -181,7 +182,6 @@ async function write(
     }
     // The loop also ends without an error when the request is aborted, which must not count as success.
     signal.throwIfAborted();
-    filter?.finish();
   } catch (error) {
     failed.abort(error);
   }

@@ -46,6 +46,11 @@ export class UnreadBatch {
     };
   }
 
+  /** -1 unless the producer is idempotent. */
+  get producerId(): number {
+    return this.#header.producerId;
+  }
+
   /** Returns the next record; null after the last one.
    * @throws ConsumeError CORRUPT_MESSAGE */
   next(): UnreadRecord | null {
