@@ -44,6 +44,12 @@ describeConsole("searching and saving records", (served) => {
     await page.getByText("No record matches").waitFor();
   });
 
+  test("a search with a mistake is not said to have begun", async () => {
+    const page = await served.open(`topics/${await topicWith(60, failures)}`);
+    await search(page, "Find", "timestamp>2027-02-31");
+    await page.getByText("Cannot search for the condition timestamp>2027-02-31.").waitFor();
+  });
+
   test("quotes around a text are not searched for", async () => {
     const page = await served.open(`topics/${await topicWith(60, failures)}`);
     await search(page, "Find", '"disk full"');

@@ -21,8 +21,7 @@ export function SearchSummary({ topic, query, result }: { topic: string; query: 
   const isUnfinished = isLive ? result.isSearchingOlder : result.isRunning;
   const hasRange = !isUnfinished && !result.isStopped && result.error === null;
   if (find === "" && !hasRange) return null;
-  const verb =
-    find === "" ? "Showing" : hasRange ? "Searched" : isUnfinished && result.isRunning ? "Searching" : "Did not finish searching";
+  const verb = find === "" ? "Showing" : hasRange ? "Searched" : isUnfinished && result.isRunning ? "Searching" : endedVerb(result);
   const link = (input: string): string => searchLink(topic, { ...query, find: input });
   const [advice, meant = null] =
     [
@@ -55,6 +54,11 @@ export function SearchSummary({ topic, query, result }: { topic: string; query: 
       {literal === null || meant !== null ? null : <a href={link(literal)}>Search for it as text</a>}
     </p>
   );
+}
+
+/** For a search that has ended before the end of its range. One with a mistake in its input has never begun. */
+function endedVerb({ error, progress, records }: SearchResult): string {
+  return error !== null && progress === null && records.length === 0 ? "Cannot search" : "Did not finish searching";
 }
 
 /** The search as {@link withColumns} corrects it for this topic. The matches cannot tell its columns, because there may be none. */
