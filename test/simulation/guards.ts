@@ -34,6 +34,7 @@ const CLUSTER_GUARDS = [
   "P16",
   "P22",
   "P23",
+  "P26",
   "release-a-frame-before-its-write",
   "C1",
   "C2",

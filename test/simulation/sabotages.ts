@@ -51,6 +51,14 @@ export const sabotages = {
       broken: "alsoSick.length >= 0",
     },
   ],
+  /** A replica that a reassignment adds joins the in-sync replicas before its copy is synced. */
+  P26: [
+    {
+      file: "packages/broker/src/partition/follower/new-copy.ts",
+      intact: 'settings.flushPolicy.kind !== "commit"',
+      broken: "settings === null",
+    },
+  ],
   /** A follower truncates its log to its own high watermark. */
   P13: [
     {
@@ -419,6 +427,7 @@ export const sabotages = {
 /** The kinds of faults to inject, where a random mix of all kinds would need too many seeds. */
 export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<SimulationOptions["only"]>>> = {
   P9: ["kill", "emptied disk"],
+  P26: ["join and drain"],
   S1: ["failing disk"],
   S7: ["flipped bits"],
   "ignore-a-failed-journal-sync": ["failing journal"],

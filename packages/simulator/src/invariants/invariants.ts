@@ -10,6 +10,7 @@ import { Elections, type ElectionLoss } from "./elections.ts";
 import type { ObservedNode, ReplicaInspection } from "./inspection.ts";
 import { Ledger, type ObservedCluster } from "./ledger.ts";
 import { checkMinInSync } from "./min-in-sync.ts";
+import { NewCopies } from "./new-copies.ts";
 import { QuorumChecks } from "./quorum.ts";
 import { RecordLocks } from "./record-locks.ts";
 import { RemoteChecks, type RemoteChecksOptions } from "./remote/remote-checks.ts";
@@ -55,6 +56,7 @@ export class Invariants {
    */
   readonly #ledger: Ledger;
   readonly #elections: Elections;
+  readonly #newCopies: NewCopies;
   readonly #appends: AppendChecks;
   readonly #quorum = new QuorumChecks();
   readonly #retryPauses = new Map<string, RetryPauses>();
@@ -68,11 +70,13 @@ export class Invariants {
   readonly #checkedReplicas = new Map<number, CheckedReplicas>();
 
   constructor(observed: ObservedCluster, eventCount: () => number) {
-    this.metadata = new CommittedMetadata((log, record, former, recordedLoss) =>
-      this.#elections.onPartitionChanged(log, record, former, recordedLoss),
-    );
+    this.metadata = new CommittedMetadata((log, record, former, recordedLoss) => {
+      this.#elections.onPartitionChanged(log, record, former, recordedLoss);
+      this.#newCopies.onPartitionChanged(log, record, former, recordedLoss);
+    });
     this.#ledger = new Ledger(observed, this.metadata);
     this.#elections = new Elections(this.#ledger, eventCount);
+    this.#newCopies = new NewCopies(this.#ledger);
     this.#appends = new AppendChecks(this.#ledger);
   }
 
