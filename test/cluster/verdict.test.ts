@@ -58,6 +58,24 @@ test("a disk that hangs is a trouble although no other broker can take over, and
   expect([atFirst, later, await troubles()]).toEqual([[], [expect.stringMatching(/^the disk of broker 1 hangs/)], []]);
 });
 
+test("a broker whose whole disk hangs still describes its logs, and the verdict names the disk", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { clock, ottla, troubles, disk } = await oneBroker(nodes);
+  // The broker measures its free space every few seconds.
+  await clock.advance(6_000);
+  const [before] = await clock.run(ottla.admin().describeLogDirs());
+  const sizes = { totalBytes: before?.totalBytes, freeBytes: before?.freeBytes, partitions: [{ topic: "orders" }] };
+  using _ = { [Symbol.dispose]: () => disk.resume() };
+  disk.hang(() => true);
+  for (const client of [ottla, nodes.client("node-1:9092", { protocol: "kafka" })])
+    expect(await clock.run(client.admin().describeLogDirs({ nodes: [1], timeoutMs: 900 }))).toMatchObject([sizes]);
+  await clock.advance(10_000);
+  expect(await troubles()).toEqual([expect.stringMatching(/^the disk of broker 1 hangs/)]);
+  disk.resume();
+  await clock.advance(1_000);
+  expect(await troubles()).toEqual([]);
+});
+
 test.each(["healed", "deleted"])("a log that cannot be opened is a trouble until it is %s", { tags: "slow" }, async (end) => {
   await using nodes = new SimulatedNodes();
   const { clock, ottla, troubles, disk } = await oneBroker(nodes);

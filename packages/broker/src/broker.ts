@@ -11,6 +11,7 @@ import { AnonymousWatch } from "./access/anonymous-watch.ts";
 import { lockoutWarning } from "./access/explain.ts";
 import { firstUserWarning } from "./authentication/first-user.ts";
 import { Membership } from "./membership/membership.ts";
+import { measureSpace } from "./membership/measure-space.ts";
 import { TimedDisk } from "./membership/timed-disk.ts";
 import type { BrokerOptions } from "./broker-options.ts";
 import { CatchingUp } from "./catching-up.ts";
@@ -485,8 +486,8 @@ export class Broker implements AsyncDisposable {
       timeouts: this.#timeouts,
       image: this.#image,
       directory: this.#directory,
-      diskSpace: () => host.disk.space(this.#directory.path),
-      diskWaitMs: () => disk.waitMs,
+      diskSpace: () => measureSpace(disk, clock, this.#directory),
+      diskWaitMs: () => Math.max(disk.waitMs, disk.spaceWaitMs),
       certificateEndsMs: () => this.#options.certificateEndsMs?.() ?? null,
       nearLimits: () => this.#options.nearLimits?.() ?? [],
       partitions: this.#partitions,

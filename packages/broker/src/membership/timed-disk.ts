@@ -19,6 +19,8 @@ export class TimedDisk implements Disk {
    * removal of a large log. So they count only while no sync finishes: their wait makes the controller ask for probes, which decide.
    */
   readonly #others: Operations = new Set();
+  /** Those of the other operations that measure the free space. */
+  readonly #measurements: Operations = new Set();
   #intervalBeganMs = -Infinity;
   #lastSyncEndedMs = -Infinity;
 
@@ -35,6 +37,11 @@ export class TimedDisk implements Disk {
   /** How long the broker has been waiting for the disk; 0 while no open, write or sync is in progress. */
   get waitMs(): number {
     return this.#waitMsOf(this.#running);
+  }
+
+  /** How long the broker has been waiting to learn the free space. An idle broker notices by this that its whole disk hangs. */
+  get spaceWaitMs(): number {
+    return this.#waitMsOf(this.#measurements);
   }
 
   /** Ends an interval of the measurement, and begins the next. */
@@ -84,7 +91,7 @@ export class TimedDisk implements Disk {
   readonly remove: Disk["remove"] = (path) => this.trackOther(this.#disk.remove(path));
   readonly removeDirectory: Disk["removeDirectory"] = (path) => this.trackOther(this.#disk.removeDirectory(path));
   readonly rename: Disk["rename"] = (from, to) => this.trackOther(this.#disk.rename(from, to));
-  readonly space: Disk["space"] = (path) => this.trackOther(this.#disk.space(path));
+  readonly space: Disk["space"] = (path) => this.#track(this.#measurements, this.trackOther(this.#disk.space(path)));
   readonly lock: Disk["lock"] = (directory) => this.trackOther(this.#disk.lock(directory));
 
   #waitMsOf([oldest]: Operations): number {

@@ -10,6 +10,7 @@ const FAST_POLL_MS = 500;
 
 export interface DiskSpace {
   readonly freeBytes: number;
+  readonly totalBytes: number;
   /** The value of log.min.free.bytes, with its automatic default resolved. */
   readonly limitBytes: number;
   /** Whether the free space is below the limit. Appends should be refused meanwhile. */
@@ -36,7 +37,7 @@ export interface FreeSpaceOptions {
 export class FreeSpace {
   readonly #options: FreeSpaceOptions;
   readonly #reserve: Reserve;
-  #space: DiskSpace = { freeBytes: 0, limitBytes: 0, low: false, full: false };
+  #space: DiskSpace = { freeBytes: 0, totalBytes: 0, limitBytes: 0, low: false, full: false };
   #timer: Timer | null = null;
   #polling: Promise<void> | null = null;
   #bytesSincePoll = 0;
@@ -136,7 +137,7 @@ export class FreeSpace {
           : `The disk has enough space again: ${freeBytes} bytes are free at ${directory}`,
       );
     const full = freeBytes < fullBelow(limitBytes) || (this.#space.full && low);
-    this.#space = { freeBytes, limitBytes, low, full };
+    this.#space = { freeBytes, totalBytes, limitBytes, low, full };
   }
 
   #schedulePoll(): void {
