@@ -12,6 +12,9 @@ const ASCII_ESCAPE = Buffer.from("\\u00");
 /** The JSON text of each schema label. A label with union branches belongs to a single record, and is not cached. */
 const labelTexts = new WeakMap<SchemaLabel, string>();
 
+/** A short text, or the slices of a long one. */
+type Text = string | Generator<string>;
+
 /**
  * Formats a record as one line of JSON. A JSON value is embedded verbatim, which preserves numbers that JavaScript would round. Other text
  * becomes a string, and binary data becomes `{"base64": …}`. Producing the line with `format=json` gives the same record. What a schema
@@ -23,32 +26,44 @@ export function recordJson(record: DecodedRecord, { exact = false }: { exact?: b
   return [...recordJsonPieces(record, exact ? "if-exact" : "always")].join("");
 }
 
-/** The text of {@link recordJson} in pieces of about a megabyte at most, however large the record is.
+/** The text of {@link recordJson} in pieces of under two megabytes, however large the record is.
  * @param embed when a JSON value is embedded, and not written as a string */
-export function* recordJsonPieces(
+export function recordJsonPieces(
   { topic, partition, offset, timestamp, key, value, headers, decoded }: DecodedRecord,
   embed: "always" | "if-exact" | "never" = "always",
-): Generator<string> {
-  yield `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestamp}`;
-  if (decoded !== undefined) yield `${label("key", decoded.key)}${label("value", decoded.value)}`;
+): Iterable<string> {
+  const labels = decoded === undefined ? "" : `${label("key", decoded.key)}${label("value", decoded.value)}`;
   const [keyJson, valueJson] = [decoded?.key?.json, decoded?.value?.json];
   const mayEmbed = valueJson === undefined && embed !== "never" && value !== null;
   const line = mayEmbed && isEmbeddable(asBuffer(value)) ? compactJson(trim(asBuffer(value))) : null;
   const lacksSpace = line !== null && line.length !== value?.length;
-  // Readers that cut the value out of the line expect `key`, `value` and `headers` to be the last members.
-  if (lacksSpace && embed === "always") yield* field(',"valueText":', value);
-  yield* keyJson === undefined ? field(',"key":', key) : embedded(',"key":', keyJson);
-  if (valueJson !== undefined) yield* embedded(',"value":', valueJson);
-  else if (line === null || (lacksSpace && embed === "if-exact")) yield* field(',"value":', value);
-  else yield* embedded(',"value":', line);
+  const shownJson = valueJson ?? (lacksSpace && embed === "if-exact" ? null : line);
+  const members = [
+    `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset},"timestamp":${timestamp}${labels}`,
+    // Readers that cut the value out of the line expect `key`, `value` and `headers` to be the last members.
+    lacksSpace && embed === "always" ? field(',"valueText":', value) : "",
+    keyJson === undefined ? field(',"key":', key) : embedded(',"key":', keyJson),
+    shownJson === null ? field(',"value":', value) : embedded(',"value":', shownJson),
+  ];
+  // Most records are one piece, for which a generator would cost more than the formatting.
+  const isOnePiece = Array.isArray(headers) && headers.length === 0 && members.every((text) => typeof text === "string");
+  return isOnePiece ? [`${members[0]}${members[1]}${members[2]}${members[3]}}`] : withHeaders(members, headers);
+}
+
+function* withHeaders(members: readonly Text[], headers: DecodedRecord["headers"]): Generator<string> {
+  for (const text of members) if (text !== "") yield* piecesOf(text);
   let hasHeaders = false;
   for (const header of headers) {
     yield hasHeaders ? "],[" : ',"headers":[[';
     hasHeaders = true;
-    yield* header.key.length <= SLICE_BYTES ? [JSON.stringify(header.key)] : field("", Buffer.from(header.key));
-    yield* field(",", header.value);
+    yield* piecesOf(header.key.length <= SLICE_BYTES ? JSON.stringify(header.key) : field("", Buffer.from(header.key)));
+    yield* piecesOf(field(",", header.value));
   }
   yield hasHeaders ? "]]}" : "}";
+}
+
+function piecesOf(text: Text): Iterable<string> {
+  return typeof text === "string" ? [text] : text;
 }
 
 function label(part: "key" | "value", decoded: DecodedPart | null): string {
@@ -60,8 +75,8 @@ function label(part: "key" | "value", decoded: DecodedPart | null): string {
   return `,"${part}Schema":${text}`;
 }
 
-function embedded(prefix: string, json: Buffer): Iterable<string> {
-  return json.length <= SLICE_BYTES ? [`${prefix}${json.toString()}`] : slices(prefix, json, "utf8", (text) => text, "");
+function embedded(prefix: string, json: Buffer): Text {
+  return json.length <= SLICE_BYTES ? `${prefix}${json.toString()}` : slices(prefix, json, "utf8", (text) => text, "");
 }
 
 /** Whether the bytes are JSON that is read back as the same bytes. A string, null and an object such as `{"base64":"…"}` are not. */
@@ -81,11 +96,11 @@ function trim(json: Buffer): Buffer {
 }
 
 /** The prefix, and then the content as null, a string or `{"base64": …}`. */
-function field(prefix: string, content: Uint8Array | null): Iterable<string> {
-  if (content === null) return [`${prefix}null`];
+function field(prefix: string, content: Uint8Array | null): Text {
+  if (content === null) return `${prefix}null`;
   const bytes = asBuffer(content);
   if (!isUtf8(bytes)) return slices(`${prefix}{"base64":"`, bytes, "base64", (text) => text, '"}');
-  if (bytes.length <= SLICE_BYTES) return [`${prefix}${JSON.stringify(bytes.toString())}`];
+  if (bytes.length <= SLICE_BYTES) return `${prefix}${JSON.stringify(bytes.toString())}`;
   return slices(`${prefix}"`, bytes, "utf8", (text) => JSON.stringify(text).slice(1, -1), '"');
 }
 
