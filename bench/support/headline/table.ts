@@ -23,7 +23,7 @@ const ROWS: readonly Row[] = [
 /** Two runs agree if the larger value is at most this multiple of the smaller one. */
 const AGREEMENT = 1.2;
 
-/** For the README: the medians of all rounds, in the rows on which the runs agree. */
+/** For the README: the mean of the runs' medians, in the rows on which the runs agree. */
 export function agreedTable({ runs, kafkaVersion }: Recording): string {
   const rows = ROWS.filter((row) => isAgreed(runs, row)).map((row) => [row[0], ...textsOf(cellsOf(runs, row))]);
   return table(["", "Ottla", `Kafka ${kafkaVersion}`, "Ottla's lead"], rows);
@@ -41,9 +41,11 @@ export function runsTable({ runs, kafkaVersion }: Recording): string {
 
 /** Ottla's median, and if the row has a peer, its median and the lead. The lead is above 1 where Ottla is better. */
 function cellsOf(runs: readonly Run[], [, figure, peer]: Row): number[] {
-  const ours = median(valuesOf(runs, "Ottla", figure));
+  // The median of all rounds together could give a lead that no run has had.
+  const figureOf = (server: Server): number => runs.reduce((sum, run) => sum + median(valuesOf([run], server, figure)), 0) / runs.length;
+  const ours = figureOf("Ottla");
   if (Number.isNaN(ours)) throw new Error(`The recording has no figure "${figure}"; measure again`);
-  const theirs = median(valuesOf(runs, peer, figure));
+  const theirs = figureOf(peer);
   if (Number.isNaN(theirs)) return [ours];
   return [ours, theirs, /^(produced|consumed)/.test(figure) ? ours / theirs : theirs / ours];
 }
