@@ -18,10 +18,16 @@ export async function usage(pid: number): Promise<{ rssBytes: number; peakBytes:
   };
 }
 
-/** The CPU time of a process's living threads. It is exact, while {@link usage} counts in ticks of 10 ms. */
+/** For each process, the nanoseconds of each thread when it was last seen. Threads that have ended stay, so that the sum never falls. */
+const threadTimes = new Map<number, Map<string, number>>();
+
+/** The CPU time of a process's threads. It counts nanoseconds, while {@link usage} counts in ticks of 10 ms. */
 export function threadsCpuMs(pid: number): number {
   const nanoseconds = (thread: string): number => Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ")[0]);
-  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanoseconds(thread), 0) / 1e6;
+  const times = threadTimes.get(pid) ?? new Map<string, number>();
+  threadTimes.set(pid, times);
+  for (const thread of readdirSync(`/proc/${pid}/task`)) times.set(thread, nanoseconds(thread));
+  return times.values().reduce((sum, each) => sum + each, 0) / 1e6;
 }
 
 /** The CPU time of this process, and of its children that have ended. */

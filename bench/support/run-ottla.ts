@@ -7,13 +7,15 @@ async function runOttla(bootstrap: readonly string[], args: readonly string[]): 
   return JSON.parse(text);
 }
 
-/** Standard output of a process; rejects when it fails. */
-export async function capture(program: string, args: readonly string[]): Promise<string> {
-  const child = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
-  let text = "";
+/** Standard output of a process; rejects when it fails.
+ * @param isQuiet whether its standard error is shown only if it fails */
+export async function capture(program: string, args: readonly string[], { isQuiet = false } = {}): Promise<string> {
+  const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
+  let [text, withheld] = ["", ""];
+  child.stderr.on("data", (chunk: Buffer) => (isQuiet ? (withheld += chunk.toString()) : process.stderr.write(chunk)));
   child.stdout.on("data", (chunk: Buffer) => (text += chunk.toString()));
   const code = await new Promise((resolve) => child.once("close", resolve));
-  if (code !== 0) throw new Error(`${program} ${args.join(" ")} ended with exit code ${String(code)}`);
+  if (code !== 0) throw new Error(`${program} ${args.join(" ")} ended with exit code ${String(code)}\n${withheld}`.trimEnd());
   return text;
 }
 

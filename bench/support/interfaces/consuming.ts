@@ -2,7 +2,7 @@ import type { Consumer, ConsumerRecord, RunOptions } from "@ottla/client";
 import { Kafka as DropIn, logLevel } from "@ottla/kafkajs";
 import type { Kafka } from "kafkajs";
 import { parseOrder, type TextRecord } from "./orders.ts";
-import { type Entry, reads, type Side, type Trial } from "./trial.ts";
+import { type Entry, FIRST_TIMESTAMP, reads, type Side, type Trial } from "./trial.ts";
 
 const COUNTS = [100, 50_000] as const;
 const LOOP = "a loop over batches()";
@@ -85,6 +85,30 @@ function failsForSome({ value }: ConsumerRecord): void {
   if (parseOrder(value).id % 100 === 0) throw new Error("This order cannot be shipped");
 }
 
+/** A side that reads the newer half of a topic. */
+function rewinds(start: (trial: Trial, topic: string, timestamp: number, count: number) => Promise<Consumer<ConsumerRecord>>): Side {
+  return async (trial) => {
+    const [topic, skipped] = [await trial.timedInput(), trial.count >> 1];
+    const records = await trial.time(async () =>
+      Array.fromAsync(await start(trial, topic, FIRST_TIMESTAMP + skipped, trial.count - skipped)),
+    );
+    return records.map(({ value }) => String(value));
+  };
+}
+
+/** Writes a topic, and reads the latest value of each key. The benchmark `compaction` times the work in the background. */
+function latestValues(policy: string): Side {
+  return async (trial) => {
+    const [topic, records] = [await trial.topic({ "cleanup.policy": policy }), trial.records()];
+    const current = new Map<string, unknown>();
+    await trial.time(async () => {
+      await trial.ottla.producer().sendAll(topic, records);
+      for await (const { key, value } of trial.ottla.consumer({ assign: [topic], until: "end" })) current.set(String(key), value);
+    });
+    return [...current.values()].map(String);
+  };
+}
+
 const kafkajs = eachMessage((trial) => trial.kafkajs());
 const eachRecord = runs((see) => ({ eachRecord: async ({ value }) => see(value) }));
 
@@ -131,6 +155,46 @@ export const consuming: Entry[] = [
       for await (const { value } of ottla.consumer({ assign: [topic], until: "end" })) see(value);
     }),
     plain: kafkajs,
+  },
+  {
+    name: "consumer: redeliver after 100 records",
+    beside: LOOP,
+    counts: [100, 20_000],
+    ours: reads(async ({ ottla, id, count }, topic, see) => {
+      const consumer = ottla.consumer({ group: id, topics: [topic] });
+      let left = count;
+      for await (const { records } of consumer.batches()) {
+        for (const { value } of records.slice(0, 100)) see(value);
+        left -= Math.min(100, records.length);
+        if (left === 0) break;
+        if (records[100] !== undefined) consumer.redeliver(records[100]);
+      }
+    }),
+    plain: loop,
+  },
+  {
+    name: "consumer: seek to a time",
+    beside: "listOffsets and a new consumer",
+    counts: [100, 20_000],
+    ours: rewinds(async (trial, topic, timestamp, count) => {
+      const consumer = trial.ottla.consumer({ assign: [topic], count });
+      await Promise.all(trial.partitionsOf(topic).map((partition) => consumer.seek(partition, { timestamp })));
+      return consumer;
+    }),
+    plain: rewinds(async (trial, topic, timestamp, count) => {
+      const starts = await trial.ottla.admin().listOffsets(trial.partitionsOf(topic).map((each) => ({ ...each, at: timestamp })));
+      return trial.ottla.consumer({
+        assign: starts.filter(({ offset }) => offset >= 0).map(({ partition, offset }) => ({ topic, partition, offset })),
+        count,
+      });
+    }),
+  },
+  {
+    name: "consumer: a compacted topic, written and read",
+    beside: "a topic that is not compacted",
+    counts: [100, 20_000],
+    ours: latestValues("compact"),
+    plain: latestValues("delete"),
   },
   {
     name: "consumer: 1% dead letters",

@@ -8,7 +8,12 @@ type WorkerOptions = Pick<ShareRunOptions<ConsumerRecord>, "concurrency" | "orde
 const DELAY_MS = 100;
 const TICK_MS = 100;
 
-async function work({ ottla, id, count }: Trial, topic: string, options: WorkerOptions, see: (value: unknown) => void): Promise<void> {
+export async function work(
+  { ottla, id, count }: Trial,
+  topic: string,
+  options: WorkerOptions,
+  see: (value: unknown) => void,
+): Promise<void> {
   const worker = ottla.consumer({ shareGroup: id, topics: [topic] });
   let left = count;
   await worker.run({

@@ -6,20 +6,38 @@ import { benchOptions } from "../options.ts";
 import { machine } from "../report.ts";
 import { admin } from "./admin.ts";
 import { commands } from "./commands.ts";
+import { consolePages } from "./console.ts";
 import { consuming } from "./consuming.ts";
 import { http } from "./http.ts";
 import { jobs } from "./jobs.ts";
+import { managing } from "./managing.ts";
 import { type Comparison, Measurement } from "./measure.ts";
 import { producing } from "./producing.ts";
+import { registry } from "./registry.ts";
 import { schemas } from "./schemas.ts";
 import { sql } from "./sql.ts";
 import { streams } from "./streams.ts";
 import { testing } from "./testing.ts";
 import { tracing } from "./tracing.ts";
 
-const ENTRIES = [producing, consuming, jobs, schemas, sql, streams, http, commands, admin, tracing, testing].flat();
+const ENTRIES = [
+  producing,
+  consuming,
+  jobs,
+  schemas,
+  sql,
+  streams,
+  http,
+  registry,
+  commands,
+  managing,
+  admin,
+  tracing,
+  testing,
+  consolePages,
+].flat();
 
-const { rounds, directory, own } = await benchOptions({ only: "", minutes: "7", scale: "1", partitions: "1,100" });
+const { rounds, directory, own } = await benchOptions({ only: "", minutes: "15", scale: "1", partitions: "1,100" });
 const chosen = ENTRIES.filter(({ name }) => new RegExp(own.only).test(name));
 if (chosen.length === 0) throw new Error(`--only ${own.only} matches none of these:\n${ENTRIES.map(({ name }) => name).join("\n")}`);
 console.log(machine());

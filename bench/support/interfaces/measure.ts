@@ -37,7 +37,11 @@ export class Measurement {
     this.entry = entry;
     this.#plan = plan;
     this.#inputs = entry.counts.flatMap((count) =>
-      plan.partitions.map((partitions) => ({ count: Math.ceil(count * plan.scale), partitions, pairs: [] })),
+      (entry.ignoresPartitions ? [1] : plan.partitions).map((partitions) => ({
+        count: Math.ceil(count * plan.scale),
+        partitions,
+        pairs: [],
+      })),
     );
   }
 
@@ -45,7 +49,7 @@ export class Measurement {
   async runRound(round: number): Promise<void> {
     const [entry, plan] = [this.entry, this.#plan];
     // This warms up both sides, so that neither pays for loading and compiling what they share.
-    if (round === 0) await runPair(entry, plan, Math.ceil((entry.counts[1] * plan.scale) / 10), 1, true);
+    if (round === 0) await runPair(entry, plan, Math.ceil((Math.max(...entry.counts) * plan.scale) / 10), 1, true);
     const startMs = performance.now();
     for (const { count, partitions, pairs } of this.#inputs) pairs.push(await runPair(entry, plan, count, partitions, round % 2 === 0));
     this.roundMs = performance.now() - startMs;

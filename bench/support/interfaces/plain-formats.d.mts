@@ -2,4 +2,9 @@ import type { Writable } from "node:stream";
 import type { Ottla } from "@ottla/client";
 
 export function importRecords(format: "lines" | "json" | "csv", text: string): { value: string }[];
-export function exportRecords(ottla: Ottla, topic: string, format: "lines" | "json" | "csv" | "where", output: Writable): Promise<void>;
+export function exportRecords(
+  ottla: Ottla,
+  topic: string,
+  format: "lines" | "json" | "csv" | "where" | "contains" | "events",
+  output: Writable,
+): Promise<void>;

@@ -16,6 +16,8 @@ const LINES = {
   lines: ({ value }) => `${value}\n`,
   json: (record) => asJson(record, JSON.parse(record.value)),
   csv: ({ value }) => `${Object.values(JSON.parse(value)).join(",")}\n`,
+  contains: (record) => (record.value.includes("customer-7") ? LINES.json(record) : ""),
+  events: (record) => `id: ${record.partition}.${record.offset}\ndata: ${LINES.json(record)}\n`,
   where(record) {
     const value = JSON.parse(record.value);
     return value.total > 100 ? asJson(record, value) : "";

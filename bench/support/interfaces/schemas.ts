@@ -5,7 +5,11 @@ import { asText, type Order, orders, parseOrder } from "./orders.ts";
 import type { Entry, Side, Trial } from "./trial.ts";
 
 const FIELDS = { id: "int", customer: "string", total: "int", note: "string" };
-const AVRO = { type: "record", name: "Order", fields: Object.entries(FIELDS).map(([name, type]) => ({ name, type })) };
+export const AVRO: { type: string; name: string; fields: object[] } = {
+  type: "record",
+  name: "Order",
+  fields: Object.entries(FIELDS).map(([name, type]) => ({ name, type })),
+};
 const PROTO = 'syntax = "proto3"; message Order { int32 id = 1; string customer = 2; int32 total = 3; string note = 4; }';
 const ZOD = z.object({ id: z.number(), customer: z.string(), total: z.number(), note: z.string() });
 

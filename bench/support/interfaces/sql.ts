@@ -1,6 +1,7 @@
 import { DatabaseSync } from "node:sqlite";
 import { createOutbox, fromSqlite } from "@ottla/sql";
 import { member } from "./consuming.ts";
+import { work } from "./jobs.ts";
 import { chunks, type TextRecord } from "./orders.ts";
 import type { Entry, Side, Trial } from "./trial.ts";
 
@@ -31,6 +32,29 @@ function outOfDatabase(prepare: (trial: Trial, topic: string, db: DatabaseSync) 
     const [topic, records] = [await trial.topic(), trial.records()];
     const send = await prepare(trial, topic, await open(trial));
     return trial.time(() => send(records).then(() => trial.stored(topic, trial.count)));
+  };
+}
+
+/** Gives each job a row with a status. `prepare` returns the work to time, which calls `add` and `run` for each job. */
+function withStatus(
+  prepare: (
+    trial: Trial,
+    topic: string,
+    db: DatabaseSync,
+    add: (id: string) => void,
+    run: (id: unknown) => void,
+  ) => Promise<() => Promise<unknown>>,
+): Side {
+  return async (trial) => {
+    const [topic, db] = [await trial.topic(), await open(trial)];
+    db.exec("create table jobs (id text primary key, status text not null default 'waiting')");
+    const [insert, move] = [db.prepare("insert into jobs (id) values (?)"), db.prepare("update jobs set status = ? where id = ?")];
+    const run = (id: unknown): void => ["running", "done"].forEach((status) => move.run(status, String(id)));
+    await trial.time(await prepare(trial, topic, db, (id) => void insert.run(id), run));
+    return db
+      .prepare("select id from jobs where status = 'done'")
+      .all()
+      .map(({ id }) => String(id));
   };
 }
 
@@ -83,6 +107,30 @@ export const sql: Entry[] = [
         store.run(partition, (records.at(-1)?.offset ?? 0) + 1);
         db.exec("commit");
       }
+    }),
+  },
+  {
+    name: "sql: jobs with a status",
+    beside: "a row, a send and a consumer group",
+    counts: [100, 1_000],
+    ours: withStatus(async (trial, topic, db, add, run) => {
+      const database = fromSqlite(db);
+      await database.createTables();
+      const [outbox, records] = [createOutbox(trial.ottla, database), trial.records()];
+      return async () => {
+        for (const { value } of records) await database.transaction((tx) => (add(value), outbox.send(tx, topic, { value })));
+        const stop = new AbortController();
+        const relay = outbox.run({ signal: stop.signal });
+        trial.defer(() => (stop.abort(), relay));
+        await work(trial, topic, {}, run);
+      };
+    }),
+    plain: withStatus(async (trial, topic, _, add, run) => {
+      const [producer, records] = [trial.ottla.producer(), trial.records()];
+      return async () => {
+        await Promise.all(records.map(({ value }) => (add(value), producer.send(topic, { value }))));
+        await member(trial, topic).run({ eachRecord: ({ value }) => run(value) });
+      };
     }),
   },
 ];

@@ -1,5 +1,7 @@
+import { DatabaseSync } from "node:sqlite";
+import { setTimeout as delay } from "node:timers/promises";
 import { type ConsumerRecord, json } from "@ottla/client";
-import { type App, type Program, run, type RunOptions, type Stream, stream, table, tumbling } from "@ottla/streams";
+import { type App, type Program, run, type RunOptions, type Stream, stream, table, testProgram, tumbling } from "@ottla/streams";
 import { transactionalLoop } from "./consuming.ts";
 import { listen } from "./http.ts";
 import { CUSTOMERS, type Order, orders, parseOrder, type TextRecord } from "./orders.ts";
@@ -182,5 +184,55 @@ export const streams: Entry[] = [
       });
       return trial.time(() => askEach(url, orders(trial.count)));
     },
+  },
+  {
+    name: "streams: store.get and store.all",
+    beside: "a table of SQLite in memory",
+    counts: [100, 5_000],
+    async ours(trial) {
+      const [from, to, all] = [await input(trial), await trial.topic(), orders(trial.count)];
+      const counts = stream(from, json<Order>()).group().count({ name: "counts" }).to(to);
+      const app = await start(trial, counts);
+      while ((await Array.fromAsync(app.store(counts).all())).reduce((sum, [, count]) => sum + count, 0) < trial.count) await delay(10);
+      return trial.time(async () => {
+        const found: string[] = [];
+        for (const { customer } of all) found.push(String(await app.store(counts).get(customer)));
+        for await (const [key, count] of app.store(counts).all()) found.push(`${key} ${count}`);
+        return found;
+      });
+    },
+    async plain(trial) {
+      using db = new DatabaseSync(":memory:");
+      db.exec("create table counts (key text primary key, count int)");
+      const [add, all] = [db.prepare("insert into counts values (?, 1) on conflict do update set count = count + 1"), orders(trial.count)];
+      for (const { customer } of all) add.run(customer);
+      const get = db.prepare("select count from counts where key = ?");
+      return await trial.time(async () => [
+        ...all.map(({ customer }) => String(get.get(customer)?.["count"])),
+        ...db
+          .prepare("select * from counts")
+          .all()
+          .map(({ key, count }) => [key, count].join(" ")),
+      ]);
+    },
+  },
+  {
+    name: "streams: testProgram",
+    beside: "the same program on a node",
+    counts: [100, 5_000],
+    ignoresPartitions: true,
+    ours: (trial) =>
+      trial.time(async () => {
+        const source = stream("orders", json<Order>());
+        const test = testProgram(source.group().count().to("counts"));
+        for (const order of orders(trial.count)) await test.send(source, order, { key: order.customer });
+        return test.received("counts").map(({ key, value }) => `${key} ${String(value)}`);
+      }),
+    plain: (trial) =>
+      trial.time(async () => {
+        const [from, to] = [await input(trial), await trial.topic()];
+        await start(trial, stream(from, json<Order>()).group().count().to(to));
+        return trial.stored(to, trial.count);
+      }),
   },
 ];

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { Ottla, type OttlaOptions } from "@ottla/client";
+import { Ottla, type OttlaOptions, type TopicPartition } from "@ottla/client";
 import { Kafka, type KafkaConfig, logLevel } from "kafkajs";
 import type { NodeProcess } from "../../../test/rigs/node-process.ts";
 import { ownCpuMs, threadsCpuMs } from "../process-usage.ts";
@@ -12,8 +12,10 @@ export interface Entry {
   readonly name: string;
   /** Names the plain alternative. */
   readonly beside: string;
-  /** The small and the large input, in records unless the entry says otherwise. */
-  readonly counts: readonly [small: number, large: number];
+  /** The small and the large input, in records unless the entry says otherwise. Work that has no size has only one. */
+  readonly counts: readonly [small: number, large: number] | readonly [only: number];
+  /** For work that no topic takes part in. */
+  readonly ignoresPartitions?: true;
   readonly ours: Side;
   readonly plain: Side;
 }
@@ -28,6 +30,8 @@ export interface Cost {
   /** Of this process, the programs that it ran, and the node. */
   readonly cpuMs: number;
 }
+
+export const FIRST_TIMESTAMP: number = Date.now() - 3_600_000;
 
 let trials = 0;
 
@@ -67,13 +71,16 @@ export class Trial implements AsyncDisposable {
     return { brokers: this.node.kafkaBootstrap, logLevel: logLevel.NOTHING };
   }
 
-  async time<T>(work: () => Promise<T>): Promise<T> {
+  /** @param othersCpuMs the CPU time of further processes that take part and are still running afterwards */
+  async time<T>(work: () => Promise<T>, othersCpuMs = async (): Promise<number> => 0): Promise<T> {
+    const othersBeforeMs = await othersCpuMs();
     // The young garbage of the preparation is not the side's. A full collection would take longer than most sides do.
     globalThis.gc?.({ type: "minor" });
     const cpuMs = (): number => ownCpuMs() + threadsCpuMs(this.node.pid);
     const [cpuBeforeMs, startMs] = [cpuMs(), performance.now()];
     const result = await work();
-    this.#cost = { wallMs: performance.now() - startMs, cpuMs: cpuMs() - cpuBeforeMs };
+    const [wallMs, usedMs] = [performance.now() - startMs, cpuMs() - cpuBeforeMs];
+    this.#cost = { wallMs, cpuMs: usedMs + (await othersCpuMs()) - othersBeforeMs };
     return result;
   }
 
@@ -97,9 +104,9 @@ export class Trial implements AsyncDisposable {
   }
 
   /** Creates an empty topic. */
-  async topic(): Promise<string> {
+  async topic(configs: Record<string, string> = {}): Promise<string> {
     const name = `${this.id}-${this.#topics.length}`;
-    await this.ottla.admin().createTopic({ name, partitions: this.partitions });
+    await this.ottla.admin().createTopic({ name, partitions: this.partitions, configs });
     this.#topics.push(name);
     return name;
   }
@@ -111,6 +118,29 @@ export class Trial implements AsyncDisposable {
   /** A topic that holds {@link records}. All trials of one size read the same one. */
   input(): Promise<string> {
     return this.sharedInput("orders", (name) => this.ottla.producer().sendAll(name, this.records()));
+  }
+
+  /** Like {@link input}, but each order is a millisecond newer than the one before. */
+  timedInput(): Promise<string> {
+    return this.sharedInput("timed", (name) =>
+      this.ottla.producer().sendAll(
+        name,
+        this.records().map((record, at) => ({ ...record, timestamp: FIRST_TIMESTAMP + at })),
+      ),
+    );
+  }
+
+  partitionsOf(topic: string): TopicPartition[] {
+    return Array.from({ length: this.partitions }, (_, partition) => ({ topic, partition }));
+  }
+
+  /** Creates a group that has committed the offset 0 in every partition of the topic. */
+  async groupBehind(topic: string): Promise<string> {
+    await this.ottla.admin().commitGroupOffsets(
+      this.id,
+      this.partitionsOf(topic).map((each) => ({ ...each, offset: 0 })),
+    );
+    return this.id;
   }
 
   async sharedInput(kind: string, fill: (name: string) => Promise<unknown>): Promise<string> {
