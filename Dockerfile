@@ -1,4 +1,4 @@
-# Build: the bundle (types are checked before a release, not here). Run: the command in one file, its native addons, and nothing else of the workspace.
+# Build: the bundle (types are checked before a release, not here). Run: the bundled command, its native addons, and nothing else of the workspace.
 FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./

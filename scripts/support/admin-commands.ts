@@ -2,25 +2,12 @@
 // therefore have a bundle of their own. A process loads either that or the whole command, so no module exists twice.
 import { basename } from "node:path";
 import type { Plugin } from "esbuild";
+import { listedCommands } from "../../packages/cli/src/command-list.ts";
 
-/** The launcher runs these from the smaller bundle. Each has the name of its file in `packages/cli/src/commands`. */
-export const adminCommands: readonly string[] = [
-  "acl",
-  "broker",
-  "config",
-  "context",
-  "feature",
-  "group",
-  "offsets",
-  "partition",
-  "quota",
-  "streams",
-  "topic",
-  "transaction",
-  "user",
-];
+/** The launcher runs these from the smaller bundle. */
+export const adminCommands: readonly string[] = [...listedCommands].filter(([, { isAdmin }]) => isAdmin).map(([name]) => name);
 
-/** The plugin that leaves the code of all other commands out. */
+/** The plugin that leaves the code of all other commands out. Their imports stay in the bundle, but never run. */
 export const onlyAdminCommands: Plugin = {
   name: "only-admin-commands",
   setup({ onResolve }) {

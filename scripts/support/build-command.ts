@@ -5,7 +5,7 @@ import { bundleCommand } from "./bundle-command.ts";
 
 const bundle = fileURLToPath(new URL("../../packages/cli/dist/bundle/ottla.cjs", import.meta.url));
 
-/** Builds the `ottla` command as one file, because start-up is mostly module loading. */
+/** Bundles the `ottla` command, because start-up is mostly module loading. */
 export async function buildCommand(): Promise<void> {
   // Commands that start meanwhile find the old files or the new ones, each whole.
   const unfinished = `${dirname(bundle)}-${process.pid}`;

@@ -2,7 +2,8 @@ import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, type BuildOptions, type Plugin } from "esbuild";
-import { adminCommands, onlyAdminCommands } from "./admin-commands.ts";
+import { listedCommands } from "../../packages/cli/src/command-list.ts";
+import { onlyAdminCommands } from "./admin-commands.ts";
 import { directImports } from "./direct-imports.ts";
 import { embeddedFiles } from "./embedded-files.ts";
 import { licencesOfBuild } from "./licences.ts";
@@ -37,8 +38,9 @@ export const readingWorker = "packages/gateway/src/thread/reading-worker.ts";
 /** Likewise, the thread in which the schema registry parses and compares schemas. */
 export const registryWorker = "packages/registry/src/registry-worker.ts";
 
-/** The `ottla` command as one file, as its launcher runs it, and beside it a smaller one for administration and the files of those threads.
- * @param plugins may change sources on the way, for the bundle that runs a node */
+/** Bundles the whole `ottla` command into `outfile`. Beside it go the smaller bundle for administration, the files of the two threads, and
+ * what the launcher reads before it loads a bundle.
+ * @param plugins may change the sources of `outfile`, which is the bundle that runs a node */
 export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Promise<void> {
   // A process keeps the whole source in memory, so comments and indentation are left out. Names stay, for stack traces.
   const compact = { minifySyntax: true, minifyWhitespace: true, lineLimit: 200 };
@@ -66,7 +68,9 @@ export async function bundleCommand(outfile: string, plugins: Plugin[] = []): Pr
     // The launcher needs the limit before it loads the command.
     bundle("packages/runtime/src/node/memory-limit.ts", join(dirname(outfile), "memory-limit.cjs")),
   ]);
-  await writeFile(join(dirname(outfile), "admin-commands.cjs"), `module.exports = ${JSON.stringify(adminCommands)};\n`);
+  // The launcher chooses the bundle and the V8 flags before it loads the command.
+  const traits = [...listedCommands].map(([name, { isAdmin, movesRecords }]) => [name, { isAdmin, movesRecords }]);
+  await writeFile(join(dirname(outfile), "command-list.cjs"), `module.exports = new Map(${JSON.stringify(traits)});\n`);
 }
 
 /**

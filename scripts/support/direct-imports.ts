@@ -1,7 +1,7 @@
 // A bundle initializes a module when it is first imported, together with all that the module imports. A package's index imports the whole
 // package, so a command that needs one constant of the broker would initialize all of the broker. The build therefore points each import
-// from a package at the file that declares the name. The order of initialization does not matter: the packages have no side effects and no
-// cycles of imports.
+// from a package at the file that declares the name. A statement in an index therefore does not run in the command, and no module may rely on
+// another's side effects unless it imports that module. The order of initialization does not matter, because imports have no cycles.
 import { readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";

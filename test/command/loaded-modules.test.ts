@@ -57,7 +57,7 @@ test("a client's command initializes no node, and no other command", { tags: "sl
   onTestFinished(() => folder.remove());
   const node = await NodeProcess.start({ dataDir: folder.path, settings: { "grpc.listeners": "127.0.0.1:0" } });
   onTestFinished(async () => void (await node.stop()));
-  for (const line of ["topic create orders", "topic list", "consume orders", "group list", "controller list"]) {
+  for (const line of ["topic create orders", "topic list", "consume orders", "group list", "schedule list", "controller list"]) {
     const modules = await modulesOf(...line.split(" "), "--bootstrap", node.bootstrap.join(","));
     expect(modules, line).toContain("packages/client/src/ottla.ts");
     expect(matching(modules, OF_A_NODE), line).toEqual([]);

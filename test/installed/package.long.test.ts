@@ -71,7 +71,7 @@ test("each package holds its code as one module, the types, a licence, a README,
     }
     if (name === "cli") {
       for (const file of ["bin/ottla.cjs", ...manualFiles(undefined).keys(), ...deployFiles().keys()]) wanted.add(file);
-      wanted.add("dist/bundle/admin-commands.cjs");
+      wanted.add("dist/bundle/command-list.cjs");
       for (const file of ["ottla", "admin", "memory-limit", "reading-worker", "registry-worker"])
         for (const end of ["", ".LEGAL.txt"]) wanted.add(`dist/bundle/${file}.cjs${end}`);
     }

@@ -1,4 +1,4 @@
-// What `ottla --help` says about each command, and where the command's code is. No command is imported until it is needed.
+// What `ottla --help` says about each command, how the launcher starts it, and where its code is. No command is imported until it is needed.
 import type { Command } from "commander";
 import type { CommandContext } from "./invocation.ts";
 
@@ -6,6 +6,13 @@ export interface ListedCommand {
   /** What follows the command's name in `ottla --help`. A test compares it with the options and arguments that the command has. */
   readonly synopsis?: string;
   readonly description: string;
+  /** Set if the command needs little more than the client. It then starts from a smaller bundle, and its file must have its name. */
+  readonly isAdmin?: true;
+  /**
+   * Set if the command runs a node or can move many records; or the names of the subcommands that do. Only these get V8 flags (ADR 0003):
+   * once a flag has changed, V8 rejects the compiled code that Node.js has for its own modules, and the command starts more slowly.
+   */
+  readonly movesRecords?: true | readonly string[];
   /** Imports the module of the command, and returns the function that creates the command. */
   readonly load: () => Promise<(context: CommandContext, program: Command) => Command>;
 }
@@ -16,6 +23,7 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
     start: {
       synopsis: "[options] [settings...]",
       description: "run a node in this terminal until SIGINT or SIGTERM",
+      movesRecords: true,
       load: async () => (await import("./commands/start.ts")).startCommand,
     },
     cluster: {
@@ -25,22 +33,27 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
     console: {
       synopsis: "[options]",
       description: "serve the web console for any Kafka or Ottla cluster, on this machine",
+      movesRecords: true,
       load: async () => (await import("./commands/console.ts")).consoleCommand,
     },
   },
   "Topics and records": {
     topic: {
       description: "create, list, describe, alter, delete topics; send dead letters back",
+      isAdmin: true,
+      movesRecords: ["send-back"],
       load: async () => (await import("./commands/topic.ts")).topicCommand,
     },
     produce: {
       synopsis: "[options] <topic>",
       description: "write records from standard input or files: lines, JSON or CSV, also compressed with gzip",
+      movesRecords: true,
       load: async () => (await import("./commands/produce.ts")).produceCommand,
     },
     consume: {
       synopsis: "[options] <topics...>",
       description: "read records, by default from the beginning to the current end",
+      movesRecords: true,
       load: async () => (await import("./commands/consume.ts")).consumeCommand,
     },
     schema: {
@@ -51,22 +64,27 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
   "Groups and transactions": {
     group: {
       description: "consumer groups and share groups: show their lag, assignments and rebalances; reset their offsets",
+      isAdmin: true,
       load: async () => (await import("./commands/group.ts")).groupCommand,
     },
     offsets: {
       description: "the offsets of a topic's partitions",
+      isAdmin: true,
       load: async () => (await import("./commands/offsets.ts")).offsetsCommand,
     },
     streams: {
       description: "applications of @ottla/streams: reset or remove one",
+      isAdmin: true,
       load: async () => (await import("./commands/streams.ts")).streamsCommand,
     },
     schedule: {
       description: "schedules of @ottla/client: list them",
+      isAdmin: true,
       load: async () => (await import("./commands/schedule.ts")).scheduleCommand,
     },
     transaction: {
       description: "transactions: list the open ones with their age and partitions, abort one, or resolve one in doubt",
+      isAdmin: true,
       load: async () => (await import("./commands/transaction.ts")).transactionCommand,
     },
   },
@@ -85,10 +103,12 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
   "Scale and configure": {
     broker: {
       description: "list, drain, remove brokers",
+      isAdmin: true,
       load: async () => (await import("./commands/broker.ts")).brokerCommand,
     },
     partition: {
       description: "list partitions, move their replicas, elect their leaders",
+      isAdmin: true,
       load: async () => (await import("./commands/partition.ts")).partitionCommand,
     },
     controller: {
@@ -97,10 +117,12 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
     },
     config: {
       description: "settings of topics and nodes",
+      isAdmin: true,
       load: async () => (await import("./commands/config.ts")).configCommand,
     },
     feature: {
       description: "the features of the cluster and their levels",
+      isAdmin: true,
       load: async () => (await import("./commands/feature.ts")).featureCommand,
     },
   },
@@ -111,36 +133,43 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
     },
     user: {
       description: "users and their passwords",
+      isAdmin: true,
       load: async () => (await import("./commands/user.ts")).userCommand,
     },
     acl: {
       description: "manage access rules (ACLs), and explain why a request is allowed or denied",
+      isAdmin: true,
       load: async () => (await import("./commands/acl.ts")).aclCommand,
     },
     quota: {
       description: "manage quotas of users, clients and addresses; requests above a quota are throttled",
+      isAdmin: true,
       load: async () => (await import("./commands/quota.ts")).quotaCommand,
     },
   },
   "Backup and recovery": {
     backup: {
       description: "the backup in the object store: its status, its restore points, whether they are intact, and its repair",
+      movesRecords: ["verify"],
       load: async () => (await import("./commands/backup.ts")).backupCommand,
     },
     restore: {
       synopsis: "[options] [settings...]",
       description: "restore a cluster from its backup into the empty data directory of one node, or one topic into a running cluster",
+      movesRecords: true,
       load: async () => (await import("./commands/restore.ts")).restoreCommand,
     },
     recover: {
       synopsis: "[options]",
       description: "list the damaged offsets in the data directory of a stopped node, and give them up with --accept-loss",
+      movesRecords: true,
       load: async () => (await import("./commands/recover.ts")).recoverCommand,
     },
   },
   "Move between clusters": {
     mirror: {
       description: "copy a live Kafka or Ottla cluster into Ottla with the same offsets, or keep a standby",
+      movesRecords: true,
       load: async () => (await import("./commands/mirror.ts")).mirrorCommand,
     },
   },
@@ -148,25 +177,30 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
     test: {
       synopsis: "[options] <command...>",
       description: "run a command, such as your tests, against a temporary cluster",
+      movesRecords: true,
       load: async () => (await import("./commands/test.ts")).testCommand,
     },
     capture: {
       synopsis: "[options] <topics...>",
       description: "save a range of records to an editable JSON Lines file for tests, with their partitions, timestamps and exact bytes",
+      movesRecords: true,
       load: async () => (await import("./commands/capture.ts")).captureCommand,
     },
     bench: {
       description: "measure the throughput and latency of a cluster from this machine",
+      movesRecords: true,
       load: async () => (await import("./commands/bench.ts")).benchCommand,
     },
     debug: {
       description: "tools to see what clients and servers send",
+      movesRecords: true,
       load: async () => (await import("./commands/debug.ts")).debugCommand,
     },
   },
   "Setup and help": {
     context: {
       description: "save connections under a name, for --context NAME or OTTLA_CONTEXT",
+      isAdmin: true,
       load: async () => (await import("./commands/context.ts")).contextCommand,
     },
     completion: {
@@ -182,9 +216,11 @@ export const hiddenCommands: Record<string, ListedCommand> = {
   // The shell scripts that `ottla completion` prints call `ottla complete`.
   complete: { description: "", load: async () => (await import("./commands/complete.ts")).completeCommand },
   // Runs Ottla's versions of Kafka's tools, as in `ottla kafka kafka-topics --list`.
-  kafka: { description: "", load: async () => (await import("./commands/kafka.ts")).kafkaCommand },
+  kafka: { description: "", movesRecords: true, load: async () => (await import("./commands/kafka.ts")).kafkaCommand },
 };
 
-export const commandNames: readonly string[] = [...Object.values(commandGroups), hiddenCommands].flatMap((commands) =>
-  Object.keys(commands),
+export const listedCommands: ReadonlyMap<string, ListedCommand> = new Map(
+  [...Object.values(commandGroups), hiddenCommands].flatMap((commands) => Object.entries(commands)),
 );
+
+export const commandNames: readonly string[] = [...listedCommands.keys()];

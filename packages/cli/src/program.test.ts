@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { listedCommands } from "./command-list.ts";
 import type { CommandContext } from "./invocation.ts";
 import { createProgram, run } from "./program.ts";
 
@@ -21,6 +22,15 @@ test("each command can be loaded alone by its name, and then has the same help",
 test("the program's help is the same whether or not the commands are loaded", { tags: "slow" }, async () => {
   const [listed, loaded] = await Promise.all([createProgram(context, []), createProgram(context)]);
   expect(listed.helpInformation()).toBe(loaded.helpInformation());
+});
+
+test("each subcommand that is listed as moving records exists", { tags: "slow" }, async () => {
+  const { commands } = await createProgram(context);
+  const existing = commands.flatMap((command) => command.commands.map((subcommand) => `${command.name()} ${subcommand.name()}`));
+  const listed = [...listedCommands].flatMap(([name, { movesRecords = [] }]) =>
+    movesRecords === true ? [] : movesRecords.map((subcommand) => `${name} ${subcommand}`),
+  );
+  expect(existing).toEqual(expect.arrayContaining(listed));
 });
 
 test.for([

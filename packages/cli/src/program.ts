@@ -43,14 +43,17 @@ export async function run(argv: readonly string[], given: Partial<CommandContext
   }
 }
 
-/** A command line needs only the first command that it names, as in `topic list` or `help topic`. The completion of words needs them all. */
+/** A command line needs only the first command that it names, as in `topic list` or `help topic`. Shell completion needs all commands. */
 function commandsNeededBy(argv: readonly string[]): readonly string[] {
   const name = argv.find((word) => commandNames.includes(word));
   if (name === undefined) return [];
   return name === "completion" || (name === "complete" && argv.includes("line")) ? commandNames : [name];
 }
 
-/** Commander gives `--version` to the program wherever it stands, which would print Ottla's version and succeed. */
+/**
+ * Renames `--version` to `--schema-version` for `ottla schema pull`. Commander gives `--version` to the program wherever it stands, so the
+ * command would print Ottla's version and succeed without pulling a schema.
+ */
 function withPullVersion(argv: readonly string[]): readonly string[] {
   return argv[0] === "schema" && argv[1] === "pull" ? argv.map((word) => word.replace(/^--version(?==|$)/, "--schema-version")) : argv;
 }
