@@ -278,6 +278,8 @@ function holdsSharedObjects(goal: UploadGoal, { extents }: ChainWriter, objectBy
   );
 }
 
+/** Whether compaction may have removed uploaded records, even if it has been turned off since, and the leader's log has all the others. */
 function isReplaceable({ leader, remote }: UploadGoal): boolean {
-  return isCompacted(leader.replica.settings) && remote?.tiered !== true;
+  const { settings, log } = leader.replica;
+  return (isCompacted(settings) || log.compactedTo > log.startOffset) && remote?.tiered !== true;
 }
