@@ -6,6 +6,16 @@ const RETENTION_MS = 28_000;
 const FORGOTTEN_MS = 2.5 * RETENTION_MS;
 const SECRET = "PERSONAL";
 
+const send = async (at: Operated, topic: string, value: string | null): Promise<void> => {
+  await using producer = at.client().producer({ lingerMs: 0, compression: "none" });
+  await at.run(producer.send(topic, { key: "ann", value }));
+};
+const keysWithSecret = (at: Operated): string[] =>
+  at
+    .bucket()
+    .keys()
+    .filter((key) => Buffer.from(at.bucket().get(key) ?? []).includes(SECRET));
+
 describe.each([
   ["shared objects", 8 << 20],
   ["many small objects and pages", 1024],
@@ -15,15 +25,6 @@ describe.each([
     "remote.backup.retention.ms": RETENTION_MS,
     "log.retention.check.interval.ms": 1000,
   };
-  const send = async (at: Operated, topic: string, value: string | null): Promise<void> => {
-    await using producer = at.client().producer({ lingerMs: 0, compression: "none" });
-    await at.run(producer.send(topic, { key: "ann", value }));
-  };
-  const keysWithSecret = (at: Operated): string[] =>
-    at
-      .bucket()
-      .keys()
-      .filter((key) => Buffer.from(at.bucket().get(key) ?? []).includes(SECRET));
   const dataKeys = (at: Operated): string[] =>
     at
       .bucket()
@@ -46,6 +47,15 @@ describe.each([
       "a value that compaction has removed",
       { ...COMPACTED, "max.compaction.lag.ms": "5000" },
       (at) => send(at, "people", null).then(() => at.pass(COMPACTION_MS)),
+    ],
+    [
+      "a value that was removed while its topic was compacted for a short time",
+      { ...COMPACTED, "max.compaction.lag.ms": "5000" },
+      async (at) => {
+        await send(at, "people", null);
+        while ((await at.read("people")).some((record) => record.includes(SECRET))) await at.pass(1000);
+        await at.run(at.admin().alterConfigs([{ resource: { topic: "people" }, set: { "cleanup.policy": "delete" } }]));
+      },
     ],
     [
       "a record that has expired",
@@ -115,3 +125,43 @@ describe.each([
     expect(copies.size - before).toBeLessThanOrEqual(4);
   });
 });
+
+test(
+  "an old object that the store refuses to read holds up no other partition, and causes no endless uploads",
+  { tags: "slow" },
+  async () => {
+    await using at = await Operated.with(
+      { archive: TIERED, people: {} },
+      { "remote.storage.object.bytes": 8 << 20, "remote.backup.retention.ms": RETENTION_MS, "remote.backup.check.bytes": 0 },
+    );
+    await at.pass(FORGOTTEN_MS);
+    await at.send("archive", 2);
+    await at.pass(600);
+    const { key: archived } = (await at.objectsOf("archive")).extents.at(-1)!;
+    // The newest manifest must be in another object, because collections read it.
+    await at.send("archive", 2);
+    await at.pass(600);
+    await send(at, "people", SECRET);
+    await at.send("people", 2);
+    await at.pass(600);
+    let refusals = 0;
+    at.stores.fault = ({ kind, key }) => (kind === "get" && key === archived && ++refusals > 0 ? "refuse" : null);
+    await at.run(at.admin().deleteRecords([{ topic: "people", partition: 0, before: 61 }]));
+    await at.pass(FORGOTTEN_MS);
+    expect(keysWithSecret(at)).toEqual([]);
+    expect(at.warnings).toContainEqual(expect.stringMatching(/^Deleted records may stay in .* of topic archive/));
+    expect(at.warnings).not.toContainEqual(expect.stringContaining("The backup is behind"));
+
+    await at.pass(FORGOTTEN_MS);
+    const [putsBefore, refusalsBefore] = [at.stores.requests.put, refusals];
+    await at.pass(RETENTION_MS);
+    expect(at.stores.requests.put).toBe(putsBefore);
+    // Seven collections run in this time, and each allows one more attempt.
+    expect(refusals - refusalsBefore).toBeLessThanOrEqual(7);
+
+    at.stores.fault = null;
+    await at.pass(FORGOTTEN_MS);
+    expect(at.bucket().keys()).not.toContain(archived);
+    expect(await at.read("archive")).toEqual(records(64));
+  },
+);

@@ -9,7 +9,7 @@ import { type Partitions, type PartitionTaskOptions } from "../partition/partiti
 import type { Replica } from "../partition/replica.ts";
 import { Cuts, obstacle } from "./cuts.ts";
 import { hasWork, isReached, remoteStartOffset, type UploadGoal } from "./partition-upload.ts";
-import { Uploader } from "./uploader.ts";
+import { Uploader, type UploadFailure } from "./uploader.ts";
 
 /** The pause between two checks for records to upload, unless a quarter of remote.backup.interval.ms is shorter. */
 const CHECK_EVERY_MS = 1000;
@@ -47,6 +47,8 @@ export class RemoteStorage implements BackupHolds {
   #isUnheard = false;
   /** Whether the last round of uploads has failed, so that an outage is logged once. */
   #isFailing = false;
+  /** The time of the last collection after which a failed renewal was logged, so that it is logged once for each collection. */
+  #renewalLoggedAfterMs = -1;
   /** Null while a step runs. */
   #timer: Timer | null = null;
   #running: Promise<void> = Promise.resolve();
@@ -171,8 +173,11 @@ export class RemoteStorage implements BackupHolds {
   async #upload(goals: readonly UploadGoal[], backup: pb.BackupRecord, endsEarly: () => boolean): Promise<pb.BackupObstacle | null> {
     const { nodeId, logger, store } = this.#options;
     const failures = await this.#uploader.runRound(goals, backup, endsEarly).catch((error: unknown) => [{ goal: null, error }]);
-    const failure = failures.find(({ goal }) => goal === null || !this.#isOutdated(goal));
+    const current = failures.filter(({ goal }) => goal === null || !this.#isOutdated(goal));
+    for (const { goal, error } of current) if (goal?.renewal !== undefined) this.#logFailedRenewal({ goal, error }, backup);
+    const failure = current.find(({ goal }) => goal?.renewal === undefined);
     if (failure === undefined) {
+      if (current.length > 0) return null;
       if (this.#isFailing) logger.info({}, `Uploads to ${store.url} work again`);
       this.#isFailing = false;
       return null;
@@ -182,6 +187,17 @@ export class RemoteStorage implements BackupHolds {
     if (!this.#isFailing && !this.#stop.signal.aborted) logger.warn({ err: failure.error }, `The backup is behind; ${problem}`);
     this.#isFailing = true;
     return obstacle(replica, problem);
+  }
+
+  /** A failed renewal does not make the backup fall behind, because the uploads for a restore point renew nothing. */
+  #logFailedRenewal({ goal, error }: UploadFailure, { collectedMs }: pb.BackupRecord): void {
+    const { nodeId, logger, store } = this.#options;
+    if (this.#renewalLoggedAfterMs === collectedMs) return;
+    this.#renewalLoggedAfterMs = collectedMs;
+    logger.warn(
+      { err: error },
+      `Deleted records may stay in ${store.url} for longer than usual, because broker ${nodeId} cannot replace the old objects of ${goal.leader.replica.name}, and will retry: ${messageOf(error)}`,
+    );
   }
 
   /**

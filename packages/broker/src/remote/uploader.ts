@@ -43,7 +43,7 @@ export interface UploadFailure {
 
 /** Uploads partitions in rounds, one round at a time. The partitions of a round share objects, and one command that commits them. */
 export class Uploader {
-  readonly renewals: Renewals = new Renewals();
+  readonly renewals: Renewals;
   readonly #options: UploaderOptions;
   readonly #read: BlobReader;
   /** The last manifest that each leader has read or committed. */
@@ -55,6 +55,7 @@ export class Uploader {
 
   constructor(options: UploaderOptions) {
     this.#options = options;
+    this.renewals = new Renewals(options.clock);
     this.#read = blobReader(options.store, options.signal);
   }
 
@@ -107,11 +108,12 @@ export class Uploader {
           else if (done.manifest !== null || damage !== undefined) uploads.push({ goal, ...done });
         });
       } catch (error) {
-        if (signal.aborted || error instanceof ObjectStoreError) outage ??= error;
-        else {
-          failures.push({ goal, error });
-          this.renewals.onFailed(goal);
-        }
+        const isOfStore = error instanceof ObjectStoreError;
+        // A renewal reads old objects, which a working store may refuse, for example after it has archived them. That must not waste the
+        // uploads of the other partitions.
+        if (signal.aborted || (isOfStore && goal.renewal === undefined)) outage ??= error;
+        else failures.push({ goal, error });
+        if (!isOfStore) this.renewals.onFailed(goal);
       }
     };
     await Promise.all(goals.map(upload));
