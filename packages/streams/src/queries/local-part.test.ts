@@ -25,3 +25,22 @@ test("a missing key gives null only if no other process can have it", async () =
   // Whoever writes the topic may have chosen another partition for the key.
   await expect(read(false, own)).rejects.toMatchObject({ name: "ElsewhereError", partition: 1 - own });
 });
+
+test("a key that is in its default partition is found without a look into the others", async () => {
+  const [table] = tablesOf(planOf(stream("words", json()).group().count({ name: "counts" }))).values();
+  const topics = [{ name: "words", partitions: 100, isInternal: false }];
+  const key = Buffer.from("a");
+  const lookups = async (holder: number): Promise<number[]> => {
+    const looked: number[] = [];
+    const storesAt = (partition: number) =>
+      ({ store: () => ({ get: () => (looked.push(partition), partition === holder ? Buffer.from("7") : null) }) }) as never;
+    const stores = new Map(Array.from({ length: 100 }, (_, partition) => [partition, storesAt(partition)]));
+    const { value } = await queryLocally(table!, { ...ANY_TIME, key }, { topicsOf: () => topics, storesOf: () => stores }).next();
+    expect(value?.[0]).toBe("a");
+    return looked;
+  };
+  const own = partitionOf(key, topics);
+  expect(await lookups(own)).toEqual([own]);
+  // Another partitioner has chosen the last partition.
+  expect(await lookups(99)).toHaveLength(100);
+});

@@ -24,19 +24,26 @@ export interface StageTopic {
  * @throws ElsewhereError if another process has the key, or may have it */
 export async function* queryLocally(table: NamedTable, query: TableQuery, local: LocalTasks): AsyncGenerator<Entry> {
   const stores = local.storesOf(table.stage);
+  const topics = local.topicsOf(table.stage);
+  // A caller that wants one value stops at the first entry, so the partition that most likely has the key comes first.
+  const keyPartition = query.key === null ? null : partitionOf(query.key, topics);
   let isFound = false;
-  for (const partitionStores of stores.values())
+  for (const partitionStores of startingWith(keyPartition, stores))
     for await (const entry of queryEntries(table.table, partitionStores, query)) {
       isFound = true;
       yield entry;
     }
-  if (isFound || query.key === null) return;
+  if (isFound || keyPartition === null) return;
   // The key was not found here. That proves its absence only if this process has every partition in which the key can be.
-  const topics = local.topicsOf(table.stage);
-  const keyPartition = partitionOf(query.key, topics);
   const possiblePartitions = isPartitionedByKey(table, topics) ? [keyPartition] : [keyPartition, ...Array(partitionCount(topics)).keys()];
   const missing = possiblePartitions.find((partition) => !stores.has(partition));
   if (missing !== undefined) throw new ElsewhereError(table.name, missing);
+}
+
+function* startingWith(first: number | null, stores: ReadonlyMap<number, Stores>): Generator<Stores> {
+  const ofFirst = first === null ? undefined : stores.get(first);
+  if (ofFirst !== undefined) yield ofFirst;
+  for (const [partition, each] of stores) if (partition !== first) yield each;
 }
 
 /**
