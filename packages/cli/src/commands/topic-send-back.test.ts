@@ -199,3 +199,25 @@ test("dead letters that --record or release 0.1.0 has sent are not sent again, e
   await run("topic", "send-back", "fines-failed", "--record", "0/0", "--again");
   expect(await drain("fines", "fines-mail")).toEqual(["c", "b", "d", "a"]);
 });
+
+test("the dead letters of many partitions share one transaction, and none goes back twice", { tags: "slow" }, async () => {
+  const admin = node.ottla.admin();
+  await admin.createTopics([
+    { name: "wide", partitions: 1 },
+    { name: "wide-failed", partitions: 10 },
+  ]);
+  const letters = Array.from({ length: 10 }, (_, partition) => ({
+    partition,
+    value: String(partition),
+    headers: { "dead-letter.topic": "wide" },
+  }));
+  await node.ottla.producer().sendAll("wide-failed", letters);
+  await run("topic", "send-back", "wide-failed");
+  // Each transaction adds one marker to the ten records.
+  const [end] = await admin.listOffsets([{ topic: "wide", partition: 0, at: "latest" }]);
+  expect(end?.offset).toBeLessThanOrEqual(11);
+
+  await node.ottla.producer().sendAll("wide-failed", letters.slice(3, 5));
+  await run("topic", "send-back", "wide-failed");
+  expect((await drain("wide", "reader")).toSorted().join("")).toBe("012334456789");
+});

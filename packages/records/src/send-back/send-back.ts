@@ -21,6 +21,7 @@ import { isInRanges, mergeRanges, type OffsetRange } from "./offset-ranges.ts";
 import { cleanupPolicyOf, Routes } from "./routes.ts";
 
 const RECORDS_PER_TRANSACTION = 500;
+const BYTES_PER_TRANSACTION = 1024 * 1024;
 /** A transaction holds its records in memory, and the originals of small dead letters can be large. */
 const ORIGINALS_PER_TRANSACTION = 20;
 
@@ -82,11 +83,8 @@ function parsePlaces(texts: readonly string[]): Places {
   return places;
 }
 
-/** The records of one partition that share a transaction. */
-interface Part {
-  readonly partition: number;
-  readonly letters: { readonly record: ReceivedRecord; readonly letter: DeadLetter | null }[];
-}
+/** The records that share a transaction. */
+type Part = { readonly record: ReceivedRecord; readonly letter: DeadLetter | null }[];
 
 class Sending {
   readonly #ottla: Ottla;
@@ -116,7 +114,7 @@ class Sending {
       await using producer = this.#ottla.producer({ transactionalId: senderIdOf(this.#topic.name) });
       // This transaction fences any other sender for the topic. What the memory says after it stays true until we are fenced ourselves.
       const barrier = await producer.transaction((tx) => tx.send(SEND_BACK_TOPIC, BARRIER));
-      for (const partition of await this.#readMemory(barrier.offset)) await this.#commit(producer, partition, [], []);
+      for (const partition of await this.#readMemory(barrier.offset)) await this.#commit(producer, new Map([[partition, []]]), []);
       sentBefore = this.#countSentBefore();
       for await (const part of this.#unsent()) await this.#send(producer, part);
     }
@@ -144,7 +142,7 @@ class Sending {
    * @returns their number */
   async #check(): Promise<number> {
     let count = 0;
-    for await (const { letters } of this.#unsent()) {
+    for await (const letters of this.#unsent()) {
       count += letters.length;
       for (const { letter } of letters) if (letter !== null) await this.#routes.of(letter);
     }
@@ -172,26 +170,51 @@ class Sending {
 
   /** Reads the records that are to be sent, up to the present end of each partition. */
   async *#unsent(): AsyncGenerator<Part> {
-    const { signal } = this.#options;
+    let [part, bytes, size]: [Part, number, number] = [[], 0, RECORDS_PER_TRANSACTION];
+    for await (const record of this.#candidates()) {
+      if (this.#isSent(record.partition, record.offset)) continue;
+      const letter = deadLetterOf(record);
+      part.push({ record, letter });
+      bytes +=
+        (record.key?.length ?? 0) + (record.value?.length ?? 0) + record.headers.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
+      if (letter?.lacksOriginal) size = ORIGINALS_PER_TRANSACTION;
+      if (part.length < size && bytes < BYTES_PER_TRANSACTION) continue;
+      yield part;
+      [part, bytes, size] = [[], 0, RECORDS_PER_TRANSACTION];
+    }
+    this.#options.signal.throwIfAborted();
+    if (part.length > 0) yield part;
+  }
+
+  /** Reads the chosen records, or else each partition from its first record that is not sent yet. */
+  async *#candidates(): AsyncGenerator<ReceivedRecord> {
+    if (this.#chosen === null)
+      return yield* this.#read(
+        this.#topic.partitions.map(({ partition }) => [partition, firstUnsentOffset(this.#sent.get(partition) ?? [])]),
+      );
     for (const { partition } of this.#topic.partitions) {
-      const chosen = this.#chosen?.get(partition);
-      if (this.#chosen !== null && chosen === undefined) continue;
-      const offsets = [...(chosen ?? [])].toSorted((one, other) => one - other);
-      const [first = firstUnsentOffset(this.#sent.get(partition) ?? [])] = offsets;
-      const assign = [{ topic: this.#topic.name, partition, offset: first === 0 ? ("beginning" as const) : first }];
-      await using consumer = this.#ottla.consumer({ assign, until: "end", offsetReset: "earliest", onlyLooks: true, signal });
-      for await (const { records } of consumer.batches()) {
-        const wanted = records.filter(({ offset }) => chosen?.has(offset) !== false && !this.#isSent(partition, offset));
-        const letters = wanted.map((record) => ({ record, letter: deadLetterOf(record) }));
-        const size = letters.some(({ letter }) => letter?.lacksOriginal) ? ORIGINALS_PER_TRANSACTION : RECORDS_PER_TRANSACTION;
-        for (let at = 0; at < letters.length; at += size) yield { partition, letters: letters.slice(at, at + size) };
-        if ((records.at(-1)?.offset ?? 0) >= (offsets.at(-1) ?? Infinity)) break;
+      const chosen = this.#chosen.get(partition);
+      if (chosen === undefined) continue;
+      const offsets = [...chosen].toSorted((one, other) => one - other);
+      for await (const record of this.#read([[partition, offsets[0] ?? 0]])) {
+        if (chosen.has(record.offset)) yield record;
+        if (record.offset >= (offsets.at(-1) ?? 0)) break;
       }
-      signal.throwIfAborted();
     }
   }
 
-  async #send(producer: Producer, { partition, letters }: Part): Promise<void> {
+  async *#read(starts: readonly (readonly [partition: number, offset: number])[]): AsyncGenerator<ReceivedRecord> {
+    const { signal } = this.#options;
+    const assign = starts.map(([partition, first]) => ({
+      topic: this.#topic.name,
+      partition,
+      offset: first === 0 ? ("beginning" as const) : first,
+    }));
+    await using consumer = this.#ottla.consumer({ assign, until: "end", offsetReset: "earliest", onlyLooks: true, signal });
+    yield* consumer;
+  }
+
+  async #send(producer: Producer, letters: Part): Promise<void> {
     const outgoing: [string, OutgoingRecord][] = [];
     const notes = new Map<string, LastOriginal>();
     for (const { record, letter } of letters) {
@@ -208,12 +231,14 @@ class Sending {
     this.#requireNoRisk("Dead letters that arrived just now were not sent back.");
     // Unless single records were chosen, all earlier offsets have been handled too. So the range begins at 0, and also covers the
     // transaction markers between the dead letters.
-    const ranges = letters.map(({ record: { offset } }): OffsetRange => [this.#chosen === null ? 0 : offset, offset + 1]);
+    const rangeOf = ({ record: { offset } }: Part[number]): OffsetRange => [this.#chosen === null ? 0 : offset, offset + 1];
+    const byPartition = Map.groupBy(letters, ({ record }) => record.partition);
+    const ranges = new Map(Array.from(byPartition, ([partition, some]) => [partition, some.map(rangeOf)]));
     const noted = Array.from(notes, ([key, note]): [string, OutgoingRecord] => [
       SEND_BACK_TOPIC,
       { partition: 0, key, value: JSON.stringify(note) },
     ]);
-    await this.#commit(producer, partition, ranges, [...outgoing, ...noted]);
+    await this.#commit(producer, ranges, [...outgoing, ...noted]);
     for (const [topic] of outgoing) this.#counts.set(topic, (this.#counts.get(topic) ?? 0) + 1);
   }
 
@@ -250,10 +275,13 @@ class Sending {
   }
 
   /** Writes the records, and in the same transaction remembers their dead letters as sent. */
-  async #commit(producer: Producer, partition: number, added: readonly OffsetRange[], records: [string, OutgoingRecord][]): Promise<void> {
-    const ranges = mergeRanges(this.#sent.get(partition) ?? [], added);
-    const all = [...records, [SEND_BACK_TOPIC, memoryRecord(this.#topic, partition, ranges)] as const];
+  async #commit(producer: Producer, added: SentRanges, records: [string, OutgoingRecord][]): Promise<void> {
+    const merged = Array.from(added, ([partition, ranges]) => [partition, mergeRanges(this.#sent.get(partition) ?? [], ranges)] as const);
+    const all = [
+      ...records,
+      ...merged.map(([partition, ranges]) => [SEND_BACK_TOPIC, memoryRecord(this.#topic, partition, ranges)] as const),
+    ];
     await producer.transaction((tx) => Promise.all(all.map(([topic, record]) => tx.send(topic, record))));
-    this.#sent.set(partition, ranges);
+    for (const [partition, ranges] of merged) this.#sent.set(partition, ranges);
   }
 }
