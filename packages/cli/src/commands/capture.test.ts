@@ -1,6 +1,7 @@
 import type { OutgoingRecord } from "@ottla/client";
 import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { run } from "../program.ts";
 import { command } from "./command.test.kit.ts";
 
 let node: TestNode;
@@ -49,4 +50,23 @@ test("a name to mask that no value has fails the capture before it writes anythi
     output: "",
     errors: expect.stringContaining('--mask found no "emial"'),
   });
+});
+
+test("a capture writes many lines at a time, and loses none", async () => {
+  await node.ottla.admin().createTopic({ name: "many", partitions: 1 });
+  const values = Array.from({ length: 2_000 }, (_, at) => `record ${at}`);
+  await node.ottla.producer().sendAll(
+    "many",
+    values.map((value) => ({ value })),
+  );
+  const writes: string[] = [];
+  const terminal = {
+    interactive: false,
+    write: async (text: string | Uint8Array) => void writes.push(Buffer.from(text).toString()),
+    error() {},
+  };
+  await run(["capture", "many"], { terminal, env: { OTTLA_BOOTSTRAP: node.bootstrap.join(",") }, signal: new AbortController().signal });
+  expect(writes.join("").match(/record \d+/g)).toEqual(values);
+  expect(writes.length).toBeLessThan(10);
+  expect(writes.length).toBeGreaterThan(1);
 });

@@ -9,6 +9,9 @@ import { type ClusterFlags, clusterOptions, type CommandContext, withClient, wit
 import { counted } from "../output/size.ts";
 import { openRegistry, type RegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
 
+/** Lines are collected up to this many characters, because a write for each line would take longer than reading its record. */
+const WRITE_LENGTH = 65_536;
+
 interface Options extends ClusterFlags, RegistryFlags {
   readonly schemas: boolean;
   readonly from: string;
@@ -118,17 +121,38 @@ async function withOutput<T>(
   { terminal }: CommandContext,
   use: (write: (line: string) => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  if (path === undefined) return use((line) => terminal.write(Buffer.from(line)));
+  if (path === undefined) return inLargeWrites(use, (text) => terminal.write(Buffer.from(text)));
   let file: FileHandle | undefined;
   try {
-    const result = await use(async (line) => {
+    const result = await inLargeWrites(use, async (text) => {
       file ??= await openPrivate(path);
-      await file.write(line);
+      await file.writeFile(text);
     });
     if (file === undefined) file = await openPrivate(path);
     return result;
   } finally {
     await file?.close();
+  }
+}
+
+/** Calls `use` with a function that collects lines for `write`. If `use` fails, the lines before the failure are still written. */
+async function inLargeWrites<T>(
+  use: (write: (line: string) => Promise<void>) => Promise<T>,
+  write: (text: string) => Promise<void>,
+): Promise<T> {
+  let collected = "";
+  const flush = async (): Promise<void> => {
+    const text = collected;
+    collected = "";
+    if (text !== "") await write(text);
+  };
+  try {
+    return await use(async (line) => {
+      collected += line;
+      if (collected.length >= WRITE_LENGTH) await flush();
+    });
+  } finally {
+    await flush();
   }
 }
 
