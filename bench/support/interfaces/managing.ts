@@ -101,7 +101,7 @@ export const managing: Entry[] = [
     await ottla.admin().createTopic({ name: id, partitions });
     return { ours: [id], plain: admin("deleteTopics", [id]), done: async () => [String((await ottla.admin().listTopics()).includes(id))] };
   }),
-  managed("topic send-back", [10, 1_000], async (trial) => {
+  managed("topic send-back", [10, 500], async (trial) => {
     const [topic, failed, records] = [await trial.topic(), await trial.topic(), trial.records()];
     await trial.ottla.producer().sendAll(topic, records);
     await trial.ottla.consumer({ group: trial.id, topics: [topic], until: "end" }).run({

@@ -1,7 +1,18 @@
 import { DatabaseSync } from "node:sqlite";
 import { setTimeout as delay } from "node:timers/promises";
 import { type ConsumerRecord, json } from "@ottla/client";
-import { type App, type Program, run, type RunOptions, type Stream, stream, table, testProgram, tumbling } from "@ottla/streams";
+import {
+  type App,
+  type Program,
+  run,
+  type RunOptions,
+  type Stream,
+  stream,
+  type Table,
+  table,
+  testProgram,
+  tumbling,
+} from "@ottla/streams";
 import { transactionalLoop } from "./consuming.ts";
 import { listen } from "./http.ts";
 import { CUSTOMERS, type Order, orders, parseOrder, type TextRecord } from "./orders.ts";
@@ -75,6 +86,16 @@ function customers(trial: Trial): Promise<string> {
       records.map((each) => ({ ...each, timestamp: Date.now() - 3_600_000 })),
     ),
   );
+}
+
+/** Starts an application that counts the orders of each customer, and waits until its table has them all. */
+async function counted(trial: Trial, options: Partial<RunOptions> = {}): Promise<{ app: App; counts: Table<number> }> {
+  const [from, to] = [await input(trial), await trial.topic()];
+  const counts = stream(from, json<Order>()).group().count({ name: "counts" }).to(to);
+  const app = await start(trial, counts, options);
+  await trial.stored(to, trial.count);
+  while ((await Array.fromAsync(app.store(counts).all())).reduce((sum, [, count]) => sum + count, 0) < trial.count) await delay(10);
+  return { app, counts };
 }
 
 async function askEach(url: string, all: readonly Order[]): Promise<string[]> {
@@ -171,9 +192,7 @@ export const streams: Entry[] = [
     beside: "a Node.js server with a Map",
     counts: [10, 300],
     async ours(trial) {
-      const [from, to] = [await input(trial), await trial.topic()];
-      const app = await start(trial, stream(from, json<Order>()).group().count({ name: "counts" }).to(to), { listen: 0 });
-      await trial.stored(to, trial.count);
+      const { app } = await counted(trial, { listen: 0 });
       return trial.time(() => askEach(`http://${app.address}`, orders(trial.count)));
     },
     async plain(trial) {
@@ -190,10 +209,7 @@ export const streams: Entry[] = [
     beside: "a table of SQLite in memory",
     counts: [100, 5_000],
     async ours(trial) {
-      const [from, to, all] = [await input(trial), await trial.topic(), orders(trial.count)];
-      const counts = stream(from, json<Order>()).group().count({ name: "counts" }).to(to);
-      const app = await start(trial, counts);
-      while ((await Array.fromAsync(app.store(counts).all())).reduce((sum, [, count]) => sum + count, 0) < trial.count) await delay(10);
+      const [{ app, counts }, all] = [await counted(trial), orders(trial.count)];
       return trial.time(async () => {
         const found: string[] = [];
         for (const { customer } of all) found.push(String(await app.store(counts).get(customer)));
