@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { bundled } from "../scripts/support/bundle-command.ts";
+import { bundled } from "../scripts/support/bundle-options.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** The paths of the examples that were bundled already. */

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build } from "esbuild";
-import { bundled, registryWorker } from "./bundle-command.ts";
+import { registryWorker } from "./bundle-command.ts";
+import { bundled } from "./bundle-options.ts";
 import { licencesOfBuild } from "./licences.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));

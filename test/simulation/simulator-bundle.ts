@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { bundled } from "../../scripts/support/bundle-command.ts";
+import { bundled } from "../../scripts/support/bundle-options.ts";
 import { edited } from "../support/edited-source.ts";
 import { sabotages, type SabotageName } from "./sabotages.ts";
 

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { bundled } from "../../scripts/support/bundle-command.ts";
+import { bundled } from "../../scripts/support/bundle-options.ts";
 import { type Edit, edited } from "./edited-source.ts";
 
 /** Bundles a program, so that it can have planted faults and runs without the TypeScript loader.

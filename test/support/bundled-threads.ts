@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import type { Plugin } from "vitest/config";
-import { bundled } from "../../scripts/support/bundle-command.ts";
+import { bundled } from "../../scripts/support/bundle-options.ts";
 
 const THREAD_FILE = /new ThreadFile\(import\.meta\.url, "([\w-]+)"\)/;
 /** Inside the repository, where the threads find their addons. */

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { build as bundle } from "esbuild";
-import { withoutPlugins } from "../../scripts/support/bundle-command.ts";
+import { withoutPlugins } from "../../scripts/support/bundle-options.ts";
 
 const run = promisify(execFile);
 const repository = join(dirname(fileURLToPath(import.meta.url)), "../..");
