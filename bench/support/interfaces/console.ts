@@ -5,7 +5,7 @@ import type { ConsumerRecord } from "@ottla/client";
 import { browserPath } from "../../../test/console/browser.ts";
 import type { Browsing } from "../../../test/console/browsing.test.kit.ts";
 import { keysAndValues, lastOfEachPartition, listen } from "./http.ts";
-import { asCsv, orders, parseOrder } from "./orders.ts";
+import { asCsv, chunks, orders, parseOrder } from "./orders.ts";
 import { exportRecords, importRecords } from "./plain-formats.mjs";
 import type { Entry, Side, Trial } from "./trial.ts";
 
@@ -13,6 +13,8 @@ type Page = Awaited<ReturnType<Browsing["open"]>>;
 
 const COUNTS = [100, 20_000] as const;
 const PAGE_SIZE = 100;
+/** The console keeps as many. */
+const LIVE_ROWS = 500;
 
 /** All trials share one browser, which ends with this process. */
 let started: Promise<{ browsing: Browsing; cpuMs: () => Promise<number> }> | undefined;
@@ -70,7 +72,7 @@ function barePage(trial: Trial, render: () => Promise<string>): Promise<string> 
   );
 }
 
-function table(rows: readonly (readonly unknown[])[]): string {
+export function table(rows: readonly (readonly unknown[])[]): string {
   return `<table>${rows.map((cells) => `<tr><td>${cells.join("<td>")}`).join("")}</table>`;
 }
 
@@ -82,7 +84,7 @@ function entry(name: string, counts: Entry["counts"], ours: Side, plain: Side): 
   return { name: `console: ${name}`, beside: "a bare page from a server on our client", counts, ours, plain };
 }
 
-interface View {
+export interface View {
   /** The console's address from `#/` on. */
   readonly route: string;
   readonly render: () => Promise<string>;
@@ -91,7 +93,7 @@ interface View {
 }
 
 /** The time includes loading the page. */
-function opening(name: string, counts: Entry["counts"], prepare: (trial: Trial, topic: string) => View | Promise<View>): Entry {
+export function opening(name: string, counts: Entry["counts"], prepare: (trial: Trial, topic: string) => View | Promise<View>): Entry {
   const side =
     (address: (trial: Trial, view: View) => Promise<string>): Side =>
     async (trial) => {
@@ -124,6 +126,45 @@ function importing(prepare: (trial: Trial, topic: string) => Promise<Tab>): Side
     await tab.time(() => tab.click("Load file").then(() => tab.shows(/Written to/)));
     return trial.stored(topic);
   };
+}
+
+/** Sends the records in bursts. After each, it waits until the page shows the record that ends the burst. */
+function live(name: string, counts: Entry["counts"], burst: number): Entry {
+  const watch =
+    (address: (trial: Trial, topic: string) => Promise<string>): Side =>
+    async (trial) => {
+      const [topic, producer, bursts] = [await trial.topic(), trial.ottla.producer(), chunks(trial.records(), burst)];
+      await producer.send(topic, { key: "opened", value: "{}" });
+      const tab = await Tab.open(trial, await address(trial, topic));
+      await tab.shows(/opened/);
+      return tab.time(async () => {
+        const seen: string[] = [];
+        for (const [at, records] of bursts.entries()) {
+          await producer.sendAll(topic, records.slice(1));
+          // The console shows the newest records by their timestamps.
+          await producer.send(topic, { key: `end-${at}`, value: records[0]?.value ?? "", timestamp: Date.now() + 1 });
+          seen.push(...(await tab.shows(new RegExp(`end-${at}\\b`))));
+        }
+        return seen;
+      });
+    };
+  const page = `<table id="rows"></table><script>new EventSource("events").onmessage = ({ data }) => {
+    rows.insertRow(0).innerText = data;
+    if (rows.rows.length > ${LIVE_ROWS}) rows.deleteRow(-1);
+  }</script>`;
+  return entry(
+    name,
+    counts,
+    watch(async ({ url }, topic) => `${url}/#/topics/${topic}?live=true`),
+    watch((trial, topic) =>
+      listen(trial, async ({ url }, response) => {
+        if (url !== "/events") return void response.setHeader("content-type", "text/html").end(page);
+        response.setHeader("content-type", "text/event-stream");
+        for await (const { key, value } of trial.ottla.consumer({ assign: [topic], offsetReset: "earliest" }))
+          response.write(`data: ${String(key)} ${String(value)}\n\n`);
+      }),
+    ),
+  );
 }
 
 export const consolePages: Entry[] = [
@@ -159,6 +200,8 @@ export const consolePages: Entry[] = [
       shown: /timed-\d+-\d+(?=\/\d)/,
     };
   }),
+  live("Live, a record at a time", [1, 4], 1),
+  live("Live, a burst of records", [100, 5_000], 5_000),
   entry(
     "Save all",
     COUNTS,

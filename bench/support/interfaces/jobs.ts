@@ -3,7 +3,7 @@ import type { ConsumerRecord, ShareRunOptions } from "@ottla/client";
 import { member } from "./consuming.ts";
 import { type Entry, reads, type Side, type Trial, writes } from "./trial.ts";
 
-type WorkerOptions = Pick<ShareRunOptions<ConsumerRecord>, "concurrency" | "order">;
+type WorkerOptions = Pick<ShareRunOptions<ConsumerRecord>, "concurrency" | "order" | "retry">;
 
 const DELAY_MS = 100;
 const TICK_MS = 100;
@@ -48,10 +48,37 @@ function sendsAndWorks(send: (trial: Trial, topic: string) => Promise<unknown>):
   };
 }
 
+/** Fails the first attempt of each job. */
+function failingOnce(see: (value: unknown) => void): (value: unknown) => void {
+  const failed = new Set<string>();
+  return (value) => {
+    if (failed.has(String(value))) return see(value);
+    failed.add(String(value));
+    throw new Error("This order cannot be shipped yet");
+  };
+}
+
 export const jobs: Entry[] = [
   worker("jobs: worker", [100, 2_000], {}),
   worker("jobs: concurrency 50", [100, 10_000], { concurrency: 50 }),
   worker("jobs: in the order of keys", [100, 10_000], { concurrency: 50, order: "key" }),
+  {
+    name: "jobs: a retry of each",
+    beside: "a consumer group with timers",
+    counts: [100, 2_000],
+    // The default pause of a second would hide the work of both sides.
+    ours: reads((trial, topic, see) => work(trial, topic, { retry: { attempts: 2, backoffMs: DELAY_MS } }, failingOnce(see))),
+    plain: reads(async (trial, topic, see) => {
+      const [attempt, retries] = [failingOnce(see), [] as Promise<void>[]];
+      for await (const { value } of member(trial, topic))
+        try {
+          attempt(value);
+        } catch {
+          retries.push(delay(DELAY_MS, value).then(attempt));
+        }
+      await Promise.all(retries);
+    }),
+  },
   {
     name: "jobs: deliverAt",
     beside: "a timer before the send",

@@ -1,17 +1,18 @@
 // The program of `bench/interfaces.ts`.
 import { join } from "node:path";
 import { alignColumns } from "../../../packages/cli/src/output/table.ts";
-import { NodeProcess } from "../../../test/rigs/node-process.ts";
 import { benchOptions } from "../options.ts";
 import { machine } from "../report.ts";
 import { admin } from "./admin.ts";
 import { commands } from "./commands.ts";
+import { consoleViews } from "./console-views.ts";
 import { consolePages } from "./console.ts";
 import { consuming } from "./consuming.ts";
 import { http } from "./http.ts";
 import { jobs } from "./jobs.ts";
 import { managing } from "./managing.ts";
 import { type Comparison, Measurement } from "./measure.ts";
+import { moving } from "./moving.ts";
 import { producing } from "./producing.ts";
 import { registry } from "./registry.ts";
 import { schemas } from "./schemas.ts";
@@ -19,6 +20,7 @@ import { sql } from "./sql.ts";
 import { streams } from "./streams.ts";
 import { testing } from "./testing.ts";
 import { tracing } from "./tracing.ts";
+import { startNode } from "./trial.ts";
 
 const ENTRIES = [
   producing,
@@ -31,10 +33,12 @@ const ENTRIES = [
   registry,
   commands,
   managing,
+  moving,
   admin,
   tracing,
   testing,
   consolePages,
+  consoleViews,
 ].flat();
 
 const { rounds, directory, own } = await benchOptions({ only: "", minutes: "15", scale: "1", partitions: "1,100" });
@@ -43,11 +47,7 @@ if (chosen.length === 0) throw new Error(`--only ${own.only} matches none of the
 console.log(machine());
 
 const endMs = performance.now() + 60_000 * Number(own.minutes);
-const node = await NodeProcess.start({
-  dataDir: join(directory, "node"),
-  settings: { "grpc.listeners": "127.0.0.1:0", listeners: "127.0.0.1:0", "http.api.enable": "local" },
-});
-process.once("exit", () => void node.kill());
+const node = await startNode(join(directory, "node"));
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(1));
 const plan = { node, directory, scale: Number(own.scale), partitions: own.partitions.split(",").map(Number) };
 const measurements = new Set(chosen.map((entry) => new Measurement(entry, plan)));

@@ -5,6 +5,7 @@ import { capture } from "../run-ottla.ts";
 import { configsOf } from "./admin.ts";
 import { PLAIN_COMMAND, PROGRAM } from "./commands.ts";
 import { register, schemaRequest } from "./registry.ts";
+import { counted } from "./streams.ts";
 import type { Entry, Side, Trial } from "./trial.ts";
 
 interface Task {
@@ -32,7 +33,11 @@ function managed(name: string, counts: Entry["counts"], prepare: (trial: Trial) 
 }
 
 function admin(method: string, ...args: unknown[]): string[] {
-  return ["admin", method, JSON.stringify(args)];
+  return adminCalls([method, ...args]);
+}
+
+function adminCalls(...calls: (readonly [method: string, ...args: unknown[]])[]): string[] {
+  return ["admin", ...calls.map((call) => JSON.stringify(call))];
 }
 
 /** The different matches in what a side has printed. */
@@ -68,6 +73,31 @@ function onSubject(name: string, args: (file: string) => string[], path: (subjec
 function created(trial: Trial, names: string[]): Task["done"] {
   trial.defer(() => trial.ottla.admin().deleteTopics(names));
   return async () => (await trial.ottla.admin().describeTopics(names)).map(({ partitions }) => String(partitions.length));
+}
+
+/** A command on a stream application that has stopped. The plain program is given the names of what it deletes. */
+function onApplication(action: "reset" | "remove"): Entry {
+  return managed(`streams ${action}`, [100], async (trial) => {
+    const [{ id }, client] = [trial, trial.ottla.admin()];
+    await (await counted(trial)).app.close();
+    // The input and the output have numbers in place of names.
+    const topics = async (): Promise<string[]> => (await client.listTopics()).filter((name) => new RegExp(`^${id}-\\D`).test(name));
+    const settings = async (): Promise<string[]> =>
+      (await client.describeGroupConfigs(id)).flatMap(({ name, source }) => (source === "group" ? name : []));
+    const unset = action === "remove" ? (await settings()).map((name) => [name, null]) : [];
+    return {
+      ours: [id, "--execute"],
+      plain: adminCalls(
+        ["deleteGroups", [id]],
+        ...(unset.length > 0 ? [["alterGroupConfigs", id, Object.fromEntries(unset)] as const] : []),
+        ["deleteTopics", await topics()],
+      ),
+      done: async () => [
+        `${(await client.fetchGroupOffsets(id)).length} offsets and ${(await topics()).length} topics are left`,
+        ...(await settings()),
+      ],
+    };
+  });
 }
 
 const INPUTS = /"orders-\d+-\d+"/g;
@@ -130,6 +160,8 @@ export const managing: Entry[] = [
       done: async () => (await trial.ottla.admin().fetchGroupOffsets(group)).map(({ partition, offset }) => `${partition} ${offset}`),
     };
   }),
+  onApplication("reset"),
+  onApplication("remove"),
   // The input is a number of topics.
   managed("apply", [1, 5], async (trial) => {
     const topics = Array.from({ length: trial.count }, (_, at) => ({ name: `${trial.id}-${at}`, partitions: trial.partitions }));

@@ -16,7 +16,22 @@ const ACTIONS = {
     ),
   fields: async (topic) =>
     console.log(JSON.stringify([...new Set((await read(topic)).flatMap(({ value }) => Object.keys(JSON.parse(value))))])),
-  admin: async (method, json) => console.log(JSON.stringify(await ottla.admin()[method](...JSON.parse(json)))),
+  async admin(...calls) {
+    for (const [method, ...parameters] of calls.map((call) => JSON.parse(call)))
+      console.log(JSON.stringify(await ottla.admin()[method](...parameters)));
+  },
+  async schemas(from, to) {
+    const get = async (path) => (await fetch(`${from}/${path}`)).json();
+    const write = async (method, path, body) =>
+      (await fetch(`${to}/${path}`, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(body) })).text();
+    await write("PUT", "mode", { mode: "IMPORT" });
+    for (const subject of await get("subjects"))
+      for (const version of await get(`subjects/${subject}/versions`)) {
+        const { id, schema } = await get(`subjects/${subject}/versions/${version}`);
+        await write("POST", `subjects/${subject}/versions`, { id, version, schema });
+      }
+    await write("PUT", "mode", { mode: "READWRITE" });
+  },
   http: async (url, body) =>
     console.log(await (await fetch(url, body && { method: "POST", headers: { "content-type": "application/json" }, body })).text()),
 };

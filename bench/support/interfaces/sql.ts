@@ -19,10 +19,7 @@ function intoDatabase(prepare: (trial: Trial, topic: string, db: DatabaseSync) =
   return async (trial) => {
     const db = await open(trial);
     await trial.time(await prepare(trial, await trial.input(), db));
-    return db
-      .prepare("select value from orders")
-      .all()
-      .map(({ value }) => String(value));
+    return rowsOf(db, "select value from orders");
   };
 }
 
@@ -51,11 +48,16 @@ function withStatus(
     const [insert, move] = [db.prepare("insert into jobs (id) values (?)"), db.prepare("update jobs set status = ? where id = ?")];
     const run = (id: unknown): void => ["running", "done"].forEach((status) => move.run(status, String(id)));
     await trial.time(await prepare(trial, topic, db, (id) => void insert.run(id), run));
-    return db
-      .prepare("select id from jobs where status = 'done'")
-      .all()
-      .map(({ id }) => String(id));
+    return rowsOf(db, "select id from jobs where status = 'done'");
   };
+}
+
+/** The rows that a query returns, as text. */
+function rowsOf(db: DatabaseSync, query: string): string[] {
+  return db
+    .prepare(query)
+    .all()
+    .map((row) => Object.values(row).join(" "));
 }
 
 export const sql: Entry[] = [
@@ -108,6 +110,31 @@ export const sql: Entry[] = [
         db.exec("commit");
       }
     }),
+  },
+  {
+    name: "sql: rewind",
+    beside: "listOffsets and an update of a table",
+    counts: [100, 20_000],
+    async ours(trial) {
+      const [topic, db] = [await trial.input(), await open(trial)];
+      const database = fromSqlite(db);
+      await database.createTables();
+      await member(trial, topic).runExactlyOnce({ database, eachRecord() {} });
+      await trial.time(() => database.rewind(trial.ottla, trial.id, [topic], "beginning"));
+      return rowsOf(db, "select partition_index, next_offset from ottla_offsets");
+    },
+    async plain(trial) {
+      const [topic, db] = [await trial.input(), await open(trial)];
+      const store = db.prepare("replace into offsets values (?, ?)");
+      for await (const { partition, records } of member(trial, topic).batches()) store.run(partition, (records.at(-1)?.offset ?? 0) + 1);
+      await trial.time(async () => {
+        const starts = await trial.ottla.admin().listOffsets(trial.partitionsOf(topic).map((each) => ({ ...each, at: "earliest" })));
+        db.exec("begin");
+        for (const { partition, offset } of starts) store.run(partition, offset);
+        db.exec("commit");
+      });
+      return rowsOf(db, "select part, next from offsets");
+    },
   },
   {
     name: "sql: jobs with a status",

@@ -89,7 +89,7 @@ function customers(trial: Trial): Promise<string> {
 }
 
 /** Starts an application that counts the orders of each customer, and waits until its table has them all. */
-async function counted(trial: Trial, options: Partial<RunOptions> = {}): Promise<{ app: App; counts: Table<number> }> {
+export async function counted(trial: Trial, options: Partial<RunOptions> = {}): Promise<{ app: App; counts: Table<number> }> {
   const [from, to] = [await input(trial), await trial.topic()];
   const counts = stream(from, json<Order>()).group().count({ name: "counts" }).to(to);
   const app = await start(trial, counts, options);

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { Ottla, type OttlaOptions, type TopicPartition } from "@ottla/client";
 import { Kafka, type KafkaConfig, logLevel } from "kafkajs";
-import type { NodeProcess } from "../../../test/rigs/node-process.ts";
+import { NodeProcess } from "../../../test/rigs/node-process.ts";
 import { ownCpuMs, threadsCpuMs } from "../process-usage.ts";
 import { asText, orders, type TextRecord } from "./orders.ts";
 
@@ -34,6 +34,17 @@ export interface Cost {
 export const FIRST_TIMESTAMP: number = Date.now() - 3_600_000;
 
 let trials = 0;
+
+/** Starts a node that ends with this process at the latest. */
+export async function startNode(dataDir: string): Promise<NodeProcess> {
+  const settings = { "grpc.listeners": "127.0.0.1:0", listeners: "127.0.0.1:0", "http.api.enable": "local" };
+  const node = await NodeProcess.start({ dataDir, settings });
+  const kill = (): void => void node.kill();
+  // The node must end before the handler that removes its folder runs.
+  process.prependOnceListener("exit", kill);
+  void node.exited.then(() => process.off("exit", kill));
+  return node;
+}
 
 /** One run of one side. It owns the side's clients and topics. */
 export class Trial implements AsyncDisposable {
@@ -135,12 +146,12 @@ export class Trial implements AsyncDisposable {
   }
 
   /** Creates a group that has committed the offset 0 in every partition of the topic. */
-  async groupBehind(topic: string): Promise<string> {
+  async groupBehind(topic: string, group: string = this.id): Promise<string> {
     await this.ottla.admin().commitGroupOffsets(
-      this.id,
+      group,
       this.partitionsOf(topic).map((each) => ({ ...each, offset: 0 })),
     );
-    return this.id;
+    return group;
   }
 
   async sharedInput(kind: string, fill: (name: string) => Promise<unknown>): Promise<string> {
