@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { chooseTimeZone } from "../time-zone.ts";
 import { parseQuery } from "./record-query.ts";
 import { parseLine } from "./record-store.ts";
@@ -20,6 +20,7 @@ test.each([
   ["live=true&find=tea", "o0", null, "the topic from 1970-01-01 00:00:01 UTC to the end"],
 ])("%s, with the older page %s and the newer page %s, covers %s", (query, older, newer, range) => {
   chooseTimeZone("utc");
+  onTestFinished(() => chooseTimeZone("local"));
   expect(rangeText(parseQuery(new URLSearchParams(query)), { records, cursors: { older, newer } })).toBe(range);
 });
 
