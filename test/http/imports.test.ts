@@ -45,7 +45,8 @@ test("only the node and the user that have checked a file write it, and only onc
   expect(await write("once", "import=b&after=check", "1")).toMatchObject(refusal("interrupted"));
 });
 
-/** Imports the rows as the console does. @returns the parameters with which the console continues if it has missed that they are stored */
+/** Imports the rows as the console does.
+ * @returns the parameters with which the console would continue, had it not heard that the rows are stored */
 async function importUnnoticed(topic: string, rows: string, format = "json"): Promise<string> {
   await call("admin/createTopic", JSON.stringify([{ name: topic }, { ifNotExists: true }]));
   const { result } = (await (await call("admin/describeTopics", JSON.stringify([[topic]]))).json()) as { result: { id: string }[] };

@@ -13,7 +13,7 @@ type Page = Awaited<ReturnType<Browsing["open"]>>;
 
 const COUNTS = [100, 20_000] as const;
 const PAGE_SIZE = 100;
-/** The console keeps as many. */
+/** How many rows the bare live page keeps. The console's Live view keeps the same number. */
 const LIVE_ROWS = 500;
 
 /** All trials share one browser, which ends with this process. */
@@ -88,7 +88,7 @@ export interface View {
   /** The console's address from `#/` on. */
   readonly route: string;
   readonly render: () => Promise<string>;
-  /** Matches once the page is complete. The first match is the result. */
+  /** A pattern that the page's text matches once the page is complete. Its first match is compared between the two sides. */
   readonly shown: RegExp;
 }
 

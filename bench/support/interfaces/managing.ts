@@ -40,7 +40,7 @@ function adminCalls(...calls: (readonly [method: string, ...args: unknown[]])[])
   return ["admin", ...calls.map((call) => JSON.stringify(call))];
 }
 
-/** The different matches in what a side has printed. */
+/** Takes as a side's result the distinct matches of the pattern in its output, with white space removed. */
 function printed(pattern: RegExp): Task["done"] {
   return (output) => [...new Set(output.replaceAll(/\s/g, "").match(pattern))];
 }
@@ -80,7 +80,7 @@ function onApplication(action: "reset" | "remove"): Entry {
   return managed(`streams ${action}`, [100], async (trial) => {
     const [{ id }, client] = [trial, trial.ottla.admin()];
     await (await counted(trial)).app.close();
-    // The input and the output have numbers in place of names.
+    // Lists only the application's internal topics. The names of the trial's input and output topics have a digit after the id.
     const topics = async (): Promise<string[]> => (await client.listTopics()).filter((name) => new RegExp(`^${id}-\\D`).test(name));
     const settings = async (): Promise<string[]> =>
       (await client.describeGroupConfigs(id)).flatMap(({ name, source }) => (source === "group" ? name : []));

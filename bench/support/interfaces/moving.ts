@@ -12,13 +12,13 @@ import { register } from "./registry.ts";
 import { type Entry, type Side, startNode, Trial } from "./trial.ts";
 
 const PLAIN_MOVING = fileURLToPath(new URL("plain-moving.mjs", import.meta.url));
-/** The default of five seconds would hide the work of both sides. */
+/** The `--quiet-for` of `mirror finish`. Its default of five seconds would hide the work of both sides. */
 const QUIET_MS = 250;
 
 /** All mirrors share one target, which ends with this process. */
 let target: Promise<NodeProcess> | undefined;
 
-/** A trial on another node, for its clients. It ends with the given trial. */
+/** Creates a second trial, whose clients connect to the given node. It ends with the given trial. */
 function on(node: NodeProcess, trial: Trial): Trial {
   const other = new Trial({ node, directory: trial.path }, trial.count, trial.partitions);
   trial.defer(() => other[Symbol.asyncDispose]());
@@ -131,7 +131,7 @@ export const moving: Entry[] = [
   mirrorStep("finish", {
     counts: [20_000],
     flags: ["--quiet-for", `${QUIET_MS}ms`],
-    // Only the command can make a mirror writable, so the plain program waits beside an ordinary copy.
+    // Only the command can make a mirrored topic writable. So for the plain program, the target gets an ordinary copy of the topic.
     before: (move, side) => (side === "ours" ? move.mirror() : run(move.plain("back"))),
     done: ({ there, topic }) =>
       there.ottla

@@ -14,7 +14,7 @@ export interface Entry {
   readonly beside: string;
   /** The small and the large input, in records unless the entry says otherwise. Work that has no size has only one. */
   readonly counts: readonly [small: number, large: number] | readonly [only: number];
-  /** For work that no topic takes part in. */
+  /** Set if the work uses no topic, so that the entry need not run with each number of partitions. */
   readonly ignoresPartitions?: true;
   readonly ours: Side;
   readonly plain: Side;

@@ -2,7 +2,7 @@ import { abortable, type Clock, deadline } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import type { TimedDisk } from "./timed-disk.ts";
 
-/** Half of the time for which the most impatient command waits for DescribeLogDirs. */
+/** Some commands wait only one second for DescribeLogDirs, so the broker waits half as long for its disk. */
 const MAX_WAIT_MS = 500;
 
 /** Measures the file system of the logs. If the disk does not answer soon, returns what the directory has measured last. */

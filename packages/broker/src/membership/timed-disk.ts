@@ -19,7 +19,7 @@ export class TimedDisk implements Disk {
    * removal of a large log. So they count only while no sync finishes: their wait makes the controller ask for probes, which decide.
    */
   readonly #others: Operations = new Set();
-  /** Those of the other operations that measure the free space. */
+  /** The running measurements of the free space, which also count among the other operations. */
   readonly #measurements: Operations = new Set();
   #intervalBeganMs = -Infinity;
   #lastSyncEndedMs = -Infinity;

@@ -45,7 +45,7 @@ export interface BrokerComponents {
   /** This broker's copy of the cluster metadata. */
   readonly image: ClusterImage;
   readonly directory: LogDirectory;
-  /** Reads the free and the total space of the file system that stores the logs. If the disk hangs, gives the last known. */
+  /** Reads the free and the total space of the file system that stores the logs. If the disk hangs, gives the last known values. */
   readonly diskSpace: () => Promise<{ freeBytes: number; totalBytes: number }>;
   /** How long the broker has been waiting for the disk of the logs. */
   readonly diskWaitMs: () => number;

@@ -278,7 +278,10 @@ function holdsSharedObjects(goal: UploadGoal, { extents }: ChainWriter, objectBy
   );
 }
 
-/** Whether compaction may have removed uploaded records, even if it has been turned off since, and the leader's log has all the others. */
+/**
+ * Whether the uploaded records may be replaced by the leader's log. Compaction must have been able to remove some of them, even if it is
+ * off now, and the leader's log must have all the others.
+ */
 function isReplaceable({ leader, remote }: UploadGoal): boolean {
   const { settings, log } = leader.replica;
   return (isCompacted(settings) || log.compactedTo > log.startOffset) && remote?.tiered !== true;

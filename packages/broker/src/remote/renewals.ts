@@ -5,7 +5,7 @@ import type { UploadGoal } from "./partition-upload.ts";
 
 /** A round of uploads renews at most this many partitions, so that it does not hold up the next restore point. */
 const PARTITIONS_PER_ROUND = 8;
-/** The pause before a step of a pass is tried again. The next collection ends the pause, so it needs no limit of its own. */
+/** The pause before a failed renewal is tried again. It needs no limit, because the store's next garbage collection ends it. */
 const RETRY = { firstMs: 1000, maxMs: Infinity };
 
 /** One run through the extents of a remote log. */

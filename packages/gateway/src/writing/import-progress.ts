@@ -35,7 +35,7 @@ export class ImportProgress {
   #checkpoint: { line: number; records: number; offsets: number[] } | null = null;
   /** The records from the checkpoint on, in the order of the file. */
   readonly #open = new Fifo<Sent>();
-  /** How many records that earlier requests have stored may still be found in the file, or lie after the checkpoint. */
+  /** Earlier requests have stored some records of the file. This counts those that the checkpoint has not passed yet. */
   #earlierRecords = 0;
 
   /** @param offsets the end offset of each partition

@@ -28,9 +28,9 @@ export function findReusedSequence(
 }
 
 /**
- * Other clients never reuse a sequence number, so a comparison could only store their records twice. Sarama before 1.46, for example, lets
- * its interceptors change the records of a retry. Most of its versions leave out the largest timestamp, and Java's and Python's clients
- * write -1 as the leader epoch.
+ * Tells kafkajs from other clients by the batch's header: Java's and Python's clients write -1 as the leader epoch, and most versions of
+ * Sarama write -1 as the largest timestamp. Their batches are not compared, because they never reuse a sequence number, and a retry whose
+ * records an interceptor has changed would be stored twice.
  */
 function mayBeFromKafkajs({ leaderEpoch, maxTimestamp }: BatchHeader): boolean {
   return leaderEpoch === 0 && maxTimestamp !== -1;
