@@ -51,7 +51,7 @@ export const sabotages = {
       broken: "alsoSick.length >= 0",
     },
   ],
-  /** A replica that a reassignment adds joins the in-sync replicas before its copy is synced. */
+  /** During a reassignment, the new replica joins the ISR before it has synced its copy of the log to disk. */
   P26: [
     {
       file: "packages/broker/src/partition/follower/new-copy.ts",

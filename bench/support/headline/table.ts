@@ -23,7 +23,7 @@ const ROWS: readonly Row[] = [
 /** Two runs agree if the larger value is at most this multiple of the smaller one. */
 const AGREEMENT = 1.2;
 
-/** For the README: the mean of the runs' medians, in the rows on which the runs agree. */
+/** The README's table. It has only the rows on which both runs of the benchmark agree, and each figure is the mean of their medians. */
 export function agreedTable({ runs, kafkaVersion }: Recording): string {
   const rows = ROWS.filter((row) => isAgreed(runs, row)).map((row) => [row[0], ...textsOf(cellsOf(runs, row))]);
   return table(["", "Ottla", `Kafka ${kafkaVersion}`, "Ottla's lead"], rows);

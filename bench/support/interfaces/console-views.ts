@@ -9,7 +9,7 @@ import type { Entry, Trial } from "./trial.ts";
 
 type Rows = readonly (readonly unknown[])[];
 
-/** The rows on a page of the console's long tables. */
+/** How many rows of a long table the console shows on one page. */
 const PAGE_SIZE = 25;
 const SMALL = [100] as const;
 const LARGE = [20_000] as const;

@@ -39,7 +39,7 @@ export class TimedDisk implements Disk {
     return this.#waitMsOf(this.#running);
   }
 
-  /** How long the broker has been waiting to learn the free space. An idle broker notices by this that its whole disk hangs. */
+  /** How long a measurement of the free space has been waiting. An idle broker writes nothing, so this shows that its disk hangs. */
   get spaceWaitMs(): number {
     return this.#waitMsOf(this.#measurements);
   }

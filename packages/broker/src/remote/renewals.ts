@@ -5,7 +5,10 @@ import type { UploadGoal } from "./partition-upload.ts";
 
 /** A round of uploads renews at most this many partitions, so that it does not hold up the next restore point. */
 const PARTITIONS_PER_ROUND = 8;
-/** The pause before a failed renewal is tried again. It needs no limit, because the store's next garbage collection ends it. */
+/**
+ * The backoff after a failed attempt to replace a partition's old objects. It needs no maximum, because the partition is tried again anyway
+ * after the object store's next garbage collection.
+ */
 const RETRY = { firstMs: 1000, maxMs: Infinity };
 
 /** One run through the extents of a remote log. */

@@ -213,7 +213,7 @@ test("the dead letters of many partitions share one transaction, and none goes b
   }));
   await node.ottla.producer().sendAll("wide-failed", letters);
   await run("topic", "send-back", "wide-failed");
-  // Each transaction adds one marker to the ten records.
+  // The ten records and the commit marker of a single transaction take 11 offsets. Each further transaction would take one more.
   const [end] = await admin.listOffsets([{ topic: "wide", partition: 0, at: "latest" }]);
   expect(end?.offset).toBeLessThanOrEqual(11);
 

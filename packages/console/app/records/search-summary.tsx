@@ -56,7 +56,7 @@ export function SearchSummary({ topic, query, result }: { topic: string; query: 
   );
 }
 
-/** For a search that has ended before the end of its range. One with a mistake in its input has never begun. */
+/** Words the summary of a search that was stopped or has failed. If its input had a mistake, it has not read any record. */
 function endedVerb({ error, progress, records }: SearchResult): string {
   return error !== null && progress === null && records.length === 0 ? "Cannot search" : "Did not finish searching";
 }

@@ -48,7 +48,8 @@ export async function beginImport(
   return ({ line, record }) => {
     if (line < firstLine) return false;
     const isStored = stored?.own.take(record) === true;
-    // The import may have written with a producer id that the console has not heard of. The console asks with a dry run before it writes.
+    // A record with an unknown producer id may still be the import's own, if the node crashed before the console learned that id. Only a
+    // dry run refuses, because the console makes one before it continues.
     if (isDryRun && !isStored && stored?.others.take(record) === true)
       throw unsureError(firstLine, `the topic has a record like that of line ${line}, which may be from another producer`);
     if (isDryRun) progress.countValid();

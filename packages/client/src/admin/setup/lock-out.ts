@@ -63,7 +63,8 @@ async function checkLockOut(planning: Planning, change: RuleChange, after: reado
     return [...new Set([...before, ...added].map(({ principal }) => principal)).add(WILDCARD_PRINCIPAL)].flatMap(
       (principal) => lossOf({ principal, ...ADMINISTER }, before, after, mayBeOpen).rules,
     );
-  // Only gRPC lists the super users. Otherwise the caller must be one if it is allowed without a rule where others would need one.
+  // No ACL can lock out a super user. Kafka's protocol does not say who they are, so there we infer it: the caller is a super user if it
+  // may administer the cluster without an ACL although an ordinary user would need one.
   const needsNoRule = told?.allowed === true && told.acl === null;
   if (superUsers.includes(caller) || (needsNoRule && (!mayBeOpen || before.some((acl) => isAbout(acl, ADMINISTER))))) return [];
   const isOrdinary = told !== null && (cluster.traits.isAlwaysOttla || !needsNoRule);
