@@ -10,6 +10,17 @@ import type { Components } from "../components.ts";
 import type { BatchChecker } from "./batch-checker.ts";
 
 /**
+ * The first epoch of a producer without transactions, which Kafka always makes 0.
+ *
+ * Sarama's Produce requests can be the same as those of kafkajs, byte for byte. The two differ in InitProducerId, where Sarama sends 0 as
+ * the transaction timeout. Starting Sarama in epoch 1 puts that difference into each of its batches, so no leader has to remember it.
+ */
+export function firstIdempotentEpoch(softwareName: string, transactionTimeoutMs: number): number {
+  const mayBeSarama = transactionTimeoutMs === 0 && (softwareName === "" || softwareName === "sarama");
+  return mayBeSarama ? 1 : 0;
+}
+
+/**
  * Finds out whether a batch has new records, although it begins with the sequence number of its producer's last batch.
  * @returns null if there is nothing to compare. Otherwise a promise of that last batch if the records are new, or of null if the sequence
  * numbers alone decide. The promise rejects if the batch must not be appended
@@ -28,12 +39,14 @@ export function findReusedSequence(
 }
 
 /**
- * Tells kafkajs from other clients by the batch's header: Java's and Python's clients write -1 as the leader epoch, and most versions of
- * Sarama write -1 as the largest timestamp. Their batches are not compared, because they never reuse a sequence number, and a retry whose
- * records an interceptor has changed would be stored twice.
+ * Tells kafkajs from other clients by the batch's header. Their batches are not compared, because they never reuse a sequence number, and a
+ * retry whose records an interceptor has changed would be stored twice.
  */
-function mayBeFromKafkajs({ leaderEpoch, maxTimestamp }: BatchHeader): boolean {
-  return leaderEpoch === 0 && maxTimestamp !== -1;
+function mayBeFromKafkajs({ leaderEpoch, maxTimestamp, isTransactional, producerEpoch }: BatchHeader): boolean {
+  // Java's client and aiokafka write -1 as the leader epoch, and older versions of Sarama write -1 as the largest timestamp.
+  if (leaderEpoch !== 0 || maxTimestamp === -1) return false;
+  // Without transactions, kafkajs stays in the epoch that it got from `firstIdempotentEpoch`.
+  return isTransactional || producerEpoch === 0;
 }
 
 async function hasNewRecords(
