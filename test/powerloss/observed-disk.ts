@@ -31,6 +31,7 @@ export function observedDisk(disk: Disk, tap: ObservedDiskOptions): Disk {
     syncDirectory: (path) => disk.syncDirectory(path),
     space: (path) => disk.space(path),
     lock: (directory) => disk.lock(directory),
+    avoidBlocking: () => disk.avoidBlocking(),
   };
 }
 

@@ -124,6 +124,10 @@ export class WindowsDisk implements Disk {
     return this.#disk.lock(directory);
   }
 
+  avoidBlocking(): Disposable {
+    return this.#disk.avoidBlocking();
+  }
+
   /** @returns false if the disk has no room for the file */
   async #flushNewFile(directory: string): Promise<boolean> {
     const file = await this.#createTemporary(directory);

@@ -19,7 +19,9 @@ async function busyDisk(count = 1) {
   const files = await Promise.all(Array.from({ length: count }, (_, at) => disk.open(`${directory}/${at}`, "create")));
   const file = files[0] ?? expect.fail("no file");
   await write(file);
-  const blocking = (["writeSync", "writevSync", "readSync", "openSync"] as const).map((name) => vi.spyOn(fs, name));
+  const blocking = (["writeSync", "writevSync", "readSync", "openSync", "fstatSync", "closeSync"] as const).map((name) =>
+    vi.spyOn(fs, name),
+  );
   onTestFinished(async () => {
     vi.restoreAllMocks();
     await Promise.all(files.map((each) => each.close()));
@@ -75,6 +77,25 @@ test("after a pause, no write blocks the event loop until the disk has answered 
   resume();
   await written;
   expect(blockingCalls()).toBe(9);
+});
+
+test("nothing blocks the event loop on a disk that has just answered, until all who asked for that are done", async () => {
+  const { disk, file, blockingCalls } = await busyDisk();
+  const openedBefore = await disk.open(file.path, "write");
+  const callsBefore = blockingCalls();
+  const [first, second] = [disk.avoidBlocking(), disk.avoidBlocking()];
+  first[Symbol.dispose]();
+  first[Symbol.dispose]();
+  await write(file, "a");
+  await file.write([Buffer.from("b"), Buffer.from("c")], 1);
+  const read = Buffer.alloc(3);
+  await openedBefore.read(read, 0);
+  await openedBefore.close();
+  await (await disk.open(file.path, "write")).close();
+  expect([String(read), blockingCalls() - callsBefore]).toEqual(["abc", 0]);
+  second[Symbol.dispose]();
+  await write(file);
+  expect(blockingCalls() - callsBefore).toBe(1);
 });
 
 test("a long turn of the event loop does not send writes to the thread pool", async () => {

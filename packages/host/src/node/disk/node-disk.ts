@@ -41,7 +41,7 @@ export class NodeDisk implements Disk {
 
   open(file: string, mode: OpenMode, { background = false, uncached = false }: OpenOptions = {}): Promise<DiskFile> {
     // With more partitions than open files, every write reopens its segment. The thread pool would take thirty times as long for that.
-    const isQuick = mode === "write" && !background && this.#latencies.read.isFast && !this.#latencies.hangs.isOverdue;
+    const isQuick = mode === "write" && !background && this.#latencies.read.isFast && this.#latencies.hangs.allowsBlocking;
     return withDiskError("open", file, async () => {
       const directFd = uncached && mode === "read" ? await this.#uncached.open(file) : null;
       if (directFd !== null)
@@ -107,6 +107,10 @@ export class NodeDisk implements Disk {
 
   lock(directory: string): Promise<DirectoryLock> {
     return withDiskError("lock", directory, () => lockDirectory(directory));
+  }
+
+  avoidBlocking(): Disposable {
+    return this.#latencies.hangs.avoidBlocking();
   }
 }
 

@@ -148,7 +148,7 @@ export class NodeFile implements DiskFile {
   }
 
   #mayBlock(latency: LatencyTracker): boolean {
-    return !this.#background && latency.isFast && !this.#latencies.hangs.isOverdue;
+    return !this.#background && latency.isFast && this.#latencies.hangs.allowsBlocking;
   }
 
   #mayBlockToWrite(bytes: number): boolean {
