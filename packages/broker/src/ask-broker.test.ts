@@ -1,4 +1,4 @@
-import { linkProfiles, memoryHost, type Network, type Session } from "@ottla/host";
+import { delay, linkProfiles, memoryHost, type Network, type Session } from "@ottla/host";
 import { expect, test } from "vitest";
 import { createAskBroker } from "./ask-broker.ts";
 
@@ -20,6 +20,26 @@ test("a request to another broker may take longer than its limit while its bytes
     for await (const _ of session.frames) await session.send([new Uint8Array(1 << 20)]);
   });
   expect(answer.length).toBe(1 << 20);
+});
+
+test("a frequent service gets its requests over one session, and over a new one once that has ended", async () => {
+  const { clock, network } = memoryHost();
+  const sessions: Session[] = [];
+  const echo = async (session: Session): Promise<void> => {
+    sessions.push(session);
+    for await (const frame of session.frames) await session.send([frame]);
+  };
+  const service = { name: "test", accept: (session: Session) => (void echo(session), {}) };
+  const { address } = await clock.run(network.listen({ host: "localhost", port: 9095 }, [service], { maxFrameBytes: 100, maxSessions: 9 }));
+  const askBroker = createAskBroker(clock, () => ({ dial: (_, name, options) => network.dial(address, name, options) }), ["test"]);
+  const echoed = async (byte: number): Promise<number | undefined> => (await askBroker(2, "test", [Uint8Array.of(byte)]))[0];
+
+  expect([await clock.run(echoed(1)), await clock.run(echoed(2))]).toEqual([1, 2]);
+  expect(sessions).toHaveLength(1);
+  expect(await clock.run(Promise.all([echoed(3), echoed(4)]))).toEqual([3, 4]);
+  for (const session of sessions) session.close();
+  await clock.run(delay(clock, 100));
+  expect(await clock.run(echoed(5))).toBe(5);
 });
 
 test("a request to a broker that stays silent fails", async () => {

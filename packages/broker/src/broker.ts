@@ -1,7 +1,7 @@
 import type { Metric, Network, ObjectStore, Service } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import { type Acls, type BoundUsage, ClusterImage } from "@ottla/metadata";
-import { ProtocolError } from "@ottla/protocol";
+import { ProtocolError, services } from "@ottla/protocol";
 import { openObjectStore } from "@ottla/remote";
 import { memoryBudget, replicasWithinMemory } from "@ottla/settings";
 import { type AskBroker, createAskBroker } from "./ask-broker.ts";
@@ -230,7 +230,7 @@ export class Broker implements AsyncDisposable {
       readTokenKeys: options.readTokenKeys,
     });
     const brokerAsClient = { identity: brokerIdentity(nodeId), clientId: `broker-${nodeId}`, peer: `${host.network.hostName}:0` };
-    this.#askBroker = createAskBroker(clock, () => this.networkFor(brokerAsClient));
+    this.#askBroker = createAskBroker(clock, () => this.networkFor(brokerAsClient), [services.produce, services.fetch]);
     this.#shareGroups = new ShareGroups({
       clock,
       codecs,
