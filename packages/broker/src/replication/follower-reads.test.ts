@@ -35,6 +35,17 @@ test("P16: a follower returns only records that its leader has reported as commi
   expect(woken).toBe(1);
 });
 
+test("a follower at which a consumer waits learns of a commit sooner than the others", async () => {
+  const cluster = await ReplicationCluster.start(3);
+  await cluster.createTopic([{ replicas: [1, 2, 3] }]);
+  cluster.partition(3).addReader({ onCommitted: () => {}, onPartitionChanged: () => {} });
+  produce(cluster.partition(1), "first");
+  await cluster.until(() => cluster.partition(2).readableTo === 1);
+  produce(cluster.partition(1), "second");
+  await cluster.until(() => cluster.partition(3).readableTo === 2);
+  expect(cluster.partition(2).readableTo).toBe(1);
+});
+
 test("after an election a follower returns no records before the new leader has reported its high watermark", async () => {
   const cluster = await uncommitted();
   const follower = cluster.partition(2);

@@ -9,6 +9,9 @@ import { mayHaveGivenUp } from "../producers/walk-log.ts";
 import type { Replica } from "../replica.ts";
 import { AttachRetry } from "./retry.ts";
 
+/** A consumer counts as still reading for this long after its last fetch, because it may be processing the records. */
+const BETWEEN_FETCHES_MS = 1000;
+
 /**
  * The follower's stage in the replication protocol. An attach request tells the leader where the follower's log ends, and asks it to push
  * the records from there on.
@@ -30,6 +33,8 @@ export class Follower {
   readonly leader: number;
   readonly epoch: number;
   readonly topicId: Uint8Array;
+  /** When a consumer has last fetched from this replica, on the monotonic clock. */
+  lastFetchedMs = -Infinity;
   #stage: Stage = "detached";
   #ended = false;
   /**
@@ -339,7 +344,7 @@ export class Follower {
 
   /** Describes this replica's log for the leader, and remembers whether the report says that writes are refused. */
   #report(): pb.ReplicaProgress {
-    const { log, index: partition, settings } = this.replica;
+    const { log, index: partition, settings, waitingFetches, environment } = this.replica;
     this.#reportedRefusal = this.replica.refusesWrites;
     if (this.#reportedRefusal) this.replica.requestReview();
     return {
@@ -355,6 +360,7 @@ export class Follower {
       relaxed: log.relaxedDurability && settings.flushPolicy.kind !== "commit" && !this.#newCopy.awaitsSync(this.#record),
       damaged: log.isDamaged,
       refusesWrites: this.#reportedRefusal,
+      hasConsumers: waitingFetches.size > 0 || environment.clock.monotonicMs() - this.lastFetchedMs < BETWEEN_FETCHES_MS,
     };
   }
 

@@ -22,8 +22,8 @@ export class WatermarkSender {
   /** Called when the partition's high watermark or log start has moved. Schedules a frame. */
   onMoved(attachment: Attachment): void {
     this.#moved.add(attachment);
-    if (attachment.hasUnsentLogStart) {
-      // A deletion of records waits for the follower.
+    if (attachment.hasUnsentLogStart || attachment.hasConsumers) {
+      // A deletion of records waits for the follower, or the follower's consumers wait for the records.
       this.#timer?.cancel();
       this.#timer = this.#clock.soon(() => this.#send());
     } else this.#timer ??= this.#clock.after(GATHER_MS, () => this.#send());

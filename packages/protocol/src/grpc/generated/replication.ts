@@ -258,9 +258,11 @@ export interface ReplicaProgress {
   damaged: boolean;
   /** The follower's log takes no records at present, because the disk is full or a write has failed. The leader sends none and does not wait for this follower. */
   refusesWrites: boolean;
+  /** Consumers read the partition at the follower, so the leader sends each new high watermark without delay. */
+  hasConsumers: boolean;
 }
 export const ReplicaProgress: MessageType<ReplicaProgress> = messageType<ReplicaProgress>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, endOffset: 0, durableOffset: 0, startOffset: 0, relaxed: false, damaged: false, refusesWrites: false }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, endOffset: 0, durableOffset: 0, startOffset: 0, relaxed: false, damaged: false, refusesWrites: false, hasConsumers: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ReplicaProgress");
@@ -292,12 +294,16 @@ export const ReplicaProgress: MessageType<ReplicaProgress> = messageType<Replica
         case 72:
           m.refusesWrites = r.bool("ReplicaProgress.refusesWrites");
           break;
+        case 80:
+          m.hasConsumers = r.bool("ReplicaProgress.hasConsumers");
+          break;
         default:
           r.skip(tag, "ReplicaProgress");
       }
     }
   },
   write: (w, m) => {
+    if (m.hasConsumers) w.bool(m.hasConsumers).tag(80);
     if (m.refusesWrites) w.bool(m.refusesWrites).tag(72);
     if (m.damaged) w.bool(m.damaged).tag(64);
     if (m.relaxed) w.bool(m.relaxed).tag(56);
