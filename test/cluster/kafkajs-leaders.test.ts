@@ -1,133 +1,64 @@
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { Ottla } from "@ottla/client";
-import { silentLogger } from "@ottla/host";
-import { Node } from "@ottla/node";
-import kafkajs from "kafkajs";
-import { expect, test } from "vitest";
-import { freePorts } from "../rigs/ports.ts";
+import { describe, expect, test } from "vitest";
+import { start } from "./kafkajs-cluster.ts";
 
 const slow = { tags: "slow" } as const;
-const IDS = [1, 2, 3];
-const PARTITIONS = [0, 1, 2];
 
-/** Three nodes, each of which leads a partition of `orders`, and a producer of the original kafkajs that knows these leaders. */
-async function start(options: kafkajs.ProducerConfig = {}, configs: Record<string, string> = {}) {
-  const stack = new AsyncDisposableStack();
-  const directory = await mkdtemp(join(tmpdir(), "ottla-cluster-"));
-  stack.defer(() => rm(directory, { recursive: true, force: true }));
-  const addresses = (await freePorts(6)).map((port) => `127.0.0.1:${port}`);
-  const brokers = addresses.slice(3);
-  const config = (id: number) => ({
-    "node.id": id,
-    "data.dir": join(directory, String(id)),
-    "controller.quorum.voters": IDS.map((voter) => `${voter}@${addresses[voter - 1]}`).join(","),
-    listeners: `PLAINTEXT://${brokers[id - 1]}`,
-    "grpc.listeners": "127.0.0.1:0",
-    "http.listeners": "",
+describe.for([
+  { name: "through its entry broker", view: {} },
+  { name: "knowing the real leaders", view: { allowAutoTopicCreation: false } },
+])("$name", ({ view }) => {
+  test.for([-1, 1, 0])("kafkajs with acks=%i loses and repeats no record when a leader moves between two sends", slow, async (acks) => {
+    await using cluster = await start(view);
+    await cluster.send();
+    await cluster.moveLeader(1);
+    await Promise.all(Array.from({ length: 20 }, () => cluster.send(cluster.producer, acks)));
+    // kafkajs does not keep the order of concurrent sends.
+    await expect.poll(async () => (await cluster.stored()).toSorted(), { timeout: 20_000 }).toEqual(cluster.sent());
   });
-  const nodes = await Promise.all(IDS.map((id) => Node.start({ config: config(id), logger: silentLogger })));
-  stack.defer(async () => void (await Promise.all(nodes.map((node) => node.close()))));
-  const ottla = stack.use(new Ottla({ bootstrap: nodes.flatMap(({ bootstrap }) => bootstrap), logger: silentLogger }));
-  const replicasFrom = (first: number): number[] => IDS.map((_, at) => ((first + at) % 3) + 1);
-  await ottla.admin().createTopic({ name: "orders", assignments: PARTITIONS.map(replicasFrom), configs });
-  const kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING });
-  const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner, ...options });
-  stack.defer(() => producer.disconnect());
-  await producer.connect();
-  const sent: string[] = [];
-  /** Sends `count` records to each partition. */
-  async function send(sender: Pick<kafkajs.Producer, "send"> = producer, acks = -1, count = 1): Promise<void> {
-    const messages = PARTITIONS.flatMap((partition) =>
-      Array.from({ length: count }, (_, at) => ({ partition, value: `${partition} ${String(sent.length + at).padStart(6, "0")}` })),
-    );
-    sent.push(...messages.map(({ value }) => value));
-    await sender.send({ topic: "orders", messages, acks });
-  }
-  return {
-    nodes,
-    producer,
-    send,
-    sent: () => sent.toSorted(),
-    /** Runs `work` while `sendOne` is called without a pause. */
-    async whileSending(sendOne: () => Promise<void>, work: () => Promise<unknown>): Promise<void> {
-      const state = { isDone: false };
-      await sendOne();
-      const working = work().finally(() => (state.isDone = true));
-      while (!state.isDone) await sendOne();
-      await working;
-      await sendOne();
-    },
-    /** Lets the broker at this position lead partition 0. */
-    async moveLeader(to: number): Promise<void> {
-      const place = { topic: "orders", partition: 0 };
-      await ottla.admin().reassignPartitions([{ ...place, replicas: replicasFrom(to) }]);
-      const leader = async (): Promise<unknown> => {
-        await ottla.admin().electLeaders([place]);
-        return (await ottla.admin().describeTopics(["orders"]))[0]?.partitions[0]?.leader;
-      };
-      await expect.poll(leader, { timeout: 60_000 }).toBe(to + 1);
-    },
-    /** The committed values, partition after partition. */
-    async stored(): Promise<string[]> {
-      const values = PARTITIONS.map((): string[] => []);
-      await ottla
-        .consumer({ group: crypto.randomUUID(), topics: ["orders"], offsetReset: "earliest", until: "end", isolation: "read_committed" })
-        .run({ eachRecord: ({ partition, value }) => void values[partition]?.push(String(value)) });
-      return values.flat();
-    },
-    [Symbol.asyncDispose]: () => stack.disposeAsync(),
-  };
-}
 
-test.for([-1, 1, 0])("kafkajs with acks=%i loses and repeats no record when a leader moves between two sends", slow, async (acks) => {
-  await using cluster = await start();
-  await cluster.send();
-  await cluster.moveLeader(1);
-  await Promise.all(Array.from({ length: 20 }, () => cluster.send(cluster.producer, acks)));
-  // kafkajs does not keep the order of concurrent sends.
-  await expect.poll(async () => (await cluster.stored()).toSorted(), { timeout: 20_000 }).toEqual(cluster.sent());
-});
+  test.for(["CreateTime", "LogAppendTime"])(
+    "idempotent kafkajs stores each record once while leaders move, with %s",
+    slow,
+    async (type) => {
+      await using cluster = await start({ ...view, idempotent: true }, { "message.timestamp.type": type });
+      await cluster.whileSending(cluster.send, async () => {
+        for (const to of [1, 2, 0, 1, 0, 2]) await cluster.moveLeader(to);
+      });
+      expect(await cluster.stored()).toEqual(cluster.sent());
+    },
+  );
 
-test.for(["CreateTime", "LogAppendTime"])("idempotent kafkajs stores each record once while leaders move, with %s", slow, async (type) => {
-  await using cluster = await start({ idempotent: true }, { "message.timestamp.type": type });
-  await cluster.whileSending(cluster.send, async () => {
-    for (const to of [1, 2, 0, 1, 0, 2]) await cluster.moveLeader(to);
+  test("the transactions of kafkajs are complete while leaders move", slow, async () => {
+    await using cluster = await start({ ...view, transactionalId: "billing", idempotent: true });
+    const sendInTransaction = async (): Promise<void> => {
+      const transaction = await cluster.producer.transaction();
+      await cluster.send(transaction);
+      await transaction.commit();
+    };
+    await cluster.whileSending(sendInTransaction, async () => {
+      for (const to of [1, 2, 0, 1]) await cluster.moveLeader(to);
+    });
+    await expect.poll(cluster.stored, { timeout: 20_000 }).toEqual(cluster.sent());
   });
-  expect(await cluster.stored()).toEqual(cluster.sent());
-});
 
-test("the transactions of kafkajs are complete while leaders move", slow, async () => {
-  await using cluster = await start({ transactionalId: "billing", idempotent: true });
-  const sendInTransaction = async (): Promise<void> => {
-    const transaction = await cluster.producer.transaction();
-    await cluster.send(transaction);
-    await transaction.commit();
-  };
-  await cluster.whileSending(sendInTransaction, async () => {
-    for (const to of [1, 2, 0, 1]) await cluster.moveLeader(to);
+  test("kafkajs loses no record when a node stops gracefully", slow, async () => {
+    await using cluster = await start(view);
+    await cluster.send();
+    const stopped = cluster.nodes[0]?.close();
+    await Promise.all(Array.from({ length: 5 }, () => cluster.whileSending(cluster.send, async () => stopped)));
+    // Without idempotence, a write that was waiting for its commit may be stored twice.
+    expect([...new Set(await cluster.stored())].toSorted()).toEqual(cluster.sent());
   });
-  await expect.poll(cluster.stored, { timeout: 20_000 }).toEqual(cluster.sent());
-});
 
-test("kafkajs loses no record when a node stops gracefully", slow, async () => {
-  await using cluster = await start();
-  await cluster.send();
-  const stopped = cluster.nodes[0]?.close();
-  await Promise.all(Array.from({ length: 5 }, () => cluster.whileSending(cluster.send, async () => stopped)));
-  // Without idempotence, a write that was waiting for its commit may be stored twice.
-  expect([...new Set(await cluster.stored())].toSorted()).toEqual(cluster.sent());
-});
-
-test.for([
-  { sizes: "one size", counts: [1] },
-  { sizes: "several sizes", counts: [1, 2, 3] },
-])("idempotent kafkajs stores sends of $sizes once when a node stops gracefully", slow, async ({ counts }) => {
-  await using cluster = await start({ idempotent: true });
-  let sends = 0;
-  const send = (): Promise<void> => cluster.send(cluster.producer, -1, counts[sends++ % counts.length]);
-  await cluster.whileSending(send, async () => cluster.nodes[0]?.close());
-  await send();
-  expect(await cluster.stored()).toEqual(cluster.sent());
+  test.for([
+    { sizes: "one size", counts: [1] },
+    { sizes: "several sizes", counts: [1, 2, 3] },
+  ])("idempotent kafkajs stores sends of $sizes once when a node stops gracefully", slow, async ({ counts }) => {
+    await using cluster = await start({ ...view, idempotent: true });
+    let sends = 0;
+    const send = (): Promise<void> => cluster.send(cluster.producer, -1, counts[sends++ % counts.length]);
+    await cluster.whileSending(send, async () => cluster.nodes[0]?.close());
+    await send();
+    expect(await cluster.stored()).toEqual(cluster.sent());
+  });
 });

@@ -158,11 +158,13 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 - \`kafka-cluster.sh unregister\` removes only a stopped broker without replicas. Run \`ottla broker drain\` first.
 - Cancelling or replacing a reassignment fails with \`NOT_ENOUGH_REPLICAS\` if fewer than \`min.insync.replicas\` would stay in sync, or if a removed replica may be the last with acknowledged records. Wait until more replicas are in sync, or let the reassignment finish. Kafka rejects it only if no replica would stay in sync.
 
-## kafkajs can drop records when a broker fails
+## kafkajs sees one leader
 
-Use the [drop-in](../guides/kafkajs.md) to produce to a cluster of several brokers. If one \`send\` of kafkajs 2.2.4 goes to several brokers and one of them dies, kafkajs may resolve the call without the records for that broker, as it does on Kafka. No broker ever sees those records. A graceful stop can have the same effect on a send in a transaction, and on one that waits behind other sends of an idempotent producer.
+On Kafka, kafkajs 2.2.4 can silently drop records: if one \`send\` goes to several brokers and one of them fails, its retry skips the others, even if the records now belong to them. Ottla prevents that. It tells each kafkajs producer and consumer that one broker, chosen by the \`clientId\`, leads all partitions. A send is then a single request, which is retried whole, and that *entry broker* passes requests on to the real leaders. kafkajs's admin sees the real leaders.
 
-A move of a leader loses nothing, because the old leader forwards the records to the new one. It does so for clients that send Produce up to version 7 and do not name their software, and for six minutes, so do not raise kafkajs's \`metadataMaxAge\` above its default of five.
+All programs with one \`clientId\` share an entry broker, and a consumer fetches all its partitions together, as from a single node. The detour [takes time](../internals/adr/0036-kafkajs-sees-one-leader.md#cost). The [drop-in](../guides/kafkajs.md) needs none.
+
+A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can still drop records when a broker fails or stops, as on Kafka. To forbid new topics, set \`auto.create.topics.enable=false\` on the brokers instead.
 
 ## Slow librdkafka producers with many partitions
 

@@ -17,6 +17,7 @@ import { authenticate } from "./kafka/authenticate.ts";
 import { kafkaApis } from "./kafka/apis.ts";
 import type { KafkaAcceptor } from "./kafka/kafka-acceptor.ts";
 import { kafkaProtocol } from "./kafka/kafka-protocol.ts";
+import { LeaderRequests } from "./kafka/entry-broker/leader-requests.ts";
 import { LateRequests } from "./kafka/late-requests.ts";
 import { ClientQuota, PERCENT_MS } from "./quotas/client-quota.ts";
 import { QuotaUsage } from "./quotas/rates.ts";
@@ -77,7 +78,8 @@ export class ClientConnections {
     const operations = new Operations(components);
     const { clientWarnings, arrivingBytes } = acceptor;
     const lateRequests = new LateRequests(components.clock);
-    this.#broker = { operations, metrics, components, clientWarnings, lateRequests, apis: kafkaApis(components) };
+    const leaderRequests = new LeaderRequests(components);
+    this.#broker = { operations, metrics, components, clientWarnings, lateRequests, leaderRequests, apis: kafkaApis(components) };
     this.#kafka = kafkaProtocol(this.#broker, arrivingBytes);
     const { forDirectClients, forRelayedClients } = grpcServices(
       { operations, metrics, components },
@@ -202,6 +204,7 @@ export class ClientConnections {
       listener,
       clientId: admitted.clientId,
       softwareName: admitted.softwareName,
+      mayBeKafkajs: admitted.mayBeKafkajs,
       dialled,
     });
   }

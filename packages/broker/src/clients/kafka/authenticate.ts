@@ -4,6 +4,7 @@ import type { SaslSession } from "../../authentication/sasl-session.ts";
 import type { Budget } from "../../budget.ts";
 import { CloseConnection, type KafkaComponents, requireSupportedApi } from "./api.ts";
 import { supportedVersions, unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/cluster/api-versions.ts";
+import { KAFKAJS_VERSIONS } from "./entry-broker/entry-broker.ts";
 
 const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
 
@@ -18,6 +19,7 @@ const STEPS_MAX = 5;
 export interface AuthenticatedClient {
   readonly clientId: string;
   readonly softwareName: string;
+  readonly mayBeKafkajs: boolean;
   readonly frames: AsyncIterable<Uint8Array>;
 }
 
@@ -65,8 +67,8 @@ export async function authenticate(
       return null;
     }
     connection.limitFrames(config.socketRequestMaxBytes);
-    const { clientId, softwareName } = exchange;
-    return { clientId, softwareName, frames: { [Symbol.asyncIterator]: () => frames } };
+    const { clientId, softwareName, mayBeKafkajs } = exchange;
+    return { clientId, softwareName, mayBeKafkajs, frames: { [Symbol.asyncIterator]: () => frames } };
   } catch (error) {
     if (error instanceof CloseConnection || error instanceof kafka.MalformedFrame) refuse(error.message);
     else connection.close();
@@ -80,6 +82,7 @@ export async function authenticate(
 class SaslExchange {
   clientId = "";
   softwareName = "";
+  mayBeKafkajs = true;
   readonly #broker: KafkaComponents;
   readonly #session: SaslSession;
   /** Whether the next frame is a request or, after a SaslHandshake of version 0, a token without a request header. */
@@ -108,6 +111,7 @@ class SaslExchange {
       case apiVersions.key: {
         const request = kafka.decodeRequest(apiVersions, version, frame, bodyAt);
         this.softwareName = request.clientSoftwareName;
+        this.mayBeKafkajs &&= version === KAFKAJS_VERSIONS.apiVersions;
         return kafka.encodeResponse(apiVersions, version, correlationId, supportedVersions(this.#broker, version, request));
       }
       case saslHandshake.key: {

@@ -1,4 +1,4 @@
-import { BoundedMap, delay, NetworkError } from "@ottla/host";
+import { BoundedMap, delay } from "@ottla/host";
 import { BATCH_HEADER_BYTES, errorName, needsLevel16Forms, pb, ProtocolError, recordCountOf, services, uuidToBytes } from "@ottla/protocol";
 import type { Components } from "../../operations/components.ts";
 import type { RequestContext } from "../../operations/context.ts";
@@ -6,8 +6,13 @@ import { isNotLeaderError, knownLeader } from "../../operations/find-partition.t
 import type { ProducedPartition, ProduceRequest } from "../../operations/records/produce.ts";
 import { clientKey } from "../../operations/topics/topic-clients.ts";
 import { isTransactional } from "../../operations/transactions/transaction-starts.ts";
+import { type EntryComponents, isEntryBroker } from "./entry-broker/entry-broker.ts";
+import { leaderOf, type LeaderRequests } from "./entry-broker/leader-requests.ts";
 
-/** kafkajs refreshes its metadata every five minutes. Other clients may do so only after an error, which they get after this time. */
+/**
+ * How long batches are forwarded for a client whose entry broker this is not. kafkajs refreshes its metadata every five minutes. Other
+ * clients may do so only after an error, which they get after this time.
+ */
 const FORWARDING_MS = 360_000;
 const PARTITIONS_MAX = 10_000;
 /** How long a batch waits for a leader that accepts it. */
@@ -20,7 +25,7 @@ const RESPONSE_SLACK_MS = 1000;
 /** Limit on the batches that are on their way to leaders at a time. A single larger batch is allowed. */
 const ROUND_BYTES_MAX = 4 << 20;
 
-type ForwarderComponents = Components<"askBroker" | "clock" | "image" | "nodeId" | "partitions">;
+type ForwarderComponents = EntryComponents & Components<"clock" | "partitions">;
 type Batch = ProduceRequest["partitions"][number];
 type Results = ProducedPartition[] | Promise<ProducedPartition[]>;
 
@@ -38,24 +43,27 @@ interface Misdirected {
 }
 
 /**
- * Forwards the batches of one connection to their leaders, in order, where the client would get NOT_LEADER_OR_FOLLOWER. After that error
- * kafkajs retries only with the brokers that have not answered yet, and silently drops the records that now belong to the others.
+ * Forwards the batches of one connection to their leaders, in order, where the client would get NOT_LEADER_OR_FOLLOWER. That is the
+ * normal way for a client of its entry broker. A kafkajs that knows the real leaders needs it after a leader has moved, because its retry
+ * would drop records.
  *
  * The batches have passed this broker's ACLs and quotas, and travel as the broker's own gRPC requests, which no broker forwards again.
  * The queue needs no limit, because each request counts against the broker's memory budget until it is answered.
  */
 export class Forwarder {
   readonly #components: ForwarderComponents;
+  readonly #leaderRequests: LeaderRequests;
   /** By partition: when the first batch was misdirected in its current leader epoch. */
   readonly #firstMisdirected = new BoundedMap<string, { readonly leaderEpoch: number; readonly atMs: number }>(PARTITIONS_MAX);
   /** By partition: how many batches are being forwarded. */
   readonly #underWay = new Map<string, number>();
-  /** Resolves when the misdirected batches of all requests so far are in the queue. */
-  #queued: Promise<unknown> = Promise.resolve();
+  /** By partition: resolves when its latest batch is committed here or is in the queue. */
+  readonly #placed = new Map<string, Promise<unknown>>();
   readonly #queue = new Set<Misdirected>();
   #isSending = false;
 
-  constructor(components: ForwarderComponents) {
+  constructor(components: ForwarderComponents, leaderRequests: LeaderRequests) {
+    this.#leaderRequests = leaderRequests;
     this.#components = components;
   }
 
@@ -71,22 +79,27 @@ export class Forwarder {
     // An append writes the offset, and perhaps the time, into the header. The next leader needs what the producer has sent.
     const sent = request.partitions.map((batch) => ({ batch, header: Uint8Array.from(batch.records.subarray(0, BATCH_HEADER_BYTES)) }));
     const appended = appendHere(this.#underWay.size === 0 ? request : this.#behindForwarded(request));
-    const outcomes = Promise.all(
-      sent.map(async ({ batch, header }, at): Promise<ProducedPartition | Misdirected> => {
-        const result = (await appended)[at] as ProducedPartition;
-        const error = "error" in result ? result.error : await result.acknowledged;
-        if (error === null || !this.#shouldForward(batch, error)) return result;
-        batch.records.set(header);
-        this.#count(batch, 1);
-        return { context, request, batch, deadlineMs, refusedMs: clock.monotonicMs(), refusal: result, result: Promise.withResolvers() };
-      }),
-    );
-    // A later batch is refused at once, while an earlier one may still wait for its commit here. The queue keeps the order of arrival.
-    const queued = Promise.all([outcomes, this.#queued]).then(([all]) =>
-      all.map((outcome) => ("refusal" in outcome ? this.#enqueue(outcome) : Promise.resolve(outcome))),
-    );
-    this.#queued = Promise.allSettled([this.#queued, queued]).then(() => {});
-    return Promise.all(await queued);
+    if (isEntryBroker(this.#components, context)) this.#firstMisdirected.clear();
+    const outcomeOf = async (batch: Batch, header: Uint8Array, at: number): Promise<ProducedPartition | Misdirected> => {
+      const result = (await appended)[at] as ProducedPartition;
+      const error = "error" in result ? result.error : await result.acknowledged;
+      if (error === null || !this.#shouldForward(batch, error)) return result;
+      batch.records.set(header);
+      this.#count(batch, 1);
+      return { context, request, batch, deadlineMs, refusedMs: clock.monotonicMs(), refusal: result, result: Promise.withResolvers() };
+    };
+    return Promise.all(sent.map(({ batch, header }, at) => this.#inOrder(keyOf(batch), outcomeOf(batch, header, at))));
+  }
+
+  /** Queues a partition's batches in the order of arrival. A later one is refused at once, while an earlier one may await its commit here. */
+  async #inOrder(key: string, outcome: Promise<ProducedPartition | Misdirected>): Promise<ProducedPartition> {
+    const placed = Promise.allSettled([this.#placed.get(key), outcome]).then(([, settled]) => {
+      if (settled.status === "fulfilled" && "refusal" in settled.value) this.#enqueue(settled.value);
+      if (this.#placed.get(key) === placed) this.#placed.delete(key);
+    });
+    this.#placed.set(key, placed);
+    const decided = await outcome;
+    return "refusal" in decided ? decided.result.promise : decided;
   }
 
   /** Keeps batches from overtaking those that are being forwarded, if this broker has become the leader meanwhile. */
@@ -113,20 +126,19 @@ export class Forwarder {
     return true;
   }
 
-  #enqueue(misdirected: Misdirected): Promise<ProducedPartition> {
+  #enqueue(misdirected: Misdirected): void {
     this.#queue.add(misdirected);
     if (!this.#isSending) void this.#sendAll();
-    return misdirected.result.promise;
   }
 
   /** Sends in rounds, with one request for each leader. A batch that must be sent again stays ahead of the later ones. */
   async #sendAll(): Promise<void> {
     this.#isSending = true;
-    // The other batches of the request join the first round.
-    await Promise.resolve();
+    // The other batches that arrive in this turn of the event loop join the first round.
+    await new Promise<void>((resolve) => this.#components.clock.soon(resolve));
     while (this.#queue.size > 0) {
       const round = this.#nextRound();
-      const byLeader = Map.groupBy(round, ({ batch }) => this.#recordOf(batch)?.leader ?? -1);
+      const byLeader = Map.groupBy(round, ({ batch }) => leaderOf(this.#components, batch));
       await Promise.all([...byLeader].map(([leader, batches]) => (leader < 0 ? Promise.resolve() : this.#send(leader, batches))));
       if (round.some((each) => this.#queue.has(each))) await delay(this.#components.clock, RETRY_PAUSE_MS);
     }
@@ -160,7 +172,7 @@ export class Forwarder {
 
   /** Leaves the batches in the queue if the broker cannot be reached or does not lead, for example because it does not know yet. */
   async #send(leader: number, batches: readonly Misdirected[]): Promise<void> {
-    const { askBroker, clock, partitions } = this.#components;
+    const { clock, partitions } = this.#components;
     const { request, deadlineMs } = batches[0] as Misdirected;
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs()));
     try {
@@ -172,17 +184,19 @@ export class Forwarder {
         partitions: batches.map(({ batch: { topicId, partition, records } }) => ({ topicId: uuidToBytes(topicId), partition, records })),
         transactionalId: request.producer.transactionalId,
       });
-      const response = await askBroker(leader, services.produce, [message], undefined, timeoutMs + RESPONSE_SLACK_MS);
+      const asking = { leader, partitions: batches.map(({ batch }) => batch), service: services.produce, message: [message] };
+      const response = await this.#leaderRequests.ask({ ...asking, silenceMs: timeoutMs + RESPONSE_SLACK_MS });
+      if (response === null) return;
       const answers = pb.ProduceResponse.decode(response).partitions;
       for (const [at, each] of batches.entries()) {
         const result = resultOf(answers[at] as pb.ProducedPartition);
         if (result !== null) this.#finish(each, result);
         if (result === null || "error" in result) continue;
-        const { topicId, records } = each.batch;
+        const { topicId, topic, partition, records } = each.batch;
+        partitions.refusedBatches.onAccepted(topic, partition, records);
         partitions.clients.record(topicId, clientKey(each.context, "write"), clock.wallMs(), recordCountOf(records), records.length);
       }
     } catch (error) {
-      if (error instanceof NetworkError || error instanceof ProtocolError) return;
       for (const each of batches) this.#finish(each, Promise.reject(error));
     }
   }

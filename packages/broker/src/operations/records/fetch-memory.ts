@@ -1,3 +1,4 @@
+import type { Budget } from "../../budget.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { MemoryReservation } from "../memory-reservation.ts";
@@ -5,7 +6,7 @@ import type { FetchPartition } from "./fetch.ts";
 import type { PartitionView } from "./partition-view.ts";
 
 /** A fetch that needs no more than this is small. When the memory budget for all responses is used up, it uses a separate budget. */
-const SMALL_FETCH_BYTES = 64 << 10;
+export const SMALL_FETCH_BYTES = 64 << 10;
 /** A fetch takes at most an eighth of the free memory. So responses shrink as memory gets short, and fetches seldom have to wait. */
 const FREE_MEMORY_DIVISOR = 8;
 
@@ -36,7 +37,7 @@ export function reserveForFetch(
   }
   if (askedBytes === 0) return { maxBytes: bytes.wanted, reservedBytes: 0, reserved: MemoryReservation.none };
   const { free } = answerBytes;
-  const maxBytes = Math.min(bytes.wanted, Math.max(bytes.needed, SMALL_FETCH_BYTES, Math.floor(free / FREE_MEMORY_DIVISOR)));
+  const maxBytes = Math.min(bytes.wanted, Math.max(bytes.needed, limitByFreeMemory(answerBytes)));
   let mostBytes = Math.min(maxBytes, askedBytes);
   // A fetch releases what it does not need as soon as it has read. So a closer estimate is worth its time only if the fetch has to wait.
   if (mostBytes > Math.min(free, quota.answerBytes.free))
@@ -47,6 +48,11 @@ export function reserveForFetch(
   const reservedBytes = Math.max(mostBytes, bytes.batch);
   const shared = reservedBytes > free && reservedBytes <= SMALL_FETCH_BYTES ? smallFetchBytes : answerBytes;
   return { maxBytes, reservedBytes, reserved: MemoryReservation.take([quota.answerBytes, shared], reservedBytes, signal) };
+}
+
+/** The most bytes that one fetch should read, given the memory that is free for all responses. */
+export function limitByFreeMemory({ free }: Budget): number {
+  return Math.max(SMALL_FETCH_BYTES, Math.floor(free / FREE_MEMORY_DIVISOR));
 }
 
 function hasRecordsFor({ fetchOffset }: FetchPartition, view: PartitionView | undefined): boolean {

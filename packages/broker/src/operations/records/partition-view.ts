@@ -3,7 +3,7 @@ import type { Partition } from "../../partition/partition.ts";
 import { type Isolation, type ReadableRange, readableEnd } from "../../partition/reading/readable.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
-import type { FetchPartition } from "./fetch.ts";
+import type { FetchPartition, FetchRequest } from "./fetch.ts";
 import { asProtocolError, findPartition } from "../find-partition.ts";
 import { nearestReplica } from "./nearest-replica.ts";
 
@@ -33,14 +33,18 @@ export interface PartitionView {
   readonly diverging: { readonly epoch: number; readonly endOffset: number } | null;
 }
 
+/** The replicas from which a client may read. */
+type ReplicaChoice = Pick<FetchRequest, "rack" | "fromAnyReplica">;
+
+export const LEADER_ONLY: ReplicaChoice = { rack: "" };
+
 /** Determines the range of offsets that a client may read from this broker's replica. Errors are returned in the view, not thrown.
- * @param rack the client's rack; empty if it reads only from leaders
  * @param refusal why the client may not read the topic, null if it may */
 export function viewPartition(
   components: Components<"config" | "image" | "nodeId" | "partitions">,
   context: RequestContext,
   wanted: FetchPartition,
-  rack: string,
+  { rack, fromAnyReplica }: ReplicaChoice,
   refusal: ProtocolError | null,
 ): PartitionView {
   const { isolation } = context;
@@ -48,8 +52,8 @@ export function viewPartition(
   try {
     if (refusal !== null) throw refusal;
     partition = findPartition(components, wanted.topicId, wanted.partition);
-    // A follower serves only clients in its own rack (KIP-392).
-    if (partition.role === "follower" && rack !== "" && rack === components.config.brokerRack)
+    // A follower serves the clients in its own rack (KIP-392).
+    if (partition.role === "follower" && (fromAnyReplica === true || (rack !== "" && rack === components.config.brokerRack)))
       return viewOf(partition, partition.requireFollowing(wanted.leaderEpoch, wanted.fetchOffset, wanted.lastFetchedEpoch), isolation);
     // All other clients must read from the leader: `requireReadable` throws if this replica does not lead.
     const readable = partition.requireReadable(wanted.leaderEpoch, wanted.fetchOffset);

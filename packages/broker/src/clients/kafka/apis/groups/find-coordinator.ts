@@ -1,11 +1,12 @@
 import { requiredRights } from "@ottla/metadata";
-import { kafka, murmur2, type pb, ProtocolError } from "@ottla/protocol";
+import { kafka, type pb, ProtocolError } from "@ottla/protocol";
 import { authorizationError } from "../../../../access/checks.ts";
 import { endpointsOf } from "../../../../operations/cluster/addresses.ts";
 import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi } from "../../api.ts";
+import { brokerFor } from "../../rendezvous.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 
@@ -47,24 +48,15 @@ export const findCoordinator = defineApi({
 /**
  * Finds the broker that clients are to use as the coordinator of a group. In fact every broker relays requests about groups to the
  * controllers. But all brokers name the same one, so that clients can ask it about many groups at once and each group is listed by one
- * broker. It is chosen by rendezvous hashing: when a broker stops, only its own groups get another coordinator.
+ * broker.
  * @returns a function of the group id; its result is undefined while no live broker is reachable through the client's listener
  */
 export function coordinatorFinder(
   components: Components<"config" | "image" | "nodeId">,
   context: RequestContext,
 ): (group: string) => pb.BrokerEndpoint | undefined {
-  const live = [...endpointsOf(components, context, components.image.brokers.keys())];
-  const weight = (group: string, { nodeId }: pb.BrokerEndpoint): number => murmur2(Buffer.from(`${nodeId} ${group}`)) >>> 0;
-  return (group) => {
-    let [best, bestWeight]: [pb.BrokerEndpoint | undefined, number] = [undefined, -1];
-    for (const broker of live) {
-      const brokerWeight = weight(group, broker);
-      if (brokerWeight > bestWeight || (brokerWeight === bestWeight && broker.nodeId < (best?.nodeId ?? 0)))
-        [best, bestWeight] = [broker, brokerWeight];
-    }
-    return best;
-  };
+  const live = endpointsOf(components, context, components.image.brokers.keys());
+  return (group) => brokerFor(group, live);
 }
 
 /**

@@ -1,6 +1,8 @@
 import { requiredRights } from "@ottla/metadata";
 import { assert, errorName, kafka, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
+import { isEntryBroker, mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
+import { listOffsetsAtEntry } from "../../entry-broker/list-offsets-at-entry.ts";
 import { wireCode } from "../../wire-error.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";
@@ -26,10 +28,9 @@ export const listOffsets = defineApi<kafka.ListOffsetsRequest, kafka.ListOffsets
   handle,
 });
 
-async function handle(
-  { operations, components, metrics }: KafkaComponents,
-  { version, context, body }: KafkaRequest<kafka.ListOffsetsRequest>,
-): Promise<kafka.ListOffsetsResponse> {
+async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.ListOffsetsRequest>): Promise<kafka.ListOffsetsResponse> {
+  const { operations, components, metrics } = broker;
+  const { version, context, body } = request;
   checkItemCount("ListOffsets", body.topics, ({ partitions }) => partitions);
   const requested: pb.ListOffsetsPartition[] = [];
   const [seen, repeated] = [new PartitionSet(), new PartitionSet()];
@@ -41,7 +42,13 @@ async function handle(
       requested.push({ topicId, partition, timestamp, leaderEpoch, atOffset: undefined });
     }
   }
-  const { partitions: found } = await operations.call("listOffsets", context, { partitions: requested, isolation: body.isolationLevel });
+  const call = { partitions: requested, isolation: body.isolationLevel };
+  const isAtEntry = mayBeKafkajs(request, "listOffsets") && isEntryBroker(components, context);
+  // The leaders need slots of their own to answer, so a request that waits for them must not hold one.
+  if (isAtEntry) request.pending.releaseSlot();
+  const { partitions: found } = await (isAtEntry
+    ? listOffsetsAtEntry(broker, context, call)
+    : operations.call("listOffsets", context, call));
   let at = 0;
   const topics = body.topics.map(({ name, partitions }) => ({
     name,

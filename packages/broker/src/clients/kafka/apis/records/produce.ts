@@ -4,6 +4,7 @@ import type { RequestContext } from "../../../../operations/context.ts";
 import { type ProducedPartition, type ProduceRequest, releaseWhenAppended } from "../../../../operations/records/produce.ts";
 import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
+import { mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
 import { Forwarder } from "../../forwarder.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
@@ -15,8 +16,6 @@ const FIRST_WITH_BATCHES = 3;
 /** First version that may carry batches compressed with zstd (KIP-110). */
 const FIRST_WITH_ZSTD = 7;
 const ZSTD = 4;
-/** The newest version that kafkajs sends. */
-const LAST_OF_KAFKAJS = 7;
 /** First version that adds partitions to a transaction with their first batch (KIP-890). */
 const FIRST_THAT_ADDS_PARTITIONS = 12;
 /** First version that identifies topics by id, and not by name. */
@@ -70,7 +69,8 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
 });
 
 /** Appends the batches. The results are in the order of the request. */
-function append({ operations, components }: KafkaComponents, { version, context, body, pending }: Request): AppendResults {
+function append({ operations, components, leaderRequests }: KafkaComponents, received: Request): AppendResults {
+  const { version, context, body, pending } = received;
   const { acks, timeoutMs } = body;
   const requestError = errorOfRequest(version);
   const partitions: ProduceRequest["partitions"][number][] = [];
@@ -85,11 +85,10 @@ function append({ operations, components }: KafkaComponents, { version, context,
   }
   const producer = { transactionalId: body.transactionalId ?? "", addsPartitions: version >= FIRST_THAT_ADDS_PARTITIONS };
   const { connection } = pending;
-  // Nothing in a request identifies kafkajs. But it never names its software (KIP-511), unlike the current versions of other clients.
-  const mayBeKafkajs = version <= LAST_OF_KAFKAJS && connection.softwareName === "";
-  const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer, mayReuseSequences: mayBeKafkajs };
-  if (!mayBeKafkajs || components.image.brokers.size < 2) return operations.call("produce", context, request);
-  connection.forwarder ??= new Forwarder(components);
+  const isKafkajs = mayBeKafkajs(received, "produce");
+  const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer, mayReuseSequences: isKafkajs };
+  if (!isKafkajs || components.image.brokers.size < 2) return operations.call("produce", context, request);
+  connection.forwarder ??= new Forwarder(components, leaderRequests);
   return connection.forwarder.produce(context, request, (here) => operations.call("produce", context, here));
 }
 

@@ -5,6 +5,7 @@ import type { Components } from "../../../../operations/components.ts";
 import { type RequestContext, withTimeout } from "../../../../operations/context.ts";
 import { addressOf, controllerAmong } from "../../../../operations/cluster/addresses.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
+import { leaderOfAll } from "../../entry-broker/entry-broker.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { authorizedOnCluster } from "../cluster/authorized-operations.ts";
@@ -36,6 +37,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
   // Clients consider the cluster down when a response contains no brokers. If the list would be empty, this broker lists itself.
   const brokers = answer.brokers.length > 0 ? answer.brokers : ownEndpoint(components, context);
   const leaders = new LeaderAvailability(components, brokers);
+  const entryBroker = leaderOfAll(components, request);
   return {
     throttleTimeMs: 0,
     brokers: [...brokers, ...recentlyFencedBrokers(components, context)].map(({ nodeId, host, port, rack }) => ({
@@ -51,7 +53,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
     topics: answer.topics.map((topic) => {
       if (topic.errorCode !== 0) metrics.countError("Metadata", topic.errorCode);
       return {
-        ...describe(topic, version, leaders),
+        ...describe(topic, version, leaders, entryBroker),
         ...(body.includeTopicAuthorizedOperations && topic.errorCode !== errors.TOPIC_AUTHORIZATION_FAILED.code
           ? { topicAuthorizedOperations: components.access.authorizedOperations(context, "topic", topic.name) }
           : {}),
@@ -104,7 +106,8 @@ function errorForClient(error: ErrorName): ErrorName {
   return temporaryErrors.has(error) ? "LEADER_NOT_AVAILABLE" : error;
 }
 
-function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvailability): Topics[number] {
+/** @param entryBroker is named as the leader of every partition, even of one without a leader, for which it then waits */
+function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvailability, entryBroker: number | undefined): Topics[number] {
   const idField = topic.topicId.length > 0 ? { topicId: uuidFromBytes(topic.topicId) } : {};
   return {
     errorCode: metadataErrorCode(version, errorForClient(errorName(topic.errorCode))),
@@ -113,9 +116,9 @@ function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvail
     ...idField,
     isInternal: isInternalTopic(topic.name),
     partitions: topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr, offline }) => ({
-      errorCode: metadataErrorCode(version, leaders.error(leader)),
+      errorCode: metadataErrorCode(version, leaders.error(entryBroker ?? leader)),
       partitionIndex: partition,
-      leaderId: leaders.error(leader) === "NONE" ? leader : NO_LEADER,
+      leaderId: leaders.error(entryBroker ?? leader) === "NONE" ? (entryBroker ?? leader) : NO_LEADER,
       leaderEpoch,
       replicaNodes: replicas,
       isrNodes: isr,

@@ -1,0 +1,50 @@
+/**
+ * If a send of kafkajs goes to several brokers and one of them fails, the retry skips the brokers that have answered, and silently drops
+ * the records that now belong to them. So kafkajs is told that one broker, its entry broker, leads all partitions. Each send is then one
+ * request, which is retried whole. The entry broker passes the requests on to the real leaders (ADR 0036).
+ */
+import { type kafka, needsLevel16Forms } from "@ottla/protocol";
+import { endpointsOf } from "../../../operations/cluster/addresses.ts";
+import type { Components } from "../../../operations/components.ts";
+import type { RequestContext } from "../../../operations/context.ts";
+import type { KafkaRequest } from "../api.ts";
+import { brokerFor } from "../rendezvous.ts";
+
+/** The versions of the requests that kafkajs sends. */
+export const KAFKAJS_VERSIONS = { apiVersions: 2, metadata: 6, produce: 7, fetch: 11, listOffsets: 3 } as const;
+
+export type EntryComponents = Components<"config" | "controllerLink" | "image" | "nodeId">;
+
+/** Whether a request may come from kafkajs. Nothing proves that, so the few old clients that send the same versions are served alike. */
+export function mayBeKafkajs({ version, pending }: KafkaRequest<unknown>, api: "produce" | "fetch" | "listOffsets"): boolean {
+  return pending.connection.mayBeKafkajs && version <= KAFKAJS_VERSIONS[api];
+}
+
+/**
+ * The broker that a Metadata response names as the leader of all partitions; undefined if it names the real leaders. kafkajs's admin must
+ * see the real ones. It is recognized because it never allows topics to be created, while producers and consumers do by default.
+ */
+export function leaderOfAll(components: EntryComponents, request: KafkaRequest<kafka.MetadataRequest>): number | undefined {
+  const { version, pending, body, context } = request;
+  const isKafkajs = pending.connection.mayBeKafkajs && version === KAFKAJS_VERSIONS.metadata;
+  return isKafkajs && body.allowAutoTopicCreation ? entryBrokerOf(components, context) : undefined;
+}
+
+/** Whether this broker must serve the client for all partitions, also for those that it does not lead. */
+export function isEntryBroker(components: EntryComponents, context: RequestContext): boolean {
+  const entry = entryBrokerOf(components, context);
+  // While the controllers are down, no broker names itself. So any of them may have been named by another.
+  return entry === components.nodeId || (entry !== undefined && components.controllerLink.contact.lost);
+}
+
+/** Depends only on the client id, because a client's address can differ from connection to connection. */
+function entryBrokerOf(components: EntryComponents, context: RequestContext): number | undefined {
+  const { image, nodeId, controllerLink } = components;
+  // A broker of the last release cannot serve as an entry broker.
+  if (image.brokers.size < 2 || needsLevel16Forms(image.metadataVersion)) return undefined;
+  const healthy = image.brokers
+    .values()
+    .filter((broker) => !broker.shuttingDown && broker.demotion === undefined && !(broker.nodeId === nodeId && controllerLink.contact.lost))
+    .map((broker) => broker.nodeId);
+  return brokerFor(context.clientId, endpointsOf(components, context, healthy))?.nodeId;
+}

@@ -1,0 +1,94 @@
+import { requiredRights } from "@ottla/metadata";
+import { countRecords, errorName, pb, ProtocolError, services, uuidToBytes } from "@ottla/protocol";
+import type { RequestContext } from "../../../operations/context.ts";
+import { MemoryReservation } from "../../../operations/memory-reservation.ts";
+import { limitByFreeMemory, SMALL_FETCH_BYTES } from "../../../operations/records/fetch-memory.ts";
+import type { FetchedPartition, FetchRequest } from "../../../operations/records/fetch.ts";
+import { clientKey } from "../../../operations/topics/topic-clients.ts";
+import type { KafkaComponents } from "../api.ts";
+
+/** How long a leader may be silent beyond the fetch's own wait. */
+const SILENCE_MS = 10_000;
+
+/** The result of a partition about which nothing is known. */
+export const NOTHING_FETCHED: FetchedPartition = {
+  error: null,
+  leader: undefined,
+  highWatermark: -1,
+  lastStableOffset: -1,
+  logStartOffset: -1,
+  compaction: null,
+  leaderEpoch: -1,
+  diverging: null,
+  preferredReplica: -1,
+  aborted: [],
+  records: [],
+  bytes: 0,
+};
+
+/**
+ * Fetches from another broker for a client of this one, and counts the records for that client. The caller has checked its rights.
+ * @param context its `draining` signal cancels the fetch
+ * @returns the results in the order of the request, with NOT_LEADER_OR_FOLLOWER if the leader has not answered
+ */
+export async function fetchFromLeader(
+  { components, leaderRequests }: KafkaComponents,
+  context: RequestContext,
+  leader: number,
+  request: FetchRequest,
+): Promise<FetchedPartition[]> {
+  const { answerBytes, clock, config, nodeId } = components;
+  const { maxWaitMs, minBytes, rack, partitions } = request;
+  // A fetch that waits asks for little and reserves nothing, so that idle consumers hold no memory.
+  const limitBytes = maxWaitMs > 0 ? SMALL_FETCH_BYTES : limitByFreeMemory(answerBytes);
+  const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, context.fetchSize.limitBytes, limitBytes);
+  const message = pb.FetchRequest.encode({
+    correlationId: 1,
+    maxWaitMs,
+    minBytes,
+    maxBytes,
+    isolation: context.isolation === "read_committed" ? 1 : 0,
+    rack,
+    partitions: partitions.map(({ topicId, partition, fetchOffset, maxBytes: partitionBytes, leaderEpoch }) => ({
+      topicId: uuidToBytes(topicId),
+      partition,
+      fetchOffset,
+      maxBytes: Math.max(0, partitionBytes),
+      leaderEpoch,
+      lastEpoch: undefined,
+      fromLeader: false,
+    })),
+  });
+  const memory = await MemoryReservation.take([context.quota.answerBytes, answerBytes], maxWaitMs > 0 ? 0 : maxBytes, context.signal);
+  const signal = AbortSignal.any([context.signal, context.draining]);
+  const asking = { leader, partitions, service: services.fetch, message: [message], silenceMs: maxWaitMs + SILENCE_MS, signal };
+  const response = await leaderRequests.ask(asking).finally(() => memory.shrinkTo(0));
+  const answers = response === null ? [] : pb.FetchResponse.decode(response).partitions;
+  if (answers.length !== partitions.length) {
+    const text = `Broker ${nodeId} got no response from broker ${leader}, which leads the partition: refresh the metadata and try again`;
+    const error = signal.aborted ? null : new ProtocolError("NOT_LEADER_OR_FOLLOWER", text);
+    return partitions.map(() => ({ ...NOTHING_FETCHED, error }));
+  }
+  return partitions.map(({ topicId }, at) => {
+    const fetched = resultOf(answers[at] as pb.FetchedPartition);
+    context.quota.charge(requiredRights.fetch.quota, fetched.bytes);
+    components.partitions.clients.record(topicId, clientKey(context, "read"), clock.wallMs(), countRecords(fetched.records), fetched.bytes);
+    return fetched;
+  });
+}
+
+function resultOf(answer: pb.FetchedPartition): FetchedPartition {
+  const { errorCode, errorMessage, highWatermark, lastStableOffset, logStartOffset, leaderEpoch, aborted, records } = answer;
+  return {
+    ...NOTHING_FETCHED,
+    error: errorCode === 0 ? null : new ProtocolError(errorName(errorCode), errorMessage),
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
+    leaderEpoch,
+    preferredReplica: answer.preferredReplica ?? -1,
+    aborted,
+    records: records.length > 0 ? [records] : [],
+    bytes: records.length,
+  };
+}

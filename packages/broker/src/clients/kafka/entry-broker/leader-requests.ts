@@ -1,0 +1,73 @@
+import { type Frame, NetworkError } from "@ottla/host";
+import { ProtocolError, type Uuid } from "@ottla/protocol";
+import { Budget } from "../../../budget.ts";
+import type { Components } from "../../../operations/components.ts";
+
+/** Each request needs a session of its own. A node accepts 4,096, and replication must always get some of them. */
+const REQUESTS_MAX = 512;
+/** How often a request that waits for a broker checks whether that broker still leads. */
+const CHECK_MS = 500;
+
+export interface PartitionId {
+  readonly topicId: Uuid;
+  readonly partition: number;
+}
+
+interface LeaderRequest {
+  readonly leader: number;
+  /** The partitions for which the broker is asked. */
+  readonly partitions: readonly PartitionId[];
+  /** The name of a gRPC service that brokers offer to clients. */
+  readonly service: string;
+  readonly message: Frame;
+  /** The request fails after this time without progress. */
+  readonly silenceMs: number;
+  readonly signal?: AbortSignal;
+}
+
+/** The partition's leader according to this broker's metadata; -1 if it has none, or does not exist. */
+export function leaderOf({ image }: Components<"image">, { topicId, partition }: PartitionId): number {
+  return image.topic(topicId)?.partitions[partition]?.leader ?? -1;
+}
+
+/** The requests that a broker sends to leaders on behalf of its Kafka clients. */
+export class LeaderRequests {
+  readonly #components: Components<"askBroker" | "clock" | "image">;
+  readonly #running = new Budget(REQUESTS_MAX);
+
+  constructor(components: Components<"askBroker" | "clock" | "image">) {
+    this.#components = components;
+  }
+
+  /** Whether a request may wait for records at the leader. Half of the limit is kept for requests that are answered at once. */
+  get hasRoomToWait(): boolean {
+    return this.#running.free > REQUESTS_MAX / 2;
+  }
+
+  /**
+   * Sends one request to the leader of some partitions. A frozen leader never answers, so the wait ends soon after it has been replaced.
+   * @returns the response; null if none has come, or if `signal` has aborted
+   */
+  async ask({ leader, partitions, service, message, silenceMs, signal }: LeaderRequest): Promise<Uint8Array | null> {
+    const { askBroker, clock } = this.#components;
+    const replaced = new AbortController();
+    const abandoned = signal === undefined ? replaced.signal : AbortSignal.any([signal, replaced.signal]);
+    const check = (): void => {
+      const stillLeads = partitions.some((each) => leaderOf(this.#components, each) === leader);
+      // A healthy broker gets time to answer after it has handed over, because a batch without a response is sent again.
+      timer = clock.after(CHECK_MS, stillLeads ? check : () => replaced.abort(new Error(`Broker ${leader} no longer leads`)));
+    };
+    let timer = clock.after(CHECK_MS, check);
+    let taken = 0;
+    try {
+      taken = this.#running.tryTake(1) ?? (await this.#running.take(1, abandoned));
+      return await askBroker(leader, service, message, abandoned, silenceMs);
+    } catch (error) {
+      if (abandoned.aborted || error instanceof NetworkError || error instanceof ProtocolError) return null;
+      throw error;
+    } finally {
+      this.#running.give(taken);
+      timer.cancel();
+    }
+  }
+}
