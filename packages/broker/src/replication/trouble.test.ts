@@ -60,7 +60,15 @@ describe("errors of one partition", () => {
     void (async () => {
       for await (const frame of session.frames) heard.push(decodeFrame(frame));
     })();
-    const held = { endOffset: 0, durableOffset: 0, startOffset: 0, relaxed: false, damaged: false, refusesWrites: false, hasConsumers: false };
+    const held = {
+      endOffset: 0,
+      durableOffset: 0,
+      startOffset: 0,
+      relaxed: false,
+      damaged: false,
+      refusesWrites: false,
+      hasConsumers: false,
+    };
     const id = (partition: number) => ({ topicId: uuidToBytes(topicId), partition, leaderEpoch: 0 });
     const wishes = [0, 1].map((partition) => ({
       ...id(partition),
