@@ -160,7 +160,7 @@ describe("idempotent producers", () => {
     for (let i = 0; i < 3; i++) {
       const answer = await rig.kafkaClient.ask(initProducerId, version, {
         transactionalId: null,
-        transactionTimeoutMs: 0,
+        transactionTimeoutMs: 60_000,
         producerId: 7,
         producerEpoch: 3,
       });

@@ -1,6 +1,6 @@
 import { kafka, ProtocolError } from "@ottla/protocol";
 import { messageOf } from "@ottla/host";
-import type { RequestContext } from "../../../../operations/context.ts";
+import { firstIdempotentEpoch } from "../../../../operations/records/reused-sequence.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";
@@ -27,7 +27,7 @@ async function handle(broker: KafkaComponents, request: Request): Promise<kafka.
     return {
       errorCode: 0,
       ...(await (body.transactionalId === null
-        ? initIdempotent(broker, context)
+        ? initIdempotent(broker, request)
         : initTransactional(broker, request, body.transactionalId))),
     };
   } catch (error) {
@@ -47,10 +47,11 @@ async function handle(broker: KafkaComponents, request: Request): Promise<kafka.
 /** Gives an idempotent producer a new id, even if it already has one. */
 async function initIdempotent(
   { operations }: KafkaComponents,
-  context: RequestContext,
+  { context, body, pending }: Request,
 ): Promise<{ producerId: number; producerEpoch: number }> {
   try {
-    return await operations.call("initProducerId", context, { transactionalId: "", transactionTimeoutMs: 0 });
+    const { producerId } = await operations.call("initProducerId", context, { transactionalId: "", transactionTimeoutMs: 0 });
+    return { producerId, producerEpoch: firstIdempotentEpoch(pending.connection.softwareName, body.transactionTimeoutMs) };
   } catch (cause) {
     if (cause instanceof ProtocolError && cause.error === "CLUSTER_AUTHORIZATION_FAILED") throw cause;
     // The controllers are unavailable at the moment. Every client retries on COORDINATOR_LOAD_IN_PROGRESS.
