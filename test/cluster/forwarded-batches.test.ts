@@ -1,7 +1,7 @@
 import type { Settings } from "@ottla/node";
 import { encodeBatchSync, type ErrorName, errorName, kafka } from "@ottla/protocol";
 import { TransactionsV1Connection } from "@ottla/testbed";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { cluster } from "./three-nodes.test.kit.ts";
 
 const slow = { tags: "slow" } as const;
@@ -30,6 +30,7 @@ async function start(settings: Settings = {}) {
     admin,
     ask,
     dial,
+    disconnect: (): void => connection.close(),
     async send(value: string, version = 7): Promise<ErrorName> {
       const records = encodeBatchSync([{ key: null, value: Buffer.from(value), timestamp: clock.wallMs() }]);
       const topicData = [{ name: place.topic, partitionData: [{ index: 0, records }] }];
@@ -82,6 +83,23 @@ test("a broker whose disk hangs forwards the batch that it was writing, once it 
   at.host(1).disk.resume();
   expect(results).toEqual(["NONE", "NONE"]);
   expect([...new Set(await at.stored())]).toEqual(["first", "second"]);
+});
+
+test("a broker keeps its disk from blocking the event loop for as long as a producer that may be kafkajs is connected", slow, async () => {
+  await using at = await start();
+  let holds = 0;
+  vi.spyOn(at.host(1).disk, "avoidBlocking").mockImplementation(() => {
+    holds++;
+    return { [Symbol.dispose]: () => void holds-- };
+  });
+  await at.clock.run(at.send("another client", 8));
+  expect(holds).toBe(0);
+  for (const value of ["first", "second"]) await at.clock.run(at.send(value));
+  await at.clock.advance(10_000);
+  expect(holds).toBe(1);
+  at.disconnect();
+  await at.clock.advance(100);
+  expect(holds).toBe(0);
 });
 
 test("a client that never refreshes its metadata is sent to the new leader after six minutes", slow, async () => {

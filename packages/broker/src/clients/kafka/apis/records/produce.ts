@@ -88,7 +88,12 @@ function append({ operations, components, leaderRequests }: KafkaComponents, rec
   const isKafkajs = mayBeKafkajs(received, "produce");
   const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer, mayReuseSequences: isKafkajs };
   if (!isKafkajs || components.image.brokers.size < 2) return operations.call("produce", context, request);
-  connection.forwarder ??= new Forwarder(components, leaderRequests);
+  if (connection.forwarder === null) {
+    connection.forwarder = new Forwarder(components, leaderRequests);
+    // kafkajs does not leave a broker that has stopped answering, so this one must be able to forward even if its disk hangs.
+    const hold = components.avoidBlockingOnDisk();
+    void connection.ended.finally(() => hold[Symbol.dispose]());
+  }
   return connection.forwarder.produce(context, request, (here) => operations.call("produce", context, here));
 }
 
