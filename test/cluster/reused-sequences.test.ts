@@ -13,7 +13,8 @@ interface SendOptions {
   readonly nodeId?: number | undefined;
   readonly version?: number;
   readonly codec?: "none" | "gzip";
-  readonly client?: "kafkajs" | "Java" | "Sarama";
+  /** Since version 1.45.1, Sarama writes the same header as kafkajs. */
+  readonly client?: "kafkajs" | "Java" | "Sarama 1.43";
   readonly producer?: { readonly transactionalId: string | null; readonly producerId: number; readonly producerEpoch: number };
   /** By default each batch has a later timestamp than the one before, like a retry of kafkajs. */
   readonly timestamp?: number;
@@ -26,7 +27,7 @@ function writeAs(client: SendOptions["client"], batch: Uint8Array): void {
   const [leaderEpochAt, crcAt, attributesAt, maxTimestampAt] = [12, 17, 21, 35];
   const header = new DataView(batch.buffer, batch.byteOffset);
   header.setInt32(leaderEpochAt, client === "Java" ? -1 : 0);
-  if (client === "Sarama") header.setBigInt64(maxTimestampAt, -1n);
+  if (client === "Sarama 1.43") header.setBigInt64(maxTimestampAt, -1n);
   header.setUint32(crcAt, crc32c(batch.subarray(attributesAt)));
 }
 
@@ -57,6 +58,16 @@ async function start(configs: Record<string, string> = {}) {
   return {
     ...nodes,
     send,
+    /** Asks for the id and epoch of a producer without transactions. */
+    async idempotentProducer(transactionTimeoutMs: number) {
+      const connection = await dial();
+      const header = { correlationId: 1, clientId: "shop", unknownTags: [] };
+      void connection.send(kafka.encodeRequest(apis.initProducerId, 1, header, { transactionalId: null, transactionTimeoutMs }));
+      const frame = await clock.run(connection.frames[Symbol.asyncIterator]().next());
+      connection.close();
+      const { producerId, producerEpoch } = kafka.decodeResponse(apis.initProducerId, 1, frame.value as Uint8Array).body;
+      return { transactionalId: null, producerId, producerEpoch };
+    },
     /** @returns a function that sends these values in one transaction, all with sequence 0, and gives the result of each send */
     async transactions(options: SendOptions = {}) {
       const connection = new TransactionsV1Connection(await dial());
@@ -154,10 +165,26 @@ test("a retry with more records is not acknowledged as a duplicate of an older b
   expect(await at.send(0, ["c", "d"])).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
 });
 
-test("a retry of Sarama is a duplicate, although its interceptors have changed the records again", slow, async () => {
+test("a retry of an older Sarama is a duplicate, although its interceptors have changed the records again", slow, async () => {
   await using at = await start();
-  for (const value of ["a+", "a++"]) expect(await at.send(0, [value], { client: "Sarama" })).toBe("NONE");
+  for (const value of ["a+", "a++"]) expect(await at.send(0, [value], { client: "Sarama 1.43" })).toBe("NONE");
   expect(await at.stored()).toEqual(["a+"]);
+});
+
+test.for([1, 2])("a changed retry of Sarama is a duplicate at node %i, although its header is that of kafkajs", slow, async (nodeId) => {
+  await using at = await start();
+  const [sarama, kafkajs] = [await at.idempotentProducer(0), await at.idempotentProducer(60_000)];
+  for (const value of ["a+", "a++"]) expect(await at.send(0, [value], { producer: sarama, nodeId })).toBe("NONE");
+  for (const value of ["b", "c"]) expect(await at.send(0, [value], { producer: kafkajs, nodeId })).toBe("NONE");
+  expect(await at.stored()).toEqual(["a+", "b", "c"]);
+});
+
+test("new records of a transactional producer are stored in a later epoch too", slow, async () => {
+  await using at = await start();
+  await at.transactions();
+  const transaction = await at.transactions();
+  for (const value of ["a", "b"]) expect(await transaction([value], "commit")).toEqual(["NONE"]);
+  expect(await at.stored()).toEqual(["a", "b"]);
 });
 
 test("a late copy of an aborted batch of Java's producer does not join the next transaction", slow, async () => {
