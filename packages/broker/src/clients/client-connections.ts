@@ -29,6 +29,8 @@ const CHECK_EVERY_MS = 1000;
 const SMALL_FETCH_MEMORY_DIVISOR = 16;
 /** Small requests that write no records may use an eighth on top of the memory for requests. */
 const SMALL_REQUEST_MEMORY_DIVISOR = 8;
+/** Requests from other brokers may use half as much again. */
+const FORWARDED_REQUEST_MEMORY_DIVISOR = 2;
 
 /** The budgets, metrics and quotas that all connections of a broker have in common. */
 function sharedByClients({ config, clock, logger, image }: ComponentsWithoutBudgets): SharedByClients {
@@ -39,6 +41,7 @@ function sharedByClients({ config, clock, logger, image }: ComponentsWithoutBudg
     scheduler: new FairScheduler(clock),
     requestBytes: new Budget(config.queuedMaxRequestBytes),
     smallRequestBytes: new Budget(Math.ceil(config.queuedMaxRequestBytes / SMALL_REQUEST_MEMORY_DIVISOR)),
+    forwardedRequestBytes: new Budget(Math.ceil(config.queuedMaxRequestBytes / FORWARDED_REQUEST_MEMORY_DIVISOR)),
     requestSlots: new Budget(config.queuedMaxRequests),
     answerBytes: new Budget(config.queuedMaxRequestBytes),
     smallFetchBytes: new Budget(Math.ceil(config.queuedMaxRequestBytes / SMALL_FETCH_MEMORY_DIVISOR)),
@@ -95,11 +98,11 @@ export class ClientConnections {
   get load(): ClientLoad {
     const all = this.#connections.size;
     const kafkaConnections = [...this.#connections].filter(({ protocol }) => protocol === this.#kafka).length;
-    const { requestBytes, smallRequestBytes, answerBytes, smallFetchBytes } = this.#shared;
+    const { requestBytes, smallRequestBytes, forwardedRequestBytes, answerBytes, smallFetchBytes } = this.#shared;
     return {
       sessions: all - kafkaConnections,
       kafkaConnections,
-      requestBytes: requestBytes.used + smallRequestBytes.used,
+      requestBytes: requestBytes.used + smallRequestBytes.used + forwardedRequestBytes.used,
       answerBytes: answerBytes.used + smallFetchBytes.used,
     };
   }

@@ -1,4 +1,5 @@
 import { type Frame, LARGE_FRAME_BYTES } from "@ottla/host";
+import { isBroker } from "../authentication/identity.ts";
 import { MemoryReservation } from "../operations/memory-reservation.ts";
 import type { RequestContext } from "../operations/context.ts";
 import type { Budget } from "../budget.ts";
@@ -42,7 +43,8 @@ export class PendingRequest {
     this.connection = connection;
     this.bytes = bytes;
     this.#diskUse = diskUse;
-    this.#messageBudget = connection.shared.requestBytes;
+    const { requestBytes, forwardedRequestBytes } = connection.shared;
+    this.#messageBudget = isBroker(connection.context.principal) ? forwardedRequestBytes : requestBytes;
     this.arrivedMs = arrivedMs;
     this.itemCount = Math.floor(bytes / ITEM_BYTES_MIN);
   }

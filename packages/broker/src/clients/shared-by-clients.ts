@@ -17,6 +17,11 @@ export interface SharedByClients {
   readonly requestBytes: Budget;
   /** Memory for small requests that write no records, while `requestBytes` is used up. */
   readonly smallRequestBytes: Budget;
+  /**
+   * Memory for the requests that other brokers make for their clients. Those clients hold `requestBytes` at their own broker meanwhile, so
+   * two brokers would wait for each other if these requests needed it too.
+   */
+  readonly forwardedRequestBytes: Budget;
   /** Limits how many requests read the disk at once; each takes one slot. */
   readonly requestSlots: Budget;
   /** Memory for responses that are ready but that the clients have not read yet. */
