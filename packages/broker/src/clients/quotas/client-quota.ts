@@ -1,6 +1,7 @@
 import type { Clock } from "@ottla/host";
 import type { ClusterImage, QuotaLimit, Quotas } from "@ottla/metadata";
 import { ANONYMOUS, type QuotaKind } from "@ottla/protocol";
+import { isBroker } from "../../authentication/identity.ts";
 import type { Quota, RequestContext } from "../../operations/context.ts";
 import type { Budget } from "../../budget.ts";
 import type { QuotaUsage } from "./rates.ts";
@@ -99,6 +100,8 @@ export class ClientQuota implements Quota {
     const { quotas } = this.#options.image;
     if (quotas.size === 0) return null;
     const { principal, kafkaPrincipal, clientId } = this.#options.client();
+    // A broker that passes requests on has charged its own client. The default quota would otherwise limit all its clients together.
+    if (isBroker(principal)) return null;
     if (quotas !== this.#quotas || quotas.revision !== this.#quotasRevision || clientId !== this.#clientId) {
       this.#limits.clear();
       this.#quotas = quotas;
