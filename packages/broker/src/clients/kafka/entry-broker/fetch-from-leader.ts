@@ -1,8 +1,7 @@
 import { requiredRights } from "@ottla/metadata";
 import { countRecords, errorName, pb, ProtocolError, services, uuidToBytes } from "@ottla/protocol";
+import { topicAuthorizer } from "../../../access/checks.ts";
 import type { RequestContext } from "../../../operations/context.ts";
-import { MemoryReservation } from "../../../operations/memory-reservation.ts";
-import { limitByFreeMemory, SMALL_FETCH_BYTES } from "../../../operations/records/fetch-memory.ts";
 import type { FetchedPartition, FetchRequest } from "../../../operations/records/fetch.ts";
 import { clientKey } from "../../../operations/topics/topic-clients.ts";
 import type { KafkaComponents } from "../api.ts";
@@ -27,7 +26,7 @@ export const NOTHING_FETCHED: FetchedPartition = {
 };
 
 /**
- * Fetches from another broker for a client of this one, and counts the records for that client. The caller has checked its rights.
+ * Fetches from another broker for a client of this one, and counts the records for that client.
  * @param context its `draining` signal cancels the fetch
  * @returns the results in the order of the request, with NOT_LEADER_OR_FOLLOWER if the leader has not answered
  */
@@ -37,11 +36,8 @@ export async function fetchFromLeader(
   leader: number,
   request: FetchRequest,
 ): Promise<FetchedPartition[]> {
-  const { answerBytes, clock, config, nodeId } = components;
-  const { maxWaitMs, minBytes, rack, partitions } = request;
-  // A fetch that waits asks for little and reserves nothing, so that idle consumers hold no memory.
-  const limitBytes = maxWaitMs > 0 ? SMALL_FETCH_BYTES : limitByFreeMemory(answerBytes);
-  const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, context.fetchSize.limitBytes, limitBytes);
+  const { clock, nodeId } = components;
+  const { maxWaitMs, minBytes, maxBytes, rack, partitions } = request;
   const message = pb.FetchRequest.encode({
     correlationId: 1,
     maxWaitMs,
@@ -59,17 +55,20 @@ export async function fetchFromLeader(
       fromLeader: false,
     })),
   });
-  const memory = await MemoryReservation.take([context.quota.answerBytes, answerBytes], maxWaitMs > 0 ? 0 : maxBytes, context.signal);
   const signal = AbortSignal.any([context.signal, context.draining]);
   const asking = { leader, partitions, service: services.fetch, message: [message], silenceMs: maxWaitMs + SILENCE_MS, signal };
-  const response = await leaderRequests.ask(asking).finally(() => memory.shrinkTo(0));
+  const response = await leaderRequests.ask(asking);
   const answers = response === null ? [] : pb.FetchResponse.decode(response).partitions;
   if (answers.length !== partitions.length) {
     const text = `Broker ${nodeId} got no response from broker ${leader}, which leads the partition: refresh the metadata and try again`;
     const error = signal.aborted ? null : new ProtocolError("NOT_LEADER_OR_FOLLOWER", text);
     return partitions.map(() => ({ ...NOTHING_FETCHED, error }));
   }
+  // The leader sees only this broker. The client's rights are checked after the wait, because it may have lost them meanwhile.
+  const authorizationErrorFor = topicAuthorizer(components, context, requiredRights.fetch);
   return partitions.map(({ topicId }, at) => {
+    const refusal = authorizationErrorFor?.(topicId) ?? null;
+    if (refusal !== null) return { ...NOTHING_FETCHED, error: refusal };
     const fetched = resultOf(answers[at] as pb.FetchedPartition);
     context.quota.charge(requiredRights.fetch.quota, fetched.bytes);
     components.partitions.clients.record(topicId, clientKey(context, "read"), clock.wallMs(), countRecords(fetched.records), fetched.bytes);
