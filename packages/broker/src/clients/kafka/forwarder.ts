@@ -15,10 +15,15 @@ import { leaderOf, type LeaderRequests } from "./entry-broker/leader-requests.ts
  */
 const FORWARDING_MS = 360_000;
 const PARTITIONS_MAX = 10_000;
-/** How long a batch waits for a leader that accepts it. */
+/** How long a batch waits for a leader that accepts it, after its first attempt has failed. */
 const LEADER_WAIT_MS = 10_000;
-/** The same while this broker stops: the others may be stopping too. */
-const STOPPING_LEADER_WAIT_MS = 1000;
+/** How long a batch stays in the queue while this broker stops: the others may be stopping too. */
+const STOPPING_WAIT_MS = 1000;
+/**
+ * How long a batch that is out of order waits for the previous one. kafkajs has one request in flight for each broker, so two can overtake
+ * each other when its entry broker changes. After that error it takes sequence numbers back that are in use, and loses records.
+ */
+const PREVIOUS_BATCH_WAIT_MS = 3000;
 const RETRY_PAUSE_MS = 50;
 /** Lets the leader's response to a timeout still arrive. */
 const RESPONSE_SLACK_MS = 1000;
@@ -29,7 +34,7 @@ type ForwarderComponents = EntryComponents & Components<"clock" | "partitions">;
 type Batch = ProduceRequest["partitions"][number];
 type Results = ProducedPartition[] | Promise<ProducedPartition[]>;
 
-/** A batch that this broker could not commit as the leader. */
+/** A batch that this broker could not commit as the leader, or not yet. */
 interface Misdirected {
   readonly context: RequestContext;
   readonly request: ProduceRequest;
@@ -40,6 +45,10 @@ interface Misdirected {
   /** What the client is told if no leader answers. */
   readonly refusal: ProducedPartition;
   readonly result: PromiseWithResolvers<ProducedPartition>;
+  /** When the first attempt to forward it ended without a result. */
+  failedMs?: number;
+  /** When a leader first found it out of order. */
+  outOfOrderMs?: number;
 }
 
 /**
@@ -116,7 +125,9 @@ export class Forwarder {
     const record = this.#recordOf(batch);
     if (record === undefined) return false;
     // A replica whose log has failed reports that, even after it has lost the leadership.
-    if (!isNotLeaderError(error) && !(error.error === "KAFKA_STORAGE_ERROR" && record.leader !== nodeId)) return false;
+    const isMisdirected = isNotLeaderError(error) || (error.error === "KAFKA_STORAGE_ERROR" && record.leader !== nodeId);
+    // A batch that is out of order waits in the queue too, and this broker sends it to itself.
+    if (!isMisdirected && !isOutOfOrder(error)) return false;
     // A leader that runs the last release would let a late batch begin a transaction.
     if (isTransactional(batch.records) && needsLevel16Forms(image.metadataVersion)) return false;
     const nowMs = clock.monotonicMs();
@@ -133,14 +144,17 @@ export class Forwarder {
 
   /** Sends in rounds, with one request for each leader. A batch that must be sent again stays ahead of the later ones. */
   async #sendAll(): Promise<void> {
+    const { clock } = this.#components;
     this.#isSending = true;
     // The other batches that arrive in this turn of the event loop join the first round.
-    await new Promise<void>((resolve) => this.#components.clock.soon(resolve));
+    await new Promise<void>((resolve) => clock.soon(resolve));
     while (this.#queue.size > 0) {
       const round = this.#nextRound();
       const byLeader = Map.groupBy(round, ({ batch }) => leaderOf(this.#components, batch));
       await Promise.all([...byLeader].map(([leader, batches]) => (leader < 0 ? Promise.resolve() : this.#send(leader, batches))));
-      if (round.some((each) => this.#queue.has(each))) await delay(this.#components.clock, RETRY_PAUSE_MS);
+      const failed = round.filter((each) => this.#queue.has(each));
+      for (const each of failed) each.failedMs ??= clock.monotonicMs();
+      if (failed.length > 0) await delay(clock, RETRY_PAUSE_MS);
     }
     this.#isSending = false;
   }
@@ -160,14 +174,16 @@ export class Forwarder {
     return round;
   }
 
-  #isHopeless({ context, request, batch, deadlineMs, refusedMs }: Misdirected): boolean {
+  #isHopeless({ context, request, batch, deadlineMs, refusedMs, failedMs = Infinity }: Misdirected): boolean {
     const record = this.#recordOf(batch);
     // The topic is deleted, or this broker is cut off and does not know who has replaced it.
     if (record === undefined || knownLeader(this.#components, batch.topicId, record) !== record.leader) return true;
     const isStopping = context.draining.aborted;
     // A client that has left without its response sends the batch elsewhere.
     if (context.signal.aborted && request.acks !== 0 && !isStopping) return true;
-    return this.#components.clock.monotonicMs() > Math.min(deadlineMs, refusedMs + (isStopping ? STOPPING_LEADER_WAIT_MS : LEADER_WAIT_MS));
+    return (
+      this.#components.clock.monotonicMs() > Math.min(deadlineMs, isStopping ? refusedMs + STOPPING_WAIT_MS : failedMs + LEADER_WAIT_MS)
+    );
   }
 
   /** Leaves the batches in the queue if the broker cannot be reached or does not lead, for example because it does not know yet. */
@@ -190,8 +206,13 @@ export class Forwarder {
       const answers = pb.ProduceResponse.decode(response).partitions;
       for (const [at, each] of batches.entries()) {
         const result = resultOf(answers[at] as pb.ProducedPartition);
-        if (result !== null) this.#finish(each, result);
-        if (result === null || "error" in result) continue;
+        if (result === null) continue;
+        if ("error" in result && isOutOfOrder(result.error)) {
+          each.outOfOrderMs ??= clock.monotonicMs();
+          if (clock.monotonicMs() < each.outOfOrderMs + PREVIOUS_BATCH_WAIT_MS) continue;
+        }
+        this.#finish(each, result);
+        if ("error" in result) continue;
         const { topicId, topic, partition, records } = each.batch;
         partitions.refusedBatches.onAccepted(topic, partition, records);
         partitions.clients.record(topicId, clientKey(each.context, "write"), clock.wallMs(), recordCountOf(records), records.length);
@@ -217,12 +238,17 @@ export class Forwarder {
   }
 }
 
-/** Null if the broker that has answered does not lead. */
+/** Null if the broker that has answered does not lead, or has not heard of the partition yet. */
 function resultOf(answer: pb.ProducedPartition): ProducedPartition | null {
   const { errorCode, errorMessage, notAppended, baseOffset, logAppendTimeMs: appendTimeMs, logStartOffset } = answer;
   if (errorCode === 0) return { baseOffset, appendTimeMs, logStartOffset, acknowledged: Promise.resolve(null) };
   const error = new ProtocolError(errorName(errorCode), errorMessage, { notAppended });
-  return isNotLeaderError(error) ? null : { error, outcome: notAppended ? "not-appended" : "unknown", leader: undefined };
+  if (isNotLeaderError(error) || error.error === "UNKNOWN_TOPIC_ID" || error.error === "UNKNOWN_TOPIC_OR_PARTITION") return null;
+  return { error, outcome: notAppended ? "not-appended" : "unknown", leader: undefined };
+}
+
+function isOutOfOrder({ error }: ProtocolError): boolean {
+  return error === "OUT_OF_ORDER_SEQUENCE_NUMBER";
 }
 
 function keyOf({ topicId, partition }: Batch): string {
