@@ -37,7 +37,7 @@ export async function fetchAtEntry(broker: KafkaComponents, context: RequestCont
   // The rack is kept only if the client can be sent to another broker. Otherwise a leader might send it to this one, again and again.
   const mayRedirect = config.replicaSelectorClass === RACK_AWARE_SELECTOR && asked.rack !== config.brokerRack;
   const request = { ...asked, rack: mayRedirect ? asked.rack : "" };
-  // A source answers a fetch for no bytes at once, so waiting would be a busy loop.
+  // As on Kafka, a fetch for no bytes does not wait.
   const waitMs = Math.min(request.minBytes, request.maxBytes) > 0 ? Math.min(request.maxWaitMs, FETCH_WAIT_MAX_MS) : 0;
   const untilMs = clock.monotonicMs() + waitMs;
   const leftMs = (): number => (context.draining.aborted ? 0 : Math.max(0, Math.floor(untilMs - clock.monotonicMs())));
@@ -46,7 +46,8 @@ export async function fetchAtEntry(broker: KafkaComponents, context: RequestCont
   let areAllRead = false;
   for (;;) {
     const sources = chooseSources(components, context, request, failedHere);
-    const answer: FetchAnswer = sources.keys().every((source) => source === nodeId)
+    const areAllHere = sources.keys().every((source) => source === nodeId);
+    const answer: FetchAnswer = areAllHere
       ? await broker.operations.call("fetch", context, { ...request, maxWaitMs: leftMs(), fromAnyReplica: true })
       : await readSources(broker, context, { ...request, maxWaitMs: areAllRead ? leftMs() : 0 }, sources);
     const failed = failedAtFollower(components, request, sources, answer).filter((each) => !failedHere.has(each));
@@ -58,11 +59,13 @@ export async function fetchAtEntry(broker: KafkaComponents, context: RequestCont
     }
     if (answer.partitions.some(hasNews))
       return { ...answer, partitions: answer.partitions.map((each) => (isChangingLeader(each) ? NOTHING_FETCHED : each)) };
-    if (leftMs() === 0 || sources.size === 0) return answer;
+    const isLeaderChanging = answer.partitions.some(isChangingLeader);
+    // A fetch waits only once. Whatever has ended that wait early, such as the client's leaving, would end the next one too.
+    if (leftMs() === 0 || ((areAllHere || areAllRead) && !isLeaderChanging)) return answer;
     answer.release(true);
     request.onWait?.();
     // A fetch that cannot wait at the leaders asks them again after a pause.
-    areAllRead = broker.leaderRequests.hasRoomToWait && !answer.partitions.some(isChangingLeader);
+    areAllRead = broker.leaderRequests.hasRoomToWait && !isLeaderChanging;
     if (!areAllRead) await delay(clock, Math.min(RETRY_PAUSE_MS, leftMs()), context.signal);
   }
 }
