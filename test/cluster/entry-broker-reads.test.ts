@@ -190,3 +190,29 @@ test("the default quota does not limit what the entry broker fetches for a clien
   for (let count = 0; count < 3; count++) expect(await at.clock.run(at.fetch())).toEqual([1]);
   expect(at.clock.monotonicMs() - beganMs).toBeLessThan(MAX_WAIT_MS);
 });
+
+test("an idle consumer asks the other leaders only a few times while one of its partitions has no leader", slow, async () => {
+  await using at = await start([[2], [3]]);
+  await at.nodes.stop(3);
+  const fetchesAtLeader = (): number => {
+    const requests = at.nodes.running
+      .get(2)
+      ?.samples()
+      .find(({ name }) => name === "kafka_network_requestmetrics_requests_total");
+    return requests?.type === "counter" ? (requests.values.find(({ labels }) => labels?.["request"] === "Fetch")?.value ?? 0) : NaN;
+  };
+  const before = fetchesAtLeader();
+  expect(await at.clock.run(at.fetch())).toEqual([0, "NOT_LEADER_OR_FOLLOWER"]);
+  expect(fetchesAtLeader() - before).toBeGreaterThan(0);
+  expect(fetchesAtLeader() - before).toBeLessThan(15);
+});
+
+test("records that are only in tiered storage come through the entry broker", slow, async () => {
+  await using at = await start([[2, 1]], { "remote.storage.url": "memory://bucket", "remote.backup.interval.ms": 1000 });
+  const configs = { "remote.storage.enable": "true", "local.retention.bytes": "0", "retention.ms": "-1" };
+  await at.clock.run(at.admin.alterConfigs([{ resource: { topic }, set: configs }]));
+  await at.write(0);
+  await at.clock.advance(60_000);
+  expect(await at.clock.run(at.admin.listOffsets([{ topic, partition: 0, at: "earliest-local" }]))).toMatchObject([{ offset: 1 }]);
+  expect(await at.clock.run(at.fetch())).toEqual([1]);
+});

@@ -20,7 +20,8 @@ import type { KafkaComponents } from "../api.ts";
 import { fetchFromLeader, NOTHING_FETCHED } from "./fetch-from-leader.ts";
 import { leaderOf } from "./leader-requests.ts";
 
-const RETRY_PAUSE_MS = 100;
+const PAUSE_MIN_MS = 100;
+const PAUSE_MAX_MS = 1000;
 
 /** By broker: the positions, in the request, of the partitions that are read there. */
 type Sources = ReadonlyMap<number, readonly number[]>;
@@ -64,9 +65,10 @@ export async function fetchAtEntry(broker: KafkaComponents, context: RequestCont
     if (leftMs() === 0 || ((areAllHere || areAllRead) && !isLeaderChanging)) return answer;
     answer.release(true);
     request.onWait?.();
-    // A fetch that cannot wait at the leaders asks them again after a pause.
+    // A fetch that cannot wait at the leaders asks them again after a pause. The pause grows, because many consumers may be idle.
     areAllRead = broker.leaderRequests.hasRoomToWait && !isLeaderChanging;
-    if (!areAllRead) await delay(clock, Math.min(RETRY_PAUSE_MS, leftMs()), context.signal);
+    const pauseMs = Math.min(Math.max(PAUSE_MIN_MS, waitMs - leftMs()), PAUSE_MAX_MS, leftMs());
+    if (!areAllRead) await delay(clock, pauseMs, context.signal);
   }
 }
 
