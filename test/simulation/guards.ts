@@ -35,6 +35,7 @@ const CLUSTER_GUARDS = [
   "P22",
   "P23",
   "P26",
+  "P27",
   "release-a-frame-before-its-write",
   "C1",
   "C2",

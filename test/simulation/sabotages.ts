@@ -59,6 +59,14 @@ export const sabotages = {
       broken: "settings === null",
     },
   ],
+  /** kafkajs is told the real leaders, so that its sends have several parts. */
+  P27: [
+    {
+      file: "packages/broker/src/clients/kafka/entry-broker/entry-broker.ts",
+      intact: "isKafkajs && body.allowAutoTopicCreation",
+      broken: "false",
+    },
+  ],
   /** A follower truncates its log to its own high watermark. */
   P13: [
     {
@@ -462,8 +470,9 @@ export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>>
   "commit-without-generation": 3,
 };
 
-/** The safety checks of the Kafka transport, and those that need the late markers of an imitated Kafka. */
+/** The safety checks of the Kafka transport, those that protect kafkajs, and those that need the late markers of an imitated Kafka. */
 export const kafkaSabotages: readonly SabotageName[] = [
+  "P27",
   "end-any-transaction",
   "join-any-transaction",
   "commit-offsets-without-the-lease",

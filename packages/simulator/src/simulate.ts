@@ -23,10 +23,12 @@ import { checkHistory, connect, readResults } from "./final-check.ts";
 import { resultAnomalies } from "./history/transactions.ts";
 import { READER_GROUP, type Program } from "./load/program.ts";
 import { JOBS_TOPIC, type JobSender, jobSettings, OLD_JOBS_TOPIC } from "./load/job-sender.ts";
+import { CLICKS_PARTITIONS, CLICKS_TOPIC, type KafkajsProgram } from "./load/kafkajs-program.ts";
 import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS, transactionTimeoutMsOf } from "./load/processor.ts";
 import { type ProducerV1, TRANSFERS_PARTITIONS, TRANSFERS_TOPIC } from "./load/producer-v1.ts";
 import {
   jobSenderOf,
+  createKafkajsProgram,
   createProcessors,
   createProducerV1,
   createPrograms,
@@ -106,6 +108,7 @@ class Simulation {
   readonly #startProcessors: () => Processor[];
   #processors: readonly Processor[] = [];
   readonly #producerV1: ProducerV1 | null;
+  readonly #kafkajs: KafkajsProgram | null;
   readonly #startSharers: () => SimulatedShareConsumer[];
   #sharers: readonly SimulatedShareConsumer[] = [];
   readonly #jobSender: JobSender | null;
@@ -204,6 +207,7 @@ class Simulation {
     this.#startWorkers = () => createWorkers(context);
     this.#startProcessors = () => createProcessors(context);
     this.#producerV1 = scenario.kafka === null || scenario.processors === 0 ? null : createProducerV1(context);
+    this.#kafkajs = scenario.kafka === null ? null : createKafkajsProgram(context);
     this.#startSharers = () => createShareConsumers(context);
     this.#jobSender = scenario.sharers === 0 ? null : jobSenderOf(context);
     this.#streams = scenario.streams === 0 ? null : new StreamsLoad({ cluster, clock, trace, random: random.fork() });
@@ -279,7 +283,9 @@ class Simulation {
 
   /** All programs that use the cluster. */
   get #load(): readonly { readonly errors: ReadonlyMap<string, number>; stop(): Promise<void> }[] {
-    const optional = [this.#jobSender, this.#producerV1, this.#streams, this.#schemas, this.#remote].filter((program) => program !== null);
+    const optional = [this.#jobSender, this.#producerV1, this.#kafkajs, this.#streams, this.#schemas, this.#remote].filter(
+      (program) => program !== null,
+    );
     return [...this.#programs, this.#table, ...this.#workers, ...this.#processors, ...this.#sharers, ...optional];
   }
 
@@ -303,6 +309,7 @@ class Simulation {
     this.#workers = this.#startWorkers();
     this.#processors = this.#startProcessors();
     this.#producerV1?.start();
+    this.#kafkajs?.start();
     this.#sharers = this.#startSharers();
     this.#jobSender?.start();
     this.#schemas?.start();
@@ -459,6 +466,11 @@ class Simulation {
     }
     if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS_TOPIC, partitions });
     if (this.#producerV1 !== null) await ottla.admin().createTopic({ name: TRANSFERS_TOPIC, partitions: TRANSFERS_PARTITIONS });
+    if (this.#kafkajs === null) return;
+    // With two replicas, each of three brokers lacks a partition. But such a partition cannot do without a node that is lost or demoted.
+    const { nodes, loss, sickNode } = this.#scenario;
+    const replicas = nodes === 3 && loss === null && sickNode === null ? { replicationFactor: 2 } : {};
+    await ottla.admin().createTopic({ name: CLICKS_TOPIC, partitions: CLICKS_PARTITIONS, ...replicas });
   }
 
   /** Reads everything and checks the whole history. */
@@ -477,9 +489,11 @@ class Simulation {
     this.#findings.push(...anomalies);
     await this.#checkTable();
     if (this.#jobSender !== null) await this.#checkSharers(history.drains, this.#jobSender);
-    if (this.#processors.length === 0) return;
     const { acknowledgesUnsynced, damage } = this.#scenario;
     const mayLoseRecords = acknowledgesUnsynced || damage !== null || this.#invariants.electionLosses.length > 0;
+    if (this.#kafkajs !== null && !mayLoseRecords)
+      this.#findings.push(...(await this.#kafkajs.findings(() => readResults(this.#cluster, this.#trace, CLICKS_TOPIC))));
+    if (this.#processors.length === 0) return;
     this.#findings.push(...resultAnomalies(history.drains, await readResults(this.#cluster, this.#trace, RESULTS_TOPIC), mayLoseRecords));
     if (this.#producerV1 === null) return;
     const transfers = await readResults(this.#cluster, this.#trace, TRANSFERS_TOPIC);

@@ -8,10 +8,12 @@ import type { Liveness } from "../measurements/liveness.ts";
 import type { Scenario } from "../scenario.ts";
 import type { Trace } from "../trace.ts";
 import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender, OLD_JOBS_TOPIC } from "./job-sender.ts";
+import type { KafkajsClientOptions } from "./kafkajs-client.ts";
+import { CLICKS_TOPIC, KafkajsProgram } from "./kafkajs-program.ts";
 import { Processor, transactionTimeoutMsOf } from "./processor.ts";
 import { ProducerV1 } from "./producer-v1.ts";
 import { Program } from "./program.ts";
-import type { MemberOptions } from "./restarting-program.ts";
+import type { MemberOptions, RestartingProgramOptions } from "./restarting-program.ts";
 import { type RecordPosition, SimulatedShareConsumer } from "./sharer.ts";
 import { TableClient, TABLE_TOPIC } from "./table.ts";
 import { Worker } from "./worker.ts";
@@ -179,21 +181,35 @@ export function jobSenderOf({ cluster, random, trace, invariants }: ProgramsCont
   });
 }
 
-/** Creates the producer with transactions v1, on the machine of the first program. */
-export function createProducerV1({ cluster, random, trace, topic, scenario }: ProgramsContext): ProducerV1 {
+/** Creates the producer with transactions v1. */
+export function createProducerV1(context: ProgramsContext): ProducerV1 {
+  return new ProducerV1({ ...rawKafkaOptions(context), name: "producer-v1", topic: context.topic });
+}
+
+/** Creates the program that behaves as kafkajs does. */
+export function createKafkajsProgram(context: ProgramsContext): KafkajsProgram {
+  return new KafkajsProgram({ ...rawKafkaOptions(context), name: "kafkajs", topic: CLICKS_TOPIC }, "kafkajs");
+}
+
+/** The options of a program that writes Kafka's requests itself. It runs on the machine of the first program. */
+function rawKafkaOptions({
+  cluster,
+  random,
+  trace,
+  scenario,
+}: ProgramsContext): Omit<RestartingProgramOptions & KafkajsClientOptions, "name" | "topic"> {
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot run a producer without a client machine");
-  const identity = { name: "producer-v1", host, random: new SeededRandom(random.below(2 ** 32)) };
-  const brokers = { hostNames: cluster.allMachines.map(({ hostName }) => hostName), hasSasl: scenario.kafka?.saslSessionMs !== undefined };
-  return new ProducerV1({
-    ...identity,
-    ...brokers,
+  return {
+    host,
+    random: new SeededRandom(random.below(2 ** 32)),
+    hostNames: cluster.allMachines.map(({ hostName }) => hostName),
+    hasSasl: scenario.kafka?.saslSessionMs !== undefined,
     trace,
-    topic,
     access: cluster.grpcAccess,
     roundTripMs: cluster.roundTripMs,
     cutOff: () => {},
-  });
+  };
 }
 
 /** Starts the processors, which process each record exactly once. They use the client machines after those of the workers. */

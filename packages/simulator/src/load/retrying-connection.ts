@@ -16,6 +16,9 @@ export interface RetryingConnectionOptions {
   readonly hasSasl: boolean;
   /** Whether the client names its software. Brokers forward the batches of one that does not. */
   readonly isNamed: boolean;
+  readonly clientId?: string;
+  /** On fast links; 2 s by default. */
+  readonly requestTimeoutMs?: number;
   withFaults(connection: DialledConnection): DialledConnection;
 }
 
@@ -27,23 +30,33 @@ export class RetryingConnection {
 
   constructor(options: RetryingConnectionOptions) {
     this.#options = options;
-    this.#timeoutMs = limitOnLinksMs(REQUEST_TIMEOUT_MS, options.roundTripMs);
+    this.#timeoutMs = limitOnLinksMs(options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS, options.roundTripMs);
   }
 
   /** @throws ProtocolError that is not retriable */
   async call<T>(request: (connection: TransactionsV1Connection) => Promise<T>): Promise<T> {
     const { clock } = this.#options.host;
     for (; ; await delay(clock, BACKOFF_MS)) {
-      const timer = clock.after(this.#timeoutMs, () => this.close());
       try {
-        return await request(this.#connection ?? (await this.#connect()));
+        return await this.attempt(request);
       } catch (error) {
         if (!(error instanceof NetworkError || (error instanceof ProtocolError && error.retriable))) throw error;
         const isBusy = error instanceof ProtocolError && ["CONCURRENT_TRANSACTIONS", "COORDINATOR_LOAD_IN_PROGRESS"].includes(error.error);
         if (!isBusy) this.close();
-      } finally {
-        timer.cancel();
       }
+    }
+  }
+
+  /** Sends the request once, without a retry. */
+  async attempt<T>(request: (connection: TransactionsV1Connection) => Promise<T>): Promise<T> {
+    const timer = this.#options.host.clock.after(this.#timeoutMs, () => this.close());
+    try {
+      return await request(this.#connection ?? (await this.#connect()));
+    } catch (error) {
+      if (error instanceof NetworkError) this.close();
+      throw error;
+    } finally {
+      timer.cancel();
     }
   }
 
@@ -53,7 +66,7 @@ export class RetryingConnection {
   }
 
   async #connect(): Promise<TransactionsV1Connection> {
-    const { host, random, hostNames, hasSasl, isNamed, withFaults } = this.#options;
+    const { host, random, hostNames, hasSasl, isNamed, clientId, withFaults } = this.#options;
     const address = { host: hostNames[random.below(hostNames.length)] ?? "", port: KAFKA_PORT };
     const dialling = new AbortController();
     const timer = host.clock.after(this.#timeoutMs / 2, () =>
@@ -62,7 +75,7 @@ export class RetryingConnection {
     const dialled = await host.network
       .dialFramed(address, { maxFrameBytes: 1 << 20, signal: dialling.signal })
       .finally(() => timer.cancel());
-    const connection = (this.#connection = new TransactionsV1Connection(withFaults(dialled)));
+    const connection = (this.#connection = new TransactionsV1Connection(withFaults(dialled), clientId));
     if (isNamed) await connection.nameSoftware();
     if (hasSasl) await connection.authenticate(login);
     return connection;
