@@ -78,7 +78,8 @@ export class KafkajsClient {
       }));
       const request = {
         maxWaitMs: FETCH_WAIT_MS,
-        minBytes: 1,
+        // With 0, a fetch does not wait.
+        minBytes: this.#options.random.below(8) === 0 ? 0 : 1,
         isolationLevel: 1,
         topics: [{ topic: this.#options.topic, partitions: wanted }],
       };
