@@ -23,7 +23,7 @@ import { checkHistory, connect, readResults } from "./final-check.ts";
 import { resultAnomalies } from "./history/transactions.ts";
 import { READER_GROUP, type Program } from "./load/program.ts";
 import { JOBS_TOPIC, type JobSender, jobSettings, OLD_JOBS_TOPIC } from "./load/job-sender.ts";
-import { CLICKS_PARTITIONS, CLICKS_TOPIC, type KafkajsProgram } from "./load/kafkajs-program.ts";
+import { KAFKAJS_PARTITIONS, KAFKAJS_TOPIC, type KafkajsProgram } from "./load/kafkajs-program.ts";
 import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS, transactionTimeoutMsOf } from "./load/processor.ts";
 import { type ProducerV1, TRANSFERS_PARTITIONS, TRANSFERS_TOPIC } from "./load/producer-v1.ts";
 import {
@@ -470,7 +470,7 @@ class Simulation {
     // With two replicas, each of three brokers lacks a partition. But such a partition cannot do without a node that is lost or demoted.
     const { nodes, loss, sickNode } = this.#scenario;
     const replicas = nodes === 3 && loss === null && sickNode === null ? { replicationFactor: 2 } : {};
-    await ottla.admin().createTopic({ name: CLICKS_TOPIC, partitions: CLICKS_PARTITIONS, ...replicas });
+    await ottla.admin().createTopic({ name: KAFKAJS_TOPIC, partitions: KAFKAJS_PARTITIONS, ...replicas });
   }
 
   /** Reads everything and checks the whole history. */
@@ -492,7 +492,7 @@ class Simulation {
     const { acknowledgesUnsynced, damage } = this.#scenario;
     const mayLoseRecords = acknowledgesUnsynced || damage !== null || this.#invariants.electionLosses.length > 0;
     if (this.#kafkajs !== null && !mayLoseRecords)
-      this.#findings.push(...(await this.#kafkajs.findings(() => readResults(this.#cluster, this.#trace, CLICKS_TOPIC))));
+      this.#findings.push(...(await this.#kafkajs.findings(() => readResults(this.#cluster, this.#trace, KAFKAJS_TOPIC))));
     if (this.#processors.length === 0) return;
     this.#findings.push(...resultAnomalies(history.drains, await readResults(this.#cluster, this.#trace, RESULTS_TOPIC), mayLoseRecords));
     if (this.#producerV1 === null) return;

@@ -4,8 +4,8 @@ import { HEALED_WITHIN_MS } from "../healing.ts";
 import { KafkajsClient, type KafkajsClientOptions } from "./kafkajs-client.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 
-export const CLICKS_TOPIC = "clicks";
-export const CLICKS_PARTITIONS = 3;
+export const KAFKAJS_TOPIC = "invoices";
+export const KAFKAJS_PARTITIONS = 3;
 const RECORDS_PER_SEND = 4;
 const PAUSE_MAX_MS = 800;
 
@@ -14,7 +14,7 @@ export class KafkajsProgram extends RestartingProgram<RestartingProgramOptions &
   /** The values of the sends that have resolved. */
   readonly #resolved: string[] = [];
   /** By partition: the values that the consumer has got, and the offset at which it continues. */
-  readonly #read = Array.from({ length: CLICKS_PARTITIONS }, (): string[] => []);
+  readonly #read = Array.from({ length: KAFKAJS_PARTITIONS }, (): string[] => []);
   readonly #offsets = this.#read.map(() => 0);
   readonly #violations: string[] = [];
   #sends = 0;
@@ -33,7 +33,7 @@ export class KafkajsProgram extends RestartingProgram<RestartingProgramOptions &
       const at = [...values, undefined].findIndex((value, offset) => value !== read[offset]);
       return at < 0
         ? []
-        : [`${CLICKS_TOPIC}-${partition}@${at} is ${values[at] ?? "the end"}, but the consumer got ${read[at] ?? "no more"}`];
+        : [`${KAFKAJS_TOPIC}-${partition}@${at} is ${values[at] ?? "the end"}, but the consumer got ${read[at] ?? "no more"}`];
     });
     const idle = this.#resolved.length === 0 ? ["no send has resolved"] : [];
     return [...dropped, ...misread, ...this.#violations, ...idle].slice(0, 5).map((text) => ({ kind: "P27", text: `P27: ${text}` }));
@@ -75,7 +75,7 @@ export class KafkajsProgram extends RestartingProgram<RestartingProgramOptions &
     const ends = await consumer.listEnds();
     for (const [partition, end] of ends.entries())
       if (end < (this.#offsets[partition] as number))
-        this.#violations.push(`ListOffsets says that ${CLICKS_TOPIC}-${partition} ends at ${end}, but the consumer has read beyond that`);
+        this.#violations.push(`ListOffsets says that ${KAFKAJS_TOPIC}-${partition} ends at ${end}, but the consumer has read beyond that`);
     return ends;
   }
 

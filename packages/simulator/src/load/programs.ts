@@ -9,7 +9,7 @@ import type { Scenario } from "../scenario.ts";
 import type { Trace } from "../trace.ts";
 import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender, OLD_JOBS_TOPIC } from "./job-sender.ts";
 import type { KafkajsClientOptions } from "./kafkajs-client.ts";
-import { CLICKS_TOPIC, KafkajsProgram } from "./kafkajs-program.ts";
+import { KAFKAJS_TOPIC, KafkajsProgram } from "./kafkajs-program.ts";
 import { Processor, transactionTimeoutMsOf } from "./processor.ts";
 import { ProducerV1 } from "./producer-v1.ts";
 import { Program } from "./program.ts";
@@ -188,7 +188,7 @@ export function createProducerV1(context: ProgramsContext): ProducerV1 {
 
 /** Creates the program that behaves as kafkajs does. */
 export function createKafkajsProgram(context: ProgramsContext): KafkajsProgram {
-  return new KafkajsProgram({ ...rawKafkaOptions(context), name: "kafkajs", topic: CLICKS_TOPIC }, "kafkajs");
+  return new KafkajsProgram({ ...rawKafkaOptions(context), name: "kafkajs", topic: KAFKAJS_TOPIC }, "kafkajs");
 }
 
 /** The options of a program that writes Kafka's requests itself. It runs on the machine of the first program. */

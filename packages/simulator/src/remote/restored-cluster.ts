@@ -16,6 +16,7 @@ import { logOf } from "../invariants/remote/group-offsets.ts";
 import type { StoredPoint } from "../invariants/remote/remote-checks.ts";
 import { Violation } from "../invariants/violation.ts";
 import { JOBS_TOPIC, OLD_JOBS_TOPIC } from "../load/job-sender.ts";
+import { KAFKAJS_TOPIC } from "../load/kafkajs-program.ts";
 import { Processor, RESULTS_TOPIC, transactionTimeoutMsOf } from "../load/processor.ts";
 import { memberOptions } from "../load/programs.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
@@ -163,10 +164,11 @@ export class RestoredCluster {
     const { machines } = this.#cluster;
     const { clock } = this.#driver;
     const { partitions } = this.#source.backup.point;
+    const replicasOf = (topic: string): number => Math.min(topic === KAFKAJS_TOPIC ? 2 : 3, machines.length);
     const inSync = (): number =>
       machines
         .flatMap(({ broker }) => broker?.inspect().replicas ?? [])
-        .filter(({ leader }) => (leader?.inSync.committed.length ?? 0) >= Math.min(3, machines.length)).length;
+        .filter(({ leader, topicName }) => (leader?.inSync.committed.length ?? 0) >= replicasOf(topicName)).length;
     const allVote = (): boolean =>
       machines.every(({ serving, controller }) => serving && controller?.inspect()?.voters.length === machines.length);
     for (const untilMs = clock.monotonicMs() + WHOLE_WITHIN_MS; !allVote() || inSync() < partitions.length; await delay(clock, 50))
