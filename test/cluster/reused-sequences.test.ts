@@ -216,3 +216,10 @@ test("a request with many small batches does not make the leader hold as many co
   await at.send(0, ["a"], { copies: 50 });
   expect(mostAtOnce).toBe(1);
 });
+
+test("new records are stored if concurrent sends have taken back the sequence numbers of several batches", slow, async () => {
+  await using at = await start();
+  for (const values of [["a", "b", "c"], ["a"], ["d", "e", "f", "g"]])
+    for (const [sequence, value] of values.entries()) expect(await at.send(sequence, [value])).toBe("NONE");
+  expect(await at.stored()).toEqual(["a", "b", "c", "d", "e", "f", "g"]);
+});

@@ -36,7 +36,7 @@ interface ProducePartition {
   readonly records: Uint8Array;
   /** The error if the batch was already rejected by an earlier step; otherwise null. */
   readonly refusal: ProtocolError | null;
-  /** Set by {@link compareWithLast}: the producer's last batch, if this one has its sequence number but new records. */
+  /** Set by {@link compareWithLast}: a recent batch of the producer, if this one has its sequence number but new records. */
   readonly reusesSequenceOf?: ProducedBatch;
 }
 
@@ -116,7 +116,7 @@ function authorize(call: ProduceCall, batch: ProducePartition): Outcome {
 }
 
 /**
- * Step 2: if the batch has the sequence number of its producer's last batch, finds out whether it is a retry. Later batches may overtake it:
+ * Step 2: if the batch has the sequence number of a recent batch of its producer, finds out whether it is a retry. Later batches may overtake it:
  * a retry is recognized after them too, and kafkajs sends nothing else until it has the response.
  */
 function compareWithLast(call: ProduceCall, batch: ProducePartition): Outcome {

@@ -21,8 +21,8 @@ export function firstIdempotentEpoch(softwareName: string, transactionTimeoutMs:
 }
 
 /**
- * Finds out whether a batch has new records, although it begins with the sequence number of its producer's last batch.
- * @returns null if there is nothing to compare. Otherwise a promise of that last batch if the records are new, or of null if the sequence
+ * Finds out whether a batch has new records, although it begins with the sequence number of a recent batch of its producer.
+ * @returns null if there is nothing to compare. Otherwise a promise of that batch if the records are new, or of null if the sequence
  * numbers alone decide. The promise rejects if the batch must not be appended
  */
 export function findReusedSequence(

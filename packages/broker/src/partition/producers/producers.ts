@@ -132,11 +132,15 @@ export class Producers {
     return (isControl ? state?.ended?.offset : state?.batches.at(-1)?.baseOffset) === baseOffset;
   }
 
-  /** The last batch of a producer, if the given batch begins with the same sequence number; otherwise null. */
-  lastWithSameSequence({ producerId, producerEpoch, baseSequence }: BatchHeader): ProducedBatch | null {
+  /**
+   * The last of a producer's recent batches that begins with the same sequence number as the given one; null if there is none. In a
+   * transaction only the very last batch counts, so that a late copy of an older one cannot join the next transaction.
+   */
+  lastWithSameSequence({ producerId, producerEpoch, baseSequence, isTransactional }: BatchHeader): ProducedBatch | null {
     const state = this.#states.get(producerId);
-    const last = state?.epoch === producerEpoch ? state.batches.at(-1) : undefined;
-    return last?.baseSequence === baseSequence ? last : null;
+    if (state?.epoch !== producerEpoch) return null;
+    const last = state.batches.findLast((batch) => batch.baseSequence === baseSequence);
+    return last === undefined || (isTransactional && last !== state.batches.at(-1)) ? null : last;
   }
 
   /** Decides whether a batch comes next in its producer's sequence.
