@@ -84,6 +84,26 @@ test("a consumer gets the committed records of partitions that its entry broker 
   await expect.poll(got, patiently).toEqual(["old 0", "new 0", "old 1", "new 1", "old 2", "new 2"]);
 });
 
+test("a consumer commits its offsets at a new coordinator after it has missed the stop of its entry broker", slow, async () => {
+  // The entry broker of this client id is node 1.
+  await using cluster = await start({}, {}, { clientId: "billing" });
+  const consumer = cluster.kafka.consumer({ groupId: "readers", maxWaitTimeInMs: 100, retry: { retries: 20, maxRetryTime: 300 } });
+  cluster.stack.defer(() => consumer.disconnect());
+  const crashes: unknown[] = [];
+  consumer.on(consumer.events.CRASH, ({ payload }) => crashes.push(payload.error));
+  await consumer.subscribe({ topic: "orders", fromBeginning: true });
+  let stopped: Promise<void> | undefined;
+  await consumer.run({ eachMessage: async () => void (await (stopped ??= cluster.nodes[0]?.close())) });
+  await cluster.send();
+  const admin = cluster.kafka.admin();
+  cluster.stack.defer(() => admin.disconnect());
+  await expect.poll(() => stopped?.then(() => "stopped"), patiently).toBe("stopped");
+  const committed = async () =>
+    (await admin.fetchOffsets({ groupId: "readers", topics: ["orders"] }))[0]?.partitions.map(({ offset }) => offset);
+  await expect.poll(committed, patiently).toEqual(["1", "1", "1"]);
+  expect(crashes).toEqual([]);
+});
+
 test("a consumer gets each record once and in order while leaders move", slow, async () => {
   await using cluster = await start({ idempotent: true });
   const got = await consume(cluster, "orders");

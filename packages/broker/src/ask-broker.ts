@@ -13,7 +13,7 @@ import { ProtocolError } from "@ottla/protocol";
 
 const SILENCE_MS = 10_000;
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
-/** For each broker and service. */
+/** How many idle sessions are kept for each broker and service. */
 const IDLE_SESSIONS_MAX = 32;
 /** The network finds a broker by the attribute `ottla-node-id`, and ignores the address. */
 const NO_ADDRESS: Address = { host: "", port: 0 };

@@ -23,7 +23,7 @@ export class WatermarkSender {
   onMoved(attachment: Attachment): void {
     this.#moved.add(attachment);
     if (attachment.hasUnsentLogStart || attachment.hasConsumers) {
-      // A deletion of records waits for the follower, or the follower's consumers wait for the records.
+      // The frame is sent at once, because a DeleteRecords request or a consumer at the follower is waiting.
       this.#timer?.cancel();
       this.#timer = this.#clock.soon(() => this.#send());
     } else this.#timer ??= this.#clock.after(GATHER_MS, () => this.#send());

@@ -3,15 +3,16 @@
  * the records that now belong to them. So kafkajs is told that one broker, its entry broker, leads all partitions. Each send is then one
  * request, which is retried whole. The entry broker passes the requests on to the real leaders (ADR 0036).
  */
-import { type kafka, needsLevel16Forms } from "@ottla/protocol";
+import { type kafka, needsLevel16Forms, type pb } from "@ottla/protocol";
 import { endpointsOf } from "../../../operations/cluster/addresses.ts";
 import type { Components } from "../../../operations/components.ts";
 import type { RequestContext } from "../../../operations/context.ts";
+import type { ClientConnection } from "../../client-connection.ts";
 import type { KafkaRequest } from "../api.ts";
 import { brokerFor } from "../rendezvous.ts";
 
 /** The versions of the requests that kafkajs sends. */
-export const KAFKAJS_VERSIONS = { apiVersions: 2, metadata: 6, produce: 7, fetch: 11, listOffsets: 3 } as const;
+export const KAFKAJS_VERSIONS = { apiVersions: 2, metadata: 6, produce: 7, fetch: 11, listOffsets: 3, findCoordinator: 2 } as const;
 
 export type EntryComponents = Components<"config" | "controllerLink" | "image" | "nodeId">;
 
@@ -27,18 +28,45 @@ export function mayBeKafkajs({ version, pending }: KafkaRequest<unknown>, api: "
 export function leaderOfAll(components: EntryComponents, request: KafkaRequest<kafka.MetadataRequest>): number | undefined {
   const { version, pending, body, context } = request;
   const isKafkajs = pending.connection.mayBeKafkajs && version === KAFKAJS_VERSIONS.metadata;
-  return isKafkajs && body.allowAutoTopicCreation ? entryBrokerOf(components, context) : undefined;
+  return isKafkajs && body.allowAutoTopicCreation ? entryBrokerOf(components, context)?.nodeId : undefined;
+}
+
+/**
+ * The coordinator for kafkajs, which is its entry broker; undefined for other clients. A consumer looks for a new coordinator promptly only
+ * after a fetch has failed, so the two must leave together.
+ */
+export function coordinatorAtEntry(
+  components: EntryComponents,
+  { version, pending, context }: KafkaRequest<unknown>,
+): pb.BrokerEndpoint | undefined {
+  return pending.connection.mayBeKafkajs && version === KAFKAJS_VERSIONS.findCoordinator ? entryBrokerOf(components, context) : undefined;
 }
 
 /** Whether this broker must serve the client for all partitions, also for those that it does not lead. */
 export function isEntryBroker(components: EntryComponents, context: RequestContext): boolean {
-  const entry = entryBrokerOf(components, context);
-  // While the controllers are down, no broker names itself. So any of them may have been named by another.
+  const entry = entryBrokerOf(components, context)?.nodeId;
+  // A broker without contact to the controllers names another as the entry broker. If all have lost contact, a client may be sent to any
+  // of them, so each must serve it.
   return entry === components.nodeId || (entry !== undefined && components.controllerLink.contact.lost);
 }
 
+/**
+ * Whether this is the connection's first fetch since the client's usual entry broker has failed. That broker was its coordinator too, and
+ * kafkajs keeps dialling it until the consumer crashes, unless a fetch gets NOT_LEADER_OR_FOLLOWER.
+ */
+export function isFirstFetchAfterFailure({ image, nodeId }: EntryComponents, connection: ClientConnection): boolean {
+  const { clientId } = connection.context;
+  const replaced = [...image.brokers.values()].filter(
+    (broker) => (broker.fenced || broker.shuttingDown) && brokerFor(clientId, [{ nodeId }, broker]) === broker,
+  );
+  const before = connection.replacedEntryBrokers;
+  connection.replacedEntryBrokers = replaced.map(({ brokerEpoch }) => brokerEpoch).join();
+  // A consumer that arrives while that broker is still stopping has got the error there.
+  return connection.replacedEntryBrokers !== before && replaced.some(({ fenced }) => fenced);
+}
+
 /** Depends only on the client id, because a client's address can differ from connection to connection. */
-function entryBrokerOf(components: EntryComponents, context: RequestContext): number | undefined {
+function entryBrokerOf(components: EntryComponents, context: RequestContext): pb.BrokerEndpoint | undefined {
   const { image, nodeId, controllerLink } = components;
   // A broker of the last release cannot serve as an entry broker.
   if (image.brokers.size < 2 || needsLevel16Forms(image.metadataVersion)) return undefined;
@@ -46,5 +74,5 @@ function entryBrokerOf(components: EntryComponents, context: RequestContext): nu
     .values()
     .filter((broker) => !broker.shuttingDown && broker.demotion === undefined && !(broker.nodeId === nodeId && controllerLink.contact.lost))
     .map((broker) => broker.nodeId);
-  return brokerFor(context.clientId, endpointsOf(components, context, healthy))?.nodeId;
+  return brokerFor(context.clientId, endpointsOf(components, context, healthy));
 }

@@ -6,6 +6,7 @@ import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi } from "../../api.ts";
+import { coordinatorAtEntry } from "../../entry-broker/entry-broker.ts";
 import { brokerFor } from "../../rendezvous.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
@@ -29,9 +30,12 @@ interface Coordinator {
 export const findCoordinator = defineApi({
   api: kafka.apis.findCoordinator,
   versions: [0, 6],
-  handle({ components, metrics }, { version, context, body: { key, keyType, coordinatorKeys } }) {
+  handle({ components, metrics }, request) {
+    const { version, context } = request;
+    const { key, keyType, coordinatorKeys } = request.body;
     const count = checkItemCount("FindCoordinator", coordinatorKeys);
-    const findBroker = coordinatorFinder(components, context);
+    const entryBroker = coordinatorAtEntry(components, request);
+    const findBroker = entryBroker === undefined ? coordinatorFinder(components, context) : (): pb.BrokerEndpoint => entryBroker;
     const find = (each: string): Coordinator => {
       const found = keyAuthorizationError(components, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);
       if (!(found instanceof ProtocolError)) return found;

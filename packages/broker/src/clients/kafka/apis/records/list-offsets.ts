@@ -44,7 +44,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.ListO
   }
   const call = { partitions: requested, isolation: body.isolationLevel };
   const isAtEntry = mayBeKafkajs(request, "listOffsets") && isEntryBroker(components, context);
-  // The leaders need slots of their own to answer, so a request that waits for them must not hold one.
+  // Two brokers that ask each other could otherwise use up all their request slots, and deadlock.
   if (isAtEntry) request.pending.releaseSlot();
   const { partitions: found } = await (isAtEntry
     ? listOffsetsAtEntry(broker, context, call)

@@ -5,7 +5,7 @@ import { type ProducedPartition, type ProduceRequest, releaseWhenAppended } from
 import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
-import { Forwarder } from "../../forwarder.ts";
+import { Forwarder } from "../../entry-broker/forwarder.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
 import { checkItemCount } from "../limits.ts";

@@ -38,9 +38,11 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
   const brokers = answer.brokers.length > 0 ? answer.brokers : ownEndpoint(components, context);
   const leaders = new LeaderAvailability(components, brokers);
   const entryBroker = leaderOfAll(components, request);
+  // A consumer of kafkajs pauses whenever the list of brokers changes, and keeps dialling a coordinator that is still listed.
+  const fenced = entryBroker === undefined ? recentlyFencedBrokers(components, context) : [];
   return {
     throttleTimeMs: 0,
-    brokers: [...brokers, ...recentlyFencedBrokers(components, context)].map(({ nodeId, host, port, rack }) => ({
+    brokers: [...brokers, ...fenced].map(({ nodeId, host, port, rack }) => ({
       nodeId,
       host,
       port,
@@ -106,7 +108,7 @@ function errorForClient(error: ErrorName): ErrorName {
   return temporaryErrors.has(error) ? "LEADER_NOT_AVAILABLE" : error;
 }
 
-/** @param entryBroker is named as the leader of every partition, even of one without a leader, for which it then waits */
+/** @param entryBroker is named as the leader of every partition. Requests for a partition without a leader wait at that broker. */
 function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvailability, entryBroker: number | undefined): Topics[number] {
   const idField = topic.topicId.length > 0 ? { topicId: uuidFromBytes(topic.topicId) } : {};
   return {

@@ -1,13 +1,13 @@
 import { BoundedMap, delay } from "@ottla/host";
 import { BATCH_HEADER_BYTES, errorName, needsLevel16Forms, pb, ProtocolError, recordCountOf, services, uuidToBytes } from "@ottla/protocol";
-import type { Components } from "../../operations/components.ts";
-import type { RequestContext } from "../../operations/context.ts";
-import { isNotLeaderError, knownLeader } from "../../operations/find-partition.ts";
-import type { ProducedPartition, ProduceRequest } from "../../operations/records/produce.ts";
-import { clientKey } from "../../operations/topics/topic-clients.ts";
-import { isTransactional } from "../../operations/transactions/transaction-starts.ts";
-import { type EntryComponents, isEntryBroker } from "./entry-broker/entry-broker.ts";
-import { leaderOf, type LeaderRequests } from "./entry-broker/leader-requests.ts";
+import type { Components } from "../../../operations/components.ts";
+import type { RequestContext } from "../../../operations/context.ts";
+import { isNotLeaderError, knownLeader } from "../../../operations/find-partition.ts";
+import type { ProducedPartition, ProduceRequest } from "../../../operations/records/produce.ts";
+import { clientKey } from "../../../operations/topics/topic-clients.ts";
+import { isTransactional } from "../../../operations/transactions/transaction-starts.ts";
+import { type EntryComponents, isEntryBroker } from "./entry-broker.ts";
+import { leaderOf, type LeaderRequests } from "./leader-requests.ts";
 
 /**
  * How long batches are forwarded for a client whose entry broker this is not. kafkajs refreshes its metadata every five minutes. Other
@@ -35,7 +35,7 @@ type Batch = ProduceRequest["partitions"][number];
 type Results = ProducedPartition[] | Promise<ProducedPartition[]>;
 
 /** A batch that this broker could not commit as the leader, or not yet. */
-interface Misdirected {
+interface QueuedBatch {
   readonly context: RequestContext;
   readonly request: ProduceRequest;
   readonly batch: Batch;
@@ -52,8 +52,8 @@ interface Misdirected {
 }
 
 /**
- * Forwards the batches of one connection to their leaders, in order, where the client would get NOT_LEADER_OR_FOLLOWER. That is the
- * normal way for a client of its entry broker. A kafkajs that knows the real leaders needs it after a leader has moved, because its retry
+ * Forwards the batches of one connection to their leaders, in order, where the client would get NOT_LEADER_OR_FOLLOWER. An entry
+ * broker does that all the time. Other brokers do it after a leader has moved, for a kafkajs that knows the real leaders and whose retry
  * would drop records.
  *
  * The batches have passed this broker's ACLs and quotas, and travel as the broker's own gRPC requests, which no broker forwards again.
@@ -68,7 +68,7 @@ export class Forwarder {
   readonly #underWay = new Map<string, number>();
   /** By partition: resolves when its latest batch is committed here or is in the queue. */
   readonly #placed = new Map<string, Promise<unknown>>();
-  readonly #queue = new Set<Misdirected>();
+  readonly #queue = new Set<QueuedBatch>();
   #isSending = false;
 
   constructor(components: ForwarderComponents, leaderRequests: LeaderRequests) {
@@ -89,7 +89,7 @@ export class Forwarder {
     const sent = request.partitions.map((batch) => ({ batch, header: Uint8Array.from(batch.records.subarray(0, BATCH_HEADER_BYTES)) }));
     const appended = appendHere(this.#underWay.size === 0 ? request : this.#behindForwarded(request));
     if (isEntryBroker(this.#components, context)) this.#firstMisdirected.clear();
-    const outcomeOf = async (batch: Batch, header: Uint8Array, at: number): Promise<ProducedPartition | Misdirected> => {
+    const outcomeOf = async (batch: Batch, header: Uint8Array, at: number): Promise<ProducedPartition | QueuedBatch> => {
       const result = (await appended)[at] as ProducedPartition;
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error === null || !this.#shouldForward(batch, error)) return result;
@@ -101,7 +101,7 @@ export class Forwarder {
   }
 
   /** Queues a partition's batches in the order of arrival. A later one is refused at once, while an earlier one may await its commit here. */
-  async #inOrder(key: string, outcome: Promise<ProducedPartition | Misdirected>): Promise<ProducedPartition> {
+  async #inOrder(key: string, outcome: Promise<ProducedPartition | QueuedBatch>): Promise<ProducedPartition> {
     const placed = Promise.allSettled([this.#placed.get(key), outcome]).then(([, settled]) => {
       if (settled.status === "fulfilled" && "refusal" in settled.value) this.#enqueue(settled.value);
       if (this.#placed.get(key) === placed) this.#placed.delete(key);
@@ -137,8 +137,8 @@ export class Forwarder {
     return true;
   }
 
-  #enqueue(misdirected: Misdirected): void {
-    this.#queue.add(misdirected);
+  #enqueue(queued: QueuedBatch): void {
+    this.#queue.add(queued);
     if (!this.#isSending) void this.#sendAll();
   }
 
@@ -160,9 +160,9 @@ export class Forwarder {
   }
 
   /** The first batches that can share a request. Gives up on those that have waited too long. */
-  #nextRound(): Misdirected[] {
+  #nextRound(): QueuedBatch[] {
     for (const each of this.#queue) if (this.#isHopeless(each)) this.#finish(each, each.refusal);
-    const round: Misdirected[] = [];
+    const round: QueuedBatch[] = [];
     let bytes = 0;
     for (const each of this.#queue) {
       const { acks, producer } = (round[0] ?? each).request;
@@ -174,7 +174,7 @@ export class Forwarder {
     return round;
   }
 
-  #isHopeless({ context, request, batch, deadlineMs, refusedMs, failedMs = Infinity }: Misdirected): boolean {
+  #isHopeless({ context, request, batch, deadlineMs, refusedMs, failedMs = Infinity }: QueuedBatch): boolean {
     const record = this.#recordOf(batch);
     // The topic is deleted, or this broker is cut off and does not know who has replaced it.
     if (record === undefined || knownLeader(this.#components, batch.topicId, record) !== record.leader) return true;
@@ -187,9 +187,9 @@ export class Forwarder {
   }
 
   /** Leaves the batches in the queue if the broker cannot be reached or does not lead, for example because it does not know yet. */
-  async #send(leader: number, batches: readonly Misdirected[]): Promise<void> {
+  async #send(leader: number, batches: readonly QueuedBatch[]): Promise<void> {
     const { clock, partitions } = this.#components;
-    const { request, deadlineMs } = batches[0] as Misdirected;
+    const { request, deadlineMs } = batches[0] as QueuedBatch;
     const timeoutMs = Math.max(1, Math.ceil(deadlineMs - clock.monotonicMs()));
     try {
       const message = pb.ProduceRequest.encode({
@@ -222,9 +222,9 @@ export class Forwarder {
     }
   }
 
-  #finish(misdirected: Misdirected, result: ProducedPartition | Promise<never>): void {
-    if (this.#queue.delete(misdirected)) this.#count(misdirected.batch, -1);
-    misdirected.result.resolve(result);
+  #finish(queued: QueuedBatch, result: ProducedPartition | Promise<never>): void {
+    if (this.#queue.delete(queued)) this.#count(queued.batch, -1);
+    queued.result.resolve(result);
   }
 
   #count(batch: Batch, change: number): void {
