@@ -160,11 +160,16 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 
 ## kafkajs sees one leader
 
-On Kafka, kafkajs 2.2.4 can silently drop records: if one \`send\` goes to several brokers and one of them fails, its retry skips the others, even if the records now belong to them. Ottla prevents that. It tells each kafkajs producer and consumer that one broker, chosen by the \`clientId\`, leads all partitions. A send is then a single request, which is retried whole, and that *entry broker* passes requests on to the real leaders. kafkajs's admin sees the real leaders.
+On Kafka, kafkajs 2.2.4 can silently drop records: if one \`send\` goes to several brokers and one of them fails, its retry skips the others, even if the records now belong to them. Ottla prevents that. It tells each kafkajs producer and consumer that one broker leads all partitions. A send is then a single request, which is retried whole, and that *entry broker* passes requests on to the real leaders. kafkajs's admin sees the real leaders.
 
-All programs with one \`clientId\` share an entry broker, and a consumer fetches all its partitions together, as from a single node. The detour [takes time](../internals/adr/0036-kafkajs-sees-one-leader.md#cost). The [drop-in](../guides/kafkajs.md) needs none.
+The \`clientId\` decides which broker that is, so programs that keep the default all share one. The extra hop [costs some speed](../internals/adr/0036-kafkajs-sees-one-leader.md#cost), and a consumer pauses for some seconds when its entry broker stops or returns. The [drop-in](../guides/kafkajs.md) talks to the leaders directly.
 
-A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can still drop records when a broker fails or stops, as on Kafka. To forbid new topics, set \`auto.create.topics.enable=false\` on the brokers instead.
+These faults of kafkajs remain, as on Kafka. The drop-in has neither.
+
+- A retry can store records twice. Idempotence and transactions do not prevent that for a record without a key, which the retry may send to another partition. Nor does idempotence prevent it for concurrent sends.
+- A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can drop records when a broker fails or stops, or when a leader moves and its \`metadataMaxAge\` is above the default. The broker setting \`auto.create.topics.enable=false\` forbids new topics without that risk.
+
+Java's client 2.0, and Sarama when it is set to Kafka 2.0, send the same requests as kafkajs and get an entry broker too. Sarama's \`DeleteRecords\` then needs a later \`Version\`.
 
 ## Slow librdkafka producers with many partitions
 
