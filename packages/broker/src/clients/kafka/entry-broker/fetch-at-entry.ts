@@ -15,6 +15,7 @@ import type { KafkaComponents } from "../api.ts";
 import { isEntryBroker, isFirstFetchAfterFailure } from "./entry-broker.ts";
 import { NOTHING_FETCHED } from "./fetch-from-leader.ts";
 import { chooseSources, failedAtFollower, readSources } from "./fetch-sources.ts";
+import { leaderOf } from "./leader-requests.ts";
 
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 1000;
@@ -30,9 +31,13 @@ export async function fetchAtEntry(
   asked: FetchRequest,
 ): Promise<FetchAnswer> {
   const { components, operations } = broker;
-  const { clock, config } = components;
-  // kafkajs sends no leader epochs. A client that does has seen the real leaders, and must learn when they change.
-  if (asked.partitions.some(({ leaderEpoch }) => leaderEpoch !== -1)) return operations.call("fetch", context, asked);
+  const { clock, config, nodeId } = components;
+  // A client may know the real leaders if it asks only for partitions that this broker leads, or if it sends leader epochs, which kafkajs
+  // never does. It must then get the responses that Kafka would give.
+  const mayKnowLeaders =
+    asked.partitions.every((each) => leaderOf(components, each) === nodeId) ||
+    asked.partitions.some(({ leaderEpoch }) => leaderEpoch !== -1);
+  if (mayKnowLeaders) return operations.call("fetch", context, asked);
   if (isFirstFetchAfterFailure(components, connection)) return entryBrokerChanged(asked);
   // The client's rack is ignored if it is this broker's own, because the leader would redirect the client here, in a loop.
   const mayRedirect = config.replicaSelectorClass === RACK_AWARE_SELECTOR && asked.rack !== config.brokerRack;
