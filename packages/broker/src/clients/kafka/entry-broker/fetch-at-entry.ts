@@ -10,10 +10,10 @@ import {
   type FetchRequest,
   FETCH_WAIT_MAX_MS,
 } from "../../../operations/records/fetch.ts";
+import { NOTHING_FETCHED } from "../../../operations/records/read-partitions.ts";
 import type { ClientConnection } from "../../client-connection.ts";
 import type { KafkaComponents } from "../api.ts";
 import { isEntryBroker, isFirstFetchAfterFailure } from "./entry-broker.ts";
-import { NOTHING_FETCHED } from "./fetch-from-leader.ts";
 import { chooseSources, failedAtFollower, readSources } from "./fetch-sources.ts";
 import { leaderOf } from "./leader-requests.ts";
 

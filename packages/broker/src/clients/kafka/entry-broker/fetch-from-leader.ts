@@ -3,27 +3,12 @@ import { countRecords, errorName, pb, ProtocolError, services, uuidToBytes } fro
 import { topicAuthorizer } from "../../../access/checks.ts";
 import type { RequestContext } from "../../../operations/context.ts";
 import type { FetchedPartition, FetchRequest } from "../../../operations/records/fetch.ts";
+import { NOTHING_FETCHED } from "../../../operations/records/read-partitions.ts";
 import { clientKey } from "../../../operations/topics/topic-clients.ts";
 import type { KafkaComponents } from "../api.ts";
 
 /** How long a leader may be silent beyond the fetch's own wait. */
 const SILENCE_MS = 10_000;
-
-/** The result of a partition about which nothing is known. */
-export const NOTHING_FETCHED: FetchedPartition = {
-  error: null,
-  leader: undefined,
-  highWatermark: -1,
-  lastStableOffset: -1,
-  logStartOffset: -1,
-  compaction: null,
-  leaderEpoch: -1,
-  diverging: null,
-  preferredReplica: -1,
-  aborted: [],
-  records: [],
-  bytes: 0,
-};
 
 /**
  * Fetches from another broker for a client of this one, and counts the records for that client.

@@ -7,9 +7,10 @@ import type { RequestContext } from "../../../operations/context.ts";
 import { MemoryReservation } from "../../../operations/memory-reservation.ts";
 import { limitByFreeMemory, SMALL_FETCH_BYTES } from "../../../operations/records/fetch-memory.ts";
 import type { FetchAnswer, FetchedPartition, FetchPartition, FetchRequest } from "../../../operations/records/fetch.ts";
+import { NOTHING_FETCHED } from "../../../operations/records/read-partitions.ts";
 import type { Isolation } from "../../../partition/reading/readable.ts";
 import type { KafkaComponents } from "../api.ts";
-import { fetchFromLeader, NOTHING_FETCHED } from "./fetch-from-leader.ts";
+import { fetchFromLeader } from "./fetch-from-leader.ts";
 import { leaderOf } from "./leader-requests.ts";
 
 /** By broker: the positions, in the request, of the partitions that are read there. */

@@ -8,7 +8,7 @@ const REQUESTS_MAX = 512;
 /** How often a request that waits for a broker checks whether that broker still leads. */
 const CHECK_MS = 500;
 
-export interface PartitionId {
+interface PartitionId {
   readonly topicId: Uuid;
   readonly partition: number;
 }
