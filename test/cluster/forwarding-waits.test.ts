@@ -1,4 +1,7 @@
-/** kafkajs repeats a whole send after an error in one partition. So a forwarding broker waits for what will soon be over. */
+/**
+ * kafkajs repeats a whole send after an error in one partition. So a forwarding broker waits out temporary errors instead of returning
+ * them.
+ */
 import type { Settings } from "@ottla/node";
 import { encodeBatchSync, type ErrorName, errorName, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";

@@ -142,7 +142,7 @@ export const consoleViews: Entry[] = [
       (await trial.ottla.admin().listTransactions({ unfinished: true })).map(({ transactionalId, state }) => [transactionalId, state]),
     );
   }),
-  // The names put the subjects on the first page, and the pattern waits until each of its rows has a compatibility.
+  // The subjects are named "a-…" so that they sort onto the first page. The pattern matches once every row shows its compatibility level.
   withoutTopic("the schemas", async ({ url }) => {
     const registry = `${url}/registry`;
     for (let at = 0; at < PAGE_SIZE; at++) await register(registry, `a-${at}`, "first");

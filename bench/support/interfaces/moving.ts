@@ -29,7 +29,7 @@ function run(args: readonly string[]): Promise<string> {
   return capture(process.execPath, args, { isQuiet: true });
 }
 
-/** A topic with the trial's records, and the cluster that it moves to. */
+/** The setup for timing a migration: a topic that is filled with the benchmark's records, and the second cluster to which it is copied. */
 class Move {
   readonly topic: string;
   readonly there: Trial;
@@ -104,7 +104,10 @@ function printed(field: string): Step["done"] {
   return (_, output) => output.match(new RegExp(`(?<="${field}":\\s*)\\d+`, "g")) ?? [];
 }
 
-/** The command copies a whole registry with its ids, so each trial needs two new nodes. The input is a number of subjects. */
+/**
+ * Times a command that copies a schema registry. It copies all schemas with their ids, so each trial starts a new source node and a new
+ * target node. The size of the input is the number of subjects.
+ */
 function copiesSchemas(args: (from: string, to: string, bootstrap: string) => string[]): Side {
   return async (trial) => {
     const start = async (name: string): Promise<Trial> => {

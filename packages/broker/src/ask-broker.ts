@@ -36,7 +36,10 @@ interface Link {
  *   answer in time
  */
 export function createAskBroker(clock: Clock, network: () => Pick<Network, "dial">, frequentServices: readonly string[] = []): AskBroker {
-  /** By broker and service. A session leaves its set when it ends, at the latest when the other broker closes it as idle. */
+  /**
+   * The open sessions that no request is using, by broker and service. They need no timer here, because the other broker closes them after
+   * connections.max.idle.ms.
+   */
   const idleLinks = new Map<string, Set<Link>>();
   return async (nodeId, service, request, signal, silenceMs = SILENCE_MS) => {
     const limit = stallDeadline(clock, silenceMs, `A request to broker ${nodeId}`, signal);

@@ -467,7 +467,8 @@ class Simulation {
     if (this.#scenario.processors > 0) await ottla.admin().createTopic({ name: RESULTS_TOPIC, partitions });
     if (this.#producerV1 !== null) await ottla.admin().createTopic({ name: TRANSFERS_TOPIC, partitions: TRANSFERS_PARTITIONS });
     if (this.#kafkajs === null) return;
-    // With two replicas, each of three brokers lacks a partition. But such a partition cannot do without a node that is lost or demoted.
+    // With two replicas on three nodes, every entry broker has to fetch some partition from another broker. Runs that lose or demote a node
+    // keep three replicas, because a partition with two could not commit without that node.
     const { nodes, loss, sickNode } = this.#scenario;
     const replicas = nodes === 3 && loss === null && sickNode === null ? { replicationFactor: 2 } : {};
     await ottla.admin().createTopic({ name: KAFKAJS_TOPIC, partitions: KAFKAJS_PARTITIONS, ...replicas });

@@ -29,7 +29,7 @@ const CHECK_EVERY_MS = 1000;
 const SMALL_FETCH_MEMORY_DIVISOR = 16;
 /** Small requests that write no records may use an eighth on top of the memory for requests. */
 const SMALL_REQUEST_MEMORY_DIVISOR = 8;
-/** Requests from other brokers may use half as much again. */
+/** Requests from other brokers have separate memory, half as large as the memory for the requests of clients. */
 const FORWARDED_REQUEST_MEMORY_DIVISOR = 2;
 
 /** The budgets, metrics and quotas that all connections of a broker have in common. */

@@ -68,7 +68,9 @@ export class KafkajsClient {
     return ends;
   }
 
-  /** Fetches once, and moves `offsets`, which has an entry for each partition, past the records that it passes to `onRecord`. */
+  /**
+   * Fetches once from `offsets`, which has the position in each partition. Calls `onRecord` for each record, and advances the positions.
+   */
   fetch(offsets: number[], onRecord: (partition: number, value: string) => void): Promise<void> {
     return this.#atLeaders([...offsets.keys()], async (leader, asked) => {
       const wanted = asked.map((partition) => ({

@@ -60,7 +60,8 @@ async function hasNewRecords(
   if (leader?.mayHaveEnded(producerId)) await leader.inheritedTransactions.whenAnswered(timeoutMs);
   // After an abort, an application often sends the same records again.
   if (producers.isAborted({ ...header, baseOffset: last.baseOffset, lastOffset: last.lastOffset })) return true;
-  // An exact copy of any recent batch is a retry. It need not be the last one, because a forwarding broker may send an older batch again.
+  // A batch with the same checksum as one of the producer's recent batches is a retry. All of them are checked, because a broker that
+  // forwards batches may repeat one after later ones were stored.
   if (producers.get(producerId)?.batches.some(({ crc }) => crc === (header.crc | 0))) return false;
   // Another checksum proves nothing, because kafkajs gives the records of a retry new timestamps.
   if (!(await batchPreparation.runInOrder(partition, (checker) => differsFromStored(checker, partition, last, batch)))) return false;

@@ -32,8 +32,8 @@ export function leaderOfAll(components: EntryComponents, request: KafkaRequest<k
 }
 
 /**
- * The coordinator for kafkajs, which is its entry broker; undefined for other clients. A consumer looks for a new coordinator promptly only
- * after a fetch has failed, so the two must leave together.
+ * The coordinator for kafkajs, which is its entry broker; undefined for other clients. A kafkajs consumer looks for a new coordinator only
+ * after a fetch has failed. If its coordinator were another broker and stopped, its fetches would still succeed, and it would not notice.
  */
 export function coordinatorAtEntry(
   components: EntryComponents,
@@ -61,11 +61,14 @@ export function isFirstFetchAfterFailure({ image, nodeId }: EntryComponents, con
   );
   const before = connection.replacedEntryBrokers;
   connection.replacedEntryBrokers = replaced.map(({ brokerEpoch }) => brokerEpoch).join();
-  // A consumer that arrives while that broker is still stopping has got the error there.
+  // No error is needed while the usual entry broker is still stopping, because that broker has just sent the consumer the same error.
   return connection.replacedEntryBrokers !== before && replaced.some(({ fenced }) => fenced);
 }
 
-/** Depends only on the client id, because a client's address can differ from connection to connection. */
+/**
+ * Chooses the client's entry broker by its client id. The client's address is not used, because a proxy can change it from connection to
+ * connection.
+ */
 function entryBrokerOf(components: EntryComponents, context: RequestContext): pb.BrokerEndpoint | undefined {
   const { image, nodeId, controllerLink } = components;
   // A broker of the last release cannot serve as an entry broker.

@@ -31,7 +31,8 @@ export function chooseSources(
 ): Sources {
   const { controllerLink, nodeId } = components;
   const authorizationErrorFor = topicAuthorizer(components, context, requiredRights.fetch);
-  // A broker that is cut off does not learn that it has left the ISR. And only a leader can send a client to a replica in its own rack.
+  // A follower here is not read if this broker has lost contact with the controllers, because it may have left the ISR without knowing it.
+  // Nor is it read for a client in another rack, because only the leader can redirect that client to a replica in its rack.
   const mayUseFollowers = !controllerLink.contact.lost && rack === "";
   return Map.groupBy(partitions.keys(), (at) => {
     const wanted = partitions[at] as FetchPartition;
@@ -118,7 +119,7 @@ export async function readSources(
   const failure = (await Promise.allSettled(reads)).find((read) => read.status === "rejected");
   stopListening();
   const bytes = partitions.reduce((sum, each) => sum + each.bytes, 0);
-  // The records of other brokers have already arrived, so they cannot wait for memory.
+  // The records of other brokers are already in memory, so they are counted even if that exceeds the budgets.
   const memory = MemoryReservation.overdraw(budgets, bytes - (here?.bytes ?? 0));
   const release = (isUnused: boolean): void => {
     here?.release(isUnused);

@@ -20,8 +20,9 @@ const LEADER_WAIT_MS = 10_000;
 /** How long a batch stays in the queue while this broker stops: the others may be stopping too. */
 const STOPPING_WAIT_MS = 1000;
 /**
- * How long a batch that is out of order waits for the previous one. kafkajs has one request in flight for each broker, so two can overtake
- * each other when its entry broker changes. After that error it takes sequence numbers back that are in use, and loses records.
+ * How long a batch with an out-of-order sequence number waits for the previous batch. When the entry broker of kafkajs changes, a batch
+ * sent through the new one can overtake a batch sent through the old one. If kafkajs got OUT_OF_ORDER_SEQUENCE_NUMBER for that, it would
+ * reuse sequence numbers of stored batches, and lose records.
  */
 const PREVIOUS_BATCH_WAIT_MS = 3000;
 const RETRY_PAUSE_MS = 50;
@@ -34,7 +35,7 @@ type ForwarderComponents = EntryComponents & Components<"clock" | "partitions">;
 type Batch = ProduceRequest["partitions"][number];
 type Results = ProducedPartition[] | Promise<ProducedPartition[]>;
 
-/** A batch that this broker could not commit as the leader, or not yet. */
+/** A batch that waits to be sent to its leader, because this broker does not lead the partition or has found the batch out of order. */
 interface QueuedBatch {
   readonly context: RequestContext;
   readonly request: ProduceRequest;
@@ -100,7 +101,11 @@ export class Forwarder {
     return Promise.all(sent.map(({ batch, header }, at) => this.#inOrder(keyOf(batch), outcomeOf(batch, header, at))));
   }
 
-  /** Queues a partition's batches in the order of arrival. A later one is refused at once, while an earlier one may await its commit here. */
+  /**
+   * Adds a batch to the forwarding queue only after all earlier batches of its partition are committed here or queued. When this broker
+   * loses the leadership, a new batch fails at once, while an earlier one that waits for its commit fails later. The new one would
+   * otherwise be forwarded first.
+   */
   async #inOrder(key: string, outcome: Promise<ProducedPartition | QueuedBatch>): Promise<ProducedPartition> {
     const placed = Promise.allSettled([this.#placed.get(key), outcome]).then(([, settled]) => {
       if (settled.status === "fulfilled" && "refusal" in settled.value) this.#enqueue(settled.value);
@@ -126,7 +131,8 @@ export class Forwarder {
     if (record === undefined) return false;
     // A replica whose log has failed reports that, even after it has lost the leadership.
     const isMisdirected = isNotLeaderError(error) || (error.error === "KAFKA_STORAGE_ERROR" && record.leader !== nodeId);
-    // A batch that is out of order waits in the queue too, and this broker sends it to itself.
+    // A batch with an out-of-order sequence number is queued too, so that it is tried again. If this broker is the leader, it forwards the
+    // batch to itself.
     if (!isMisdirected && !isOutOfOrder(error)) return false;
     // A leader that runs the last release would let a late batch begin a transaction.
     if (isTransactional(batch.records) && needsLevel16Forms(image.metadataVersion)) return false;

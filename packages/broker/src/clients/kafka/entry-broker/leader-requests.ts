@@ -3,7 +3,10 @@ import { ProtocolError, type Uuid } from "@ottla/protocol";
 import { Budget } from "../../../budget.ts";
 import type { Components } from "../../../operations/components.ts";
 
-/** Each request needs a session of its own. A node accepts 4,096, and replication must always get some of them. */
+/**
+ * Limit on the requests in flight. Each needs a gRPC session of its own, and the leader accepts only 4,096 sessions, including those for
+ * replication.
+ */
 const REQUESTS_MAX = 512;
 /** How often a request that waits for a broker checks whether that broker still leads. */
 const CHECK_MS = 500;
@@ -54,7 +57,8 @@ export class LeaderRequests {
     const abandoned = signal === undefined ? replaced.signal : AbortSignal.any([signal, replaced.signal]);
     const check = (): void => {
       const stillLeads = partitions.some((each) => leaderOf(this.#components, each) === leader);
-      // A healthy broker gets time to answer after it has handed over, because a batch without a response is sent again.
+      // The request is abandoned one check later, so that a healthy former leader can still answer. A batch without a response is sent
+      // again, and might be stored twice.
       timer = clock.after(CHECK_MS, stillLeads ? check : () => replaced.abort(new Error(`Broker ${leader} no longer leads`)));
     };
     let timer = clock.after(CHECK_MS, check);

@@ -90,7 +90,8 @@ function append({ operations, components, leaderRequests }: KafkaComponents, rec
   if (!isKafkajs || components.image.brokers.size < 2) return operations.call("produce", context, request);
   if (connection.forwarder === null) {
     connection.forwarder = new Forwarder(components, leaderRequests);
-    // kafkajs does not leave a broker that has stopped answering, so this one must be able to forward even if its disk hangs.
+    // kafkajs keeps retrying at a broker that has stopped answering. So a hung disk must not block this broker's event loop, or it could no
+    // longer forward the batches.
     const hold = components.avoidBlockingOnDisk();
     void connection.ended.finally(() => hold[Symbol.dispose]());
   }

@@ -38,7 +38,8 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
   const brokers = answer.brokers.length > 0 ? answer.brokers : ownEndpoint(components, context);
   const leaders = new LeaderAvailability(components, brokers);
   const entryBroker = leaderOfAll(components, request);
-  // A consumer of kafkajs pauses whenever the list of brokers changes, and keeps dialling a coordinator that is still listed.
+  // kafkajs is not told of fenced brokers. Its consumer would keep connecting to a fenced coordinator, and would pause once more when that
+  // broker later disappears from the list.
   const fenced = entryBroker === undefined ? recentlyFencedBrokers(components, context) : [];
   return {
     throttleTimeMs: 0,
