@@ -74,6 +74,15 @@ async function start(assignments: number[][], settings: Settings = {}) {
         .flatMap((each) => each.partitions)
         .map(({ errorCode, offset }) => (errorCode === 0 ? offset : errorName(errorCode)));
     },
+    /** Deletes all records, as Sarama does when it is set to Kafka 2.0.
+     * @returns for each partition its error, or else its new start offset */
+    async deleteRecords(): Promise<(string | number)[]> {
+      const partitions = assignments.map((_, partitionIndex) => ({ partitionIndex, offset: -1 }));
+      const response = await ask(apis.deleteRecords, 1, { topics: [{ name: topic, partitions }], timeoutMs: 10_000 });
+      return response.topics
+        .flatMap((each) => each.partitions)
+        .map(({ errorCode, lowWatermark }) => (errorCode === 0 ? lowWatermark : errorName(errorCode)));
+    },
     [Symbol.asyncDispose]: () => nodes[Symbol.asyncDispose](),
   };
 }
@@ -98,6 +107,16 @@ test("a client without permissions gets neither records nor offsets, wherever th
   await at.clock.advance(100);
   expect(await at.clock.run(at.fetch())).toEqual([DENIED, DENIED, DENIED]);
   expect(await at.clock.run(at.listOffsets())).toEqual([DENIED, DENIED, DENIED]);
+  expect(await at.clock.run(at.deleteRecords())).toEqual([DENIED, DENIED, DENIED]);
+});
+
+test("DeleteRecords reaches every leader, and the history of changes names the client", slow, async () => {
+  await using at = await start([[1], [2], [3]]);
+  for (const partition of [0, 1, 2]) await at.write(partition);
+  expect(await at.clock.run(at.deleteRecords())).toEqual([1, 1, 1]);
+  await at.clock.advance(1000);
+  const changes = await at.clock.run(at.admin.describeChanges({ topic }));
+  expect(changes.filter(({ item }) => item === "start offsets")).toMatchObject([1, 2, 3].map(() => ({ clientId, user: "User:ANONYMOUS" })));
 });
 
 test("a client that loses its permission while it waits at a leader does not get the next record", slow, async () => {

@@ -18,7 +18,7 @@ import { CatchingUp } from "./catching-up.ts";
 import { Authentication } from "./authentication/authentication.ts";
 import { ClientConnections } from "./clients/client-connections.ts";
 import { ClientNetwork } from "./clients/grpc/client-network.ts";
-import type { RelayedClient } from "./clients/grpc/relayed-client.ts";
+import { type RelayedClient, relayedClientOf } from "./clients/grpc/relayed-client.ts";
 import { neededTombstonesFrom } from "./membership/needed-tombstones.ts";
 import { GroupLag } from "./metrics/group-lag.ts";
 import { LagSampler } from "./metrics/lag-sampler.ts";
@@ -501,6 +501,7 @@ export class Broker implements AsyncDisposable {
       retentionHolds: this.#retentionHolds,
       lagSampler: this.#lagSampler,
       askBroker: this.#askBroker,
+      askBrokerAs: (client) => createAskBroker(clock, () => this.networkFor(relayedClientOf(client))),
       transactionStarts: new TransactionStarts(),
       memberConnections: new MemberConnections(),
       markers: this.#membership.markers,

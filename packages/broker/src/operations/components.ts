@@ -22,6 +22,7 @@ import type { MarkerWriter } from "../transactions/marker-writer.ts";
 import type { RetentionHolds } from "../share-groups/retention/retention-holds.ts";
 import type { ShareGroups } from "../share-groups/share-groups.ts";
 import type { TransactionStarts } from "./transactions/transaction-starts.ts";
+import type { RequestContext } from "./context.ts";
 
 /** The named components of the broker. An operation lists in this way what it uses, so that the compiler keeps it from using more. */
 export type Components<Name extends keyof BrokerComponents> = Pick<BrokerComponents, Name>;
@@ -70,6 +71,8 @@ export interface BrokerComponents {
   readonly lagSampler: LagSampler;
   /** Sends requests to other brokers with this broker's own identity, which has all rights. */
   readonly askBroker: AskBroker;
+  /** Sends requests to other brokers with the identity of a client, which this broker has authenticated. */
+  readonly askBrokerAs: (client: RequestContext) => AskBroker;
   /** Verifies with the controllers that a transaction is open, before its first batch in a partition is appended (KIP-890). */
   readonly transactionStarts: TransactionStarts;
   /** Ends the sessions of group members whose connection has broken, if they have asked for that. */

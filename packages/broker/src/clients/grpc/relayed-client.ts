@@ -1,5 +1,6 @@
 import { type Attributes, type Session, sessionRejection } from "@ottla/host";
 import type { Identity } from "../../authentication/identity.ts";
+import type { RequestContext } from "../../operations/context.ts";
 import type { Transport } from "../client-protocol.ts";
 
 /** A client that is connected to another broker, over HTTP for example, and whose requests that broker relays after authenticating it. */
@@ -9,6 +10,12 @@ export interface RelayedClient {
   readonly clientId: string;
   /** Its address and port, which ACLs and quotas may name. */
   readonly peer: string;
+}
+
+/** The client of a request that this broker has accepted. The identity does not expire, so use it for that request only. */
+export function relayedClientOf({ principal, kafkaPrincipal, clientId, peer }: RequestContext): RelayedClient {
+  // The other broker trusts this one, as it would trust a certificate.
+  return { identity: principal === null ? null : { principal, kafkaPrincipal, proof: "certificate", expiresMs: Infinity }, clientId, peer };
 }
 
 const ATTRIBUTE = "ottla-client";

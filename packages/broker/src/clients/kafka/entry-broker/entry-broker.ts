@@ -12,12 +12,20 @@ import type { KafkaRequest } from "../api.ts";
 import { brokerFor } from "../rendezvous.ts";
 
 /** The versions of the requests that kafkajs sends. */
-export const KAFKAJS_VERSIONS = { apiVersions: 2, metadata: 6, produce: 7, fetch: 11, listOffsets: 3, findCoordinator: 2 } as const;
+export const KAFKAJS_VERSIONS = {
+  apiVersions: 2,
+  metadata: 6,
+  produce: 7,
+  fetch: 11,
+  listOffsets: 3,
+  deleteRecords: 1,
+  findCoordinator: 2,
+} as const;
 
 export type EntryComponents = Components<"config" | "controllerLink" | "image" | "nodeId">;
 
 /** Whether a request may come from kafkajs. Nothing proves that, so the few old clients that send the same versions are served alike. */
-export function mayBeKafkajs({ version, pending }: KafkaRequest<unknown>, api: "produce" | "fetch" | "listOffsets"): boolean {
+export function mayBeKafkajs({ version, pending }: KafkaRequest<unknown>, api: keyof typeof KAFKAJS_VERSIONS): boolean {
   return pending.connection.mayBeKafkajs && version <= KAFKAJS_VERSIONS[api];
 }
 

@@ -1,7 +1,8 @@
 import { type Frame, NetworkError } from "@ottla/host";
-import { ProtocolError, type Uuid } from "@ottla/protocol";
+import { pb, ProtocolError, services, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { Budget } from "../../../budget.ts";
 import type { Components } from "../../../operations/components.ts";
+import type { RequestContext } from "../../../operations/context.ts";
 
 /**
  * Limit on the requests in flight. Each needs a gRPC session of its own, and the leader accepts only 4,096 sessions, including those for
@@ -10,6 +11,8 @@ import type { Components } from "../../../operations/components.ts";
 const REQUESTS_MAX = 512;
 /** How often a request that waits for a broker checks whether that broker still leads. */
 const CHECK_MS = 500;
+/** A leader may need 10 s for a lookup in tiered storage. */
+const CALL_TIMEOUT_MS = 15_000;
 
 interface PartitionId {
   readonly topicId: Uuid;
@@ -26,6 +29,20 @@ interface LeaderRequest {
   /** The request fails after this time without progress. */
   readonly silenceMs: number;
   readonly signal?: AbortSignal;
+  /** The client whose identity the request has. By default it has this broker's. */
+  readonly onBehalfOf?: RequestContext;
+}
+
+/** A call of client.proto that has one result for each of its partitions. */
+export interface LeaderCall<Query, Result> extends Pick<LeaderRequest, "signal" | "onBehalfOf"> {
+  /** The call for one leader. */
+  readonly callFor: (led: Query[]) => pb.CallRequest["call"];
+  /** In the order of the call. */
+  readonly resultsOf: (answer: pb.CallResponse["answer"]) => readonly Result[];
+}
+
+export function partitionIdOf({ topicId, partition }: pb.TopicPartition): PartitionId {
+  return { topicId: uuidFromBytes(topicId), partition };
 }
 
 /** The partition's leader according to this broker's metadata; -1 if it has none, or does not exist. */
@@ -35,10 +52,10 @@ export function leaderOf({ image }: Components<"image">, { topicId, partition }:
 
 /** The requests that a broker sends to leaders on behalf of its Kafka clients. */
 export class LeaderRequests {
-  readonly #components: Components<"askBroker" | "clock" | "image">;
+  readonly #components: Components<"askBroker" | "askBrokerAs" | "clock" | "image">;
   readonly #running = new Budget(REQUESTS_MAX);
 
-  constructor(components: Components<"askBroker" | "clock" | "image">) {
+  constructor(components: Components<"askBroker" | "askBrokerAs" | "clock" | "image">) {
     this.#components = components;
   }
 
@@ -47,12 +64,32 @@ export class LeaderRequests {
     return this.#running.free > REQUESTS_MAX / 2;
   }
 
+  /** Sends a call to the leaders of these partitions. A partition has no result if it has no leader, or the leader does not answer. */
+  async callLeaders<Query extends pb.TopicPartition, Result>(
+    queries: readonly Query[],
+    { callFor, resultsOf, ...options }: LeaderCall<Query, Result>,
+  ): Promise<Map<Query, Result>> {
+    const results = new Map<Query, Result>();
+    const byLeader = Map.groupBy(queries, (query) => leaderOf(this.#components, partitionIdOf(query)));
+    const calls = Array.from(byLeader, async ([leader, led]): Promise<void> => {
+      if (leader < 0) return;
+      const message = [pb.CallRequest.encode({ correlationId: 1, timeoutMs: CALL_TIMEOUT_MS, call: callFor(led) })];
+      const partitions = led.map(partitionIdOf);
+      const response = await this.ask({ ...options, leader, partitions, service: services.call, message, silenceMs: CALL_TIMEOUT_MS });
+      if (response === null) return;
+      for (const [at, result] of resultsOf(pb.CallResponse.decode(response).answer).entries()) results.set(led[at] as Query, result);
+    });
+    await Promise.all(calls);
+    return results;
+  }
+
   /**
    * Sends one request to the leader of some partitions. A frozen leader never answers, so the wait ends soon after it has been replaced.
    * @returns the response; null if none has come, or if `signal` has aborted
    */
-  async ask({ leader, partitions, service, message, silenceMs, signal }: LeaderRequest): Promise<Uint8Array | null> {
-    const { askBroker, clock } = this.#components;
+  async ask({ leader, partitions, service, message, silenceMs, signal, onBehalfOf }: LeaderRequest): Promise<Uint8Array | null> {
+    const { clock } = this.#components;
+    const askBroker = onBehalfOf === undefined ? this.#components.askBroker : this.#components.askBrokerAs(onBehalfOf);
     const replaced = new AbortController();
     const abandoned = signal === undefined ? replaced.signal : AbortSignal.any([signal, replaced.signal]);
     const check = (): void => {

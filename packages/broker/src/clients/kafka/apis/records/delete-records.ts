@@ -3,6 +3,8 @@ import { assert, kafka, type pb, uuidToBytes, errorName } from "@ottla/protocol"
 import { withTimeout } from "../../../../operations/context.ts";
 import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
+import { deleteRecordsAtEntry } from "../../entry-broker/calls-at-entry.ts";
+import { isEntryBroker, mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { errorByTopicName, topicIdOf } from "../topic-names.ts";
@@ -15,10 +17,10 @@ export const deleteRecords = defineApi<kafka.DeleteRecordsRequest, kafka.DeleteR
   handle,
 });
 
-async function handle(
-  { operations, components, metrics }: KafkaComponents,
-  { version, context, body }: KafkaRequest<kafka.DeleteRecordsRequest>,
-): Promise<kafka.DeleteRecordsResponse> {
+async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.DeleteRecordsRequest>): Promise<kafka.DeleteRecordsResponse> {
+  const { operations, components, metrics } = broker;
+  const { version, body } = request;
+  const context = withTimeout(components, request.context, body.timeoutMs);
   const count = checkItemCount("DeleteRecords", body.topics, (topic) => topic.partitions);
   const partitions = body.topics.flatMap(({ name, partitions: requested }) => {
     // An unknown name gets the all-zero id, for which the operation reports an error.
@@ -29,8 +31,10 @@ async function handle(
       beforeOffset: offset,
     }));
   });
+  // kafkajs's admin knows the real leaders, but Sarama's does not when it is set to Kafka 2.0.
+  const isAtEntry = mayBeKafkajs(request, "deleteRecords") && isEntryBroker(components, context);
   const deleting = withoutStackTracesIfMany(count, () =>
-    operations.call("deleteRecords", withTimeout(components, context, body.timeoutMs), { partitions }),
+    isAtEntry ? deleteRecordsAtEntry(broker, context, { partitions }) : operations.call("deleteRecords", context, { partitions }),
   );
   const { partitions: deleted } = await deleting;
   let at = 0;

@@ -2,7 +2,7 @@ import { requiredRights } from "@ottla/metadata";
 import { assert, errorName, kafka, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { isEntryBroker, mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
-import { listOffsetsAtEntry } from "../../entry-broker/list-offsets-at-entry.ts";
+import { listOffsetsAtEntry } from "../../entry-broker/calls-at-entry.ts";
 import { wireCode } from "../../wire-error.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";

@@ -1,0 +1,48 @@
+/** ListOffsets and DeleteRecords for a client whose entry broker this is. */
+import { errors, type pb } from "@ottla/protocol";
+import type { RequestContext } from "../../../operations/context.ts";
+import type { KafkaComponents } from "../api.ts";
+import type { LeaderCall } from "./leader-requests.ts";
+
+export async function listOffsetsAtEntry(
+  broker: KafkaComponents,
+  context: RequestContext,
+  { isolation, partitions }: pb.ListOffsetsCall,
+): Promise<pb.ListOffsetsAnswer> {
+  const here = await broker.operations.call("listOffsets", context, { isolation, partitions });
+  return completeAtLeaders(broker, partitions, here.partitions, {
+    callFor: (led) => ({ case: "listOffsets", value: { isolation, partitions: led } }),
+    resultsOf: (answer) => (answer.case === "listOffsets" ? answer.value.partitions : []),
+    signal: context.signal,
+  });
+}
+
+export async function deleteRecordsAtEntry(
+  broker: KafkaComponents,
+  context: RequestContext,
+  { partitions }: pb.DeleteRecordsCall,
+): Promise<pb.DeleteRecordsAnswer> {
+  const here = await broker.operations.call("deleteRecords", context, { partitions });
+  return completeAtLeaders(broker, partitions, here.partitions, {
+    callFor: (led) => ({ case: "deleteRecords", value: { partitions: led } }),
+    resultsOf: (answer) => (answer.case === "deleteRecords" ? answer.value.partitions : []),
+    signal: context.signal,
+    // The history of changes must name the client, not this broker.
+    onBehalfOf: context,
+  });
+}
+
+/**
+ * Asks the leaders for the partitions that this broker has answered with NOT_LEADER_OR_FOLLOWER, and for which it has therefore checked the
+ * client's rights. A partition keeps that error if its leader does not answer.
+ */
+async function completeAtLeaders<Query extends pb.TopicPartition, Result extends { readonly errorCode: number }>(
+  { leaderRequests }: KafkaComponents,
+  queries: readonly Query[],
+  here: readonly Result[],
+  call: LeaderCall<Query, Result>,
+): Promise<{ partitions: Result[] }> {
+  const ledElsewhere = queries.filter((_, at) => here[at]?.errorCode === errors.NOT_LEADER_OR_FOLLOWER.code);
+  const there = await leaderRequests.callLeaders(ledElsewhere, call);
+  return { partitions: queries.map((query, at) => there.get(query) ?? (here[at] as Result)) };
+}
