@@ -2,6 +2,7 @@ import type { Clock, Codecs } from "@ottla/host";
 import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
+  crc32c,
   decompress,
   decompressSync,
   provesCorruption,
@@ -86,8 +87,28 @@ export class BatchChecker {
     return true;
   }
 
+  /** The checksum of the key, value and headers of a batch's first record; undefined if it has no records.
+   * @throws as {@link check} */
+  async checksumOfFirstRecord(batch: Uint8Array): Promise<number | undefined> {
+    const { record, content } = await this.#open(batch);
+    return record.next() ? crc32c(content()) : undefined;
+  }
+
+  /** Whether a batch has a record with one of these checksums, as {@link checksumOfFirstRecord} computes them.
+   * @throws as {@link check} */
+  async hasRecordAmong(batch: Uint8Array, checksums: ReadonlySet<number>): Promise<boolean> {
+    const { record, content } = await this.#open(batch);
+    for (let pauseAt = STEP_BYTES; record.next();) {
+      if (checksums.has(crc32c(content()))) return true;
+      if (record.end < pauseAt) continue;
+      pauseAt = record.end + STEP_BYTES;
+      await new Promise<void>((resolve) => this.#clock.soon(resolve));
+    }
+    return false;
+  }
+
   /** A scanner over the records of a batch. `content` gives the bytes of the current record from its key on. */
-  async #open(batch: Uint8Array): Promise<{ readonly record: RecordScanner; content(): Uint8Array }> {
+  async #open(batch: Uint8Array): Promise<{ readonly record: RecordScanner; readonly content: () => Uint8Array }> {
     const header = readBatchHeader(batch);
     const { bytes } = await this.check(batch, header);
     const record = new RecordScanner(header, bytes, 0, bytes.length);

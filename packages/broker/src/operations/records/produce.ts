@@ -6,6 +6,7 @@ import { NeedsShareGroupError } from "../../partition/leader/delivery-time.ts";
 import type { Partition } from "../../partition/partition.ts";
 import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import { authorizationError, topicAuthorizer } from "../../access/checks.ts";
+import { isBroker } from "../../authentication/identity.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
@@ -180,6 +181,7 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
       reusesSequenceOf: batch.reusesSequenceOf,
     });
     refusedBatches.onAccepted(topic, index, records);
+    if (request.mayReuseSequences === true && !isBroker(context.principal)) components.transactionStarts.markFromClient(partition, records);
     clients.record(topicId, clientKey(context, "write"), nowMs, recordCountOf(records), records.length);
     return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {

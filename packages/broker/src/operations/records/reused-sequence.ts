@@ -42,7 +42,7 @@ export function findReusedSequence(
  * Tells kafkajs from other clients by the batch's header. Their batches are not compared, because they never reuse a sequence number, and a
  * retry whose records an interceptor has changed would be stored twice.
  */
-function mayBeFromKafkajs({ leaderEpoch, maxTimestamp, isTransactional, producerEpoch }: BatchHeader): boolean {
+export function mayBeFromKafkajs({ leaderEpoch, maxTimestamp, isTransactional, producerEpoch }: BatchHeader): boolean {
   // Java's client and aiokafka write -1 as the leader epoch, and older versions of Sarama write -1 as the largest timestamp.
   if (leaderEpoch !== 0 || maxTimestamp === -1) return false;
   // Without transactions, kafkajs stays in the epoch that it got from `firstIdempotentEpoch`.

@@ -1,5 +1,6 @@
 import { type BatchHeader, type pb, ProtocolError, tryReadBatchHeader, uuidToBytes } from "@ottla/protocol";
 import type { Partition } from "../../partition/partition.ts";
+import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { AddPartitionsBatcher } from "./add-partitions-batcher.ts";
@@ -34,6 +35,23 @@ export class TransactionStarts {
   /** For each partition and producer, the last queued append, which the next batch waits for. */
   readonly #queues = new Map<string, Promise<unknown>>();
   readonly #addPartitions = new AddPartitionsBatcher();
+  readonly #fromClients = new WeakSet<ProducedBatch>();
+
+  /** Resolves when the producer's queued batches for this partition are appended or rejected. */
+  async whenAppended(partition: Partition, producerId: number): Promise<void> {
+    await this.#queues.get(queueKey(partition, producerId));
+  }
+
+  /** Remembers that a batch, which was just appended, has come from its client and not through another broker. */
+  markFromClient(partition: Partition, batch: Uint8Array): void {
+    const header = transactionalHeader(batch);
+    const appended = header === null ? undefined : partition.producers.get(header.producerId)?.batches.at(-1);
+    if (appended !== undefined) this.#fromClients.add(appended);
+  }
+
+  isFromClient(batch: ProducedBatch): boolean {
+    return this.#fromClients.has(batch);
+  }
 
   /** Queues a transactional batch behind its producer's earlier ones, verifies it if necessary, and then calls `append`.
    * @param append called with the result of the verification, which may be a refusal
@@ -49,7 +67,7 @@ export class TransactionStarts {
   ): Promise<T> | null {
     const header = transactionalHeader(batch);
     if (header === null) return null;
-    const key = `${partition.topicId}-${partition.index} ${header.producerId}`;
+    const key = queueKey(partition, header.producerId);
     const previousAppend = this.#queues.get(key);
     // No verification is needed if the batch continues a transaction that is already open in this partition. But a new leader's log may
     // lack the end marker of a transaction that has ended.
@@ -70,6 +88,10 @@ export class TransactionStarts {
     this.#queues.set(key, queueTail);
     return appended;
   }
+}
+
+function queueKey({ topicId, index }: Partition, producerId: number): string {
+  return `${topicId}-${index} ${producerId}`;
 }
 
 export function isTransactional(batch: Uint8Array): boolean {

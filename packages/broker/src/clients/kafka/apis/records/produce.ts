@@ -6,6 +6,7 @@ import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
 import { Forwarder } from "../../entry-broker/forwarder.ts";
+import { kafkajsTransactionOf, MovedRetryCheck } from "../../entry-broker/moved-retry-check.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
 import { checkItemCount } from "../limits.ts";
@@ -69,7 +70,8 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
 });
 
 /** Appends the batches. The results are in the order of the request. */
-function append({ operations, components, leaderRequests }: KafkaComponents, received: Request): AppendResults {
+function append(broker: KafkaComponents, received: Request): AppendResults {
+  const { operations, components } = broker;
   const { version, context, body, pending } = received;
   const { acks, timeoutMs } = body;
   const requestError = errorOfRequest(version);
@@ -87,7 +89,20 @@ function append({ operations, components, leaderRequests }: KafkaComponents, rec
   const { connection } = pending;
   const isKafkajs = mayBeKafkajs(received, "produce");
   const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer, mayReuseSequences: isKafkajs };
-  if (!isKafkajs || components.image.brokers.size < 2) return operations.call("produce", context, request);
+  if (!isKafkajs) return operations.call("produce", context, request);
+  const transactional = kafkajsTransactionOf(request);
+  if (transactional === null) return appendOrForward(broker, received, request);
+  connection.movedRetryCheck ??= new MovedRetryCheck(broker);
+  return connection.movedRetryCheck.produce(context, request, transactional, () => appendOrForward(broker, received, request));
+}
+
+/** Appends the batches of a client that may be kafkajs, which also sends them to a broker that does not lead their partition. */
+function appendOrForward(
+  { operations, components, leaderRequests }: KafkaComponents,
+  { context, pending: { connection } }: Request,
+  request: ProduceRequest,
+): AppendResults {
+  if (components.image.brokers.size < 2) return operations.call("produce", context, request);
   if (connection.forwarder === null) {
     connection.forwarder = new Forwarder(components, leaderRequests);
     // kafkajs keeps retrying at a broker that has stopped answering. So a hung disk must not block this broker's event loop, or it could no
