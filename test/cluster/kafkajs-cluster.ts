@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ottla } from "@ottla/client";
-import { silentLogger } from "@ottla/host";
+import { type Logger, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
 import kafkajs from "kafkajs";
 import { expect } from "vitest";
@@ -30,7 +30,9 @@ export async function start(
     "grpc.listeners": "127.0.0.1:0",
     "http.listeners": "",
   });
-  const nodes = await Promise.all(IDS.map((id) => Node.start({ config: config(id), logger: silentLogger })));
+  const warnings: string[] = [];
+  const logger: Logger = { ...silentLogger, warn: (_: object, text: string) => void warnings.push(text), child: () => logger };
+  const nodes = await Promise.all(IDS.map((id) => Node.start({ config: config(id), logger })));
   stack.defer(async () => void (await Promise.all(nodes.map((node) => node.close()))));
   const ottla = stack.use(new Ottla({ bootstrap: nodes.flatMap(({ bootstrap }) => bootstrap), logger: silentLogger }));
   const replicasFrom = (first: number): number[] => IDS.map((_, at) => ((first + at) % 3) + 1);
@@ -50,6 +52,7 @@ export async function start(
   }
   return {
     nodes,
+    warnings,
     ottla,
     kafka,
     stack,

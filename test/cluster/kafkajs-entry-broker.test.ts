@@ -58,6 +58,20 @@ test("the admin of kafkajs sees the real leaders", slow, async () => {
   expect(topics[0]?.partitions.map(({ leader }) => leader)).toEqual([1, 2, 3]);
 });
 
+test.for([true, false])(
+  "brokers warn of a producer only if it sees the real leaders (allowAutoTopicCreation: %s)",
+  slow,
+  async (allows) => {
+    await using cluster = await start({ allowAutoTopicCreation: allows, metadataMaxAge: 0 });
+    const admin = cluster.kafka.admin();
+    cluster.stack.defer(() => admin.disconnect());
+    await admin.fetchTopicMetadata({ topics: ["orders"] });
+    await cluster.send();
+    await cluster.send();
+    expect(cluster.warnings.some((text) => text.includes("allowAutoTopicCreation"))).toBe(!allows);
+  },
+);
+
 /** Starts a consumer of `topic`, and returns the values that it has got so far, partition after partition. */
 async function consume({ kafka, stack }: Awaited<ReturnType<typeof start>>, topic: string, options: Partial<kafkajs.ConsumerConfig> = {}) {
   const values = PARTITIONS.map((): string[] => []);

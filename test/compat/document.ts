@@ -169,7 +169,7 @@ When kafkajs retries a record without a key, it may choose another partition. In
 These faults of kafkajs remain, as on Kafka. The drop-in has neither.
 
 - Outside a transaction, a retry can store records twice. \`idempotent: true\` does not prevent that for records without a key, or for concurrent sends.
-- A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can drop records when a broker fails or stops, or when a leader moves and its \`metadataMaxAge\` is above the default. The broker setting \`auto.create.topics.enable=false\` forbids new topics without that risk.
+- A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can drop records when a broker fails or stops, or when a leader moves and its \`metadataMaxAge\` is above the default. Brokers log a warning when they notice one. The broker setting \`auto.create.topics.enable=false\` forbids new topics without that risk.
 
 Java's client 2.0, and Sarama when it is set to Kafka 2.0, send the same requests as kafkajs and get an entry broker too.
 

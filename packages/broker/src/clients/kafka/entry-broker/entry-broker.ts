@@ -8,7 +8,7 @@ import { endpointsOf } from "../../../operations/cluster/addresses.ts";
 import type { Components } from "../../../operations/components.ts";
 import type { RequestContext } from "../../../operations/context.ts";
 import type { ClientConnection } from "../../client-connection.ts";
-import type { KafkaRequest } from "../api.ts";
+import type { KafkaComponents, KafkaRequest } from "../api.ts";
 import { brokerFor } from "../rendezvous.ts";
 
 /** The versions of the requests that kafkajs sends. */
@@ -37,6 +37,20 @@ export function leaderOfAll(components: EntryComponents, request: KafkaRequest<k
   const { version, pending, body, context } = request;
   const isKafkajs = pending.connection.mayBeKafkajs && version === KAFKAJS_VERSIONS.metadata;
   return isKafkajs && body.allowAutoTopicCreation ? entryBrokerOf(components, context)?.nodeId : undefined;
+}
+
+/**
+ * Logs a warning if a producer asks for metadata as kafkajs's admin does, and so sees the real leaders. That shows only once it asks over a
+ * connection on which it has produced.
+ */
+export function warnOfUnprotectedProducer({ clientWarnings }: KafkaComponents, request: KafkaRequest<kafka.MetadataRequest>): void {
+  const { version, pending, body, context } = request;
+  if (pending.connection.forwarder === null || version !== KAFKAJS_VERSIONS.metadata || body.allowAutoTopicCreation) return;
+  clientWarnings.warn(
+    "unprotected kafkajs",
+    { peer: context.peer, clientId: context.clientId },
+    "A producer of kafkajs has the option allowAutoTopicCreation: false. With it, kafkajs can silently drop records when a broker fails. Remove the option; to forbid new topics, set auto.create.topics.enable=false on the brokers",
+  );
 }
 
 /**

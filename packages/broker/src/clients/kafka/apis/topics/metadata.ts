@@ -5,7 +5,7 @@ import type { Components } from "../../../../operations/components.ts";
 import { type RequestContext, withTimeout } from "../../../../operations/context.ts";
 import { addressOf, controllerAmong } from "../../../../operations/cluster/addresses.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
-import { leaderOfAll } from "../../entry-broker/entry-broker.ts";
+import { leaderOfAll, warnOfUnprotectedProducer } from "../../entry-broker/entry-broker.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { authorizedOnCluster } from "../cluster/authorized-operations.ts";
@@ -38,6 +38,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
   const brokers = answer.brokers.length > 0 ? answer.brokers : ownEndpoint(components, context);
   const leaders = new LeaderAvailability(components, brokers);
   const entryBroker = leaderOfAll(components, request);
+  warnOfUnprotectedProducer(broker, request);
   // kafkajs is not told of fenced brokers. Its consumer would keep connecting to a fenced coordinator, and would pause once more when that
   // broker later disappears from the list.
   const fenced = entryBroker === undefined ? recentlyFencedBrokers(components, context) : [];
