@@ -104,7 +104,7 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
     { topicId: "3q2+796tvu/erb7v3q2+7w==", partition: 0, firstOffset: 120, commit: true },
   ],
   describeLastBatches: [
-    "describes the last batch of a producer's open transaction, which brokers ask of a partition's leader (`?node=`)",
+    "for brokers: returns a checksum from the last batch of a producer's open transaction; asks the partition's leader (`?node=`)",
     { producerId: 7, partitions: [{ topicId: "3q2+796tvu/erb7v3q2+7w==", partition: 0 }] },
   ],
   createAcls: ["adds ACLs; the numbers are Kafka's: resource type 2 is a topic, operation 3 is read", { acls: [acl] }],

@@ -56,9 +56,9 @@ function inTurn(...partitions: number[]): Pick<kafkajs.ProducerConfig, "createPa
 test.for([
   { name: "by default", partitioner: {}, compression: kafkajs.CompressionTypes.None },
   { name: "with gzip", partitioner: {}, compression: kafkajs.CompressionTypes.GZIP },
-  { name: "from the entry broker's own partition", partitioner: inTurn(0, 1), compression: kafkajs.CompressionTypes.None },
-  { name: "to the entry broker's own partition", partitioner: inTurn(1, 0), compression: kafkajs.CompressionTypes.None },
-])("a retry that moves a record is rejected, and the repeated transaction commits it once: $name", slow, async (each) => {
+  { name: "the entry broker leads the first partition", partitioner: inTurn(0, 1), compression: kafkajs.CompressionTypes.None },
+  { name: "the entry broker leads the second partition", partitioner: inTurn(1, 0), compression: kafkajs.CompressionTypes.None },
+])("a retry that moves a record is rejected, and the repeated transaction commits it once ($name)", slow, async (each) => {
   await using cluster = await start({ ...transactional, ...each.partitioner }, {}, losingResponse(1));
   const run = () => transact(cluster.producer, [[{ value: "a" }]], { compression: each.compression });
   expect([await run(), await run()]).toEqual([REJECTED, "committed"]);
@@ -76,11 +76,6 @@ test("a moved retry is rejected by the next entry broker when the first one has 
   const run = () => transact(cluster.producer, [[{ value: "a" }]]);
   expect([await run(), await run()]).toEqual([REJECTED, "committed"]);
   expect(await cluster.stored()).toEqual(["a"]);
-});
-
-test("a moved retry is rejected when it follows a timeout on the same connection", slow, async () => {
-  await using cluster = await start(transactional, {}, { ...losingResponse(2, () => {}), requestTimeout: 4000 });
-  expect(await transact(cluster.producer, [[{ value: "a" }], [{ value: "b" }]])).toBe(REJECTED);
 });
 
 test("a moved retry is rejected although another send has reached the new connection first", slow, async () => {

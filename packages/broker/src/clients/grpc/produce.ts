@@ -2,7 +2,7 @@ import type { Frame } from "@ottla/host";
 import { assert, pb, type ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { isBroker } from "../../authentication/identity.ts";
 import type { RequestMetrics } from "../../metrics/requests.ts";
-import { type ProducedPartition, releaseWhenAppended } from "../../operations/records/produce.ts";
+import { type ProduceResults, releaseWhenAppended } from "../../operations/records/produce.ts";
 import type { HandlerComponents } from "../client-protocol.ts";
 import type { PendingRequest } from "../pending-request.ts";
 
@@ -46,7 +46,7 @@ async function respond(
   metrics: RequestMetrics,
   request: PendingRequest,
   { correlationId, acks, partitions }: RepeatedFields,
-  produced: ProducedPartition[] | Promise<ProducedPartition[]>,
+  produced: ProduceResults,
 ): Promise<Frame | null> {
   const outcomes = await produced;
   const responses: pb.ProducedPartition[] = [];

@@ -6,7 +6,6 @@ import { NeedsShareGroupError } from "../../partition/leader/delivery-time.ts";
 import type { Partition } from "../../partition/partition.ts";
 import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import { authorizationError, topicAuthorizer } from "../../access/checks.ts";
-import { isBroker } from "../../authentication/identity.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
@@ -14,6 +13,7 @@ import { leadershipEnded, type PreparedBatch } from "./batch-preparation.ts";
 import { findReusedSequence } from "./reused-sequence.ts";
 import { withoutStackTracesIfMany } from "../../bulk.ts";
 import { clientKey } from "../topics/topic-clients.ts";
+import { markDirect } from "../transactions/last-batches.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
 
 export interface ProduceRequest {
@@ -27,9 +27,11 @@ export interface ProduceRequest {
   readonly producer: ProducerOfBatch;
   /** Whether the client may give new records the sequence numbers of earlier ones, as kafkajs does. */
   readonly mayReuseSequences?: boolean;
+  /** For a kafkajs transaction. Until this aborts, the client seems to send each batch directly to its leader, and to get the responses. */
+  readonly directUntil?: AbortSignal;
 }
 
-interface ProducePartition {
+export interface ProducePartition {
   readonly topicId: Uuid;
   /** Name or id of the topic, as in the producer's request. */
   readonly topic: string;
@@ -52,6 +54,9 @@ export interface RefusedBatch {
 }
 
 export type ProducedPartition = RefusedBatch | (AppendedBatch & { readonly logStartOffset: number });
+
+/** In the order of the request. */
+export type ProduceResults = ProducedPartition[] | Promise<ProducedPartition[]>;
 
 type Outcome = ProducedPartition | Promise<ProducedPartition>;
 
@@ -76,11 +81,7 @@ const TIMEOUT_MAX_MS = 300_000;
  * calls, even if one must be decompressed first and is appended after this function returns. Each acknowledgement comes later, through
  * `acknowledged`. If that resolves with an error, it is unknown whether the batch survives.
  */
-export function produce(
-  components: ProduceComponents,
-  context: RequestContext,
-  request: ProduceRequest,
-): ProducedPartition[] | Promise<ProducedPartition[]> {
+export function produce(components: ProduceComponents, context: RequestContext, request: ProduceRequest): ProduceResults {
   context.quota.charge(requiredRights.produce.quota, request.bytes);
   const call: ProduceCall = {
     components,
@@ -97,7 +98,7 @@ export function produce(
  * Frees the message of a request once all its batches are copied into their logs, or rejected.
  * @param produced what {@link produce} returned for them
  */
-export function releaseWhenAppended(message: Uint8Array, produced: ProducedPartition[] | Promise<ProducedPartition[]>): void {
+export function releaseWhenAppended(message: Uint8Array, produced: ProduceResults): void {
   if (!(produced instanceof Promise)) releaseBuffer(message);
   else if (isReleasable(message))
     produced.then(
@@ -181,7 +182,7 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
       reusesSequenceOf: batch.reusesSequenceOf,
     });
     refusedBatches.onAccepted(topic, index, records);
-    if (request.mayReuseSequences === true && !isBroker(context.principal)) components.transactionStarts.markFromClient(partition, records);
+    if (request.directUntil !== undefined) markDirect(partition, records, request.directUntil);
     clients.record(topicId, clientKey(context, "write"), nowMs, recordCountOf(records), records.length);
     return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {

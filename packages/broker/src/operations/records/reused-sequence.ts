@@ -75,19 +75,19 @@ async function hasNewRecords(
 }
 
 /** False also if the two cannot be compared: one of them cannot be decompressed, or the log no longer has all records of the stored one. */
-async function differsFromStored(
-  checker: BatchChecker,
-  { log }: Partition,
-  { baseOffset, lastOffset }: ProducedBatch,
-  batch: Uint8Array,
-): Promise<boolean> {
+async function differsFromStored(checker: BatchChecker, partition: Partition, last: ProducedBatch, batch: Uint8Array): Promise<boolean> {
   try {
-    const [stored] = (await log.read({ from: baseOffset, until: lastOffset + 1, maxBytes: 1 })).parts;
-    const isWhole = stored !== undefined && readBatchHeader(stored).recordCount === lastOffset + 1 - baseOffset;
-    return isWhole && !(await checker.beginWithSameRecords(stored, batch));
+    const stored = await readStoredBatch(partition, last);
+    return stored !== null && !(await checker.beginWithSameRecords(stored, batch));
   } catch (error) {
     // After a storage error the client retries, perhaps at a leader that can read the batch.
     if (error instanceof ProtocolError && error.error !== "KAFKA_STORAGE_ERROR") return false;
     throw error;
   }
+}
+
+/** Null if the log no longer has all records of the batch. */
+export async function readStoredBatch({ log }: Partition, { baseOffset, lastOffset }: ProducedBatch): Promise<Uint8Array | null> {
+  const [stored] = (await log.read({ from: baseOffset, until: lastOffset + 1, maxBytes: 1 })).parts;
+  return stored !== undefined && readBatchHeader(stored).recordCount === lastOffset + 1 - baseOffset ? stored : null;
 }

@@ -1,13 +1,24 @@
-/** What a leader tells an entry broker, so that it can recognize a retry of kafkajs in a transaction (see `MovedRetryCheck`). */
-import { errorFields, type pb, uuidFromBytes } from "@ottla/protocol";
+/** What a leader tells another broker, so that it can recognize a kafkajs retry in a transaction (see `MovedRetryCheck`). */
+import { errorFields, type pb, readBatchHeader, uuidFromBytes } from "@ottla/protocol";
 import type { Partition } from "../../partition/partition.ts";
+import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition } from "../find-partition.ts";
+import { readStoredBatch } from "../records/reused-sequence.ts";
 
 type Needs = Components<"batchPreparation" | "image" | "nodeId" | "partitions" | "transactionStarts">;
 
-const NO_BATCH: pb.LastBatch = { errorCode: 0, errorMessage: "", firstRecordChecksum: undefined, isFromClient: false };
+const NO_BATCH: pb.LastBatch = { errorCode: 0, errorMessage: "", firstRecordChecksum: undefined, isDirect: false };
+
+/** The `directUntil` of the request that brought a batch. Very few batches have one, so it is no field of the producer state. */
+const directUntil = new WeakMap<ProducedBatch, AbortSignal>();
+
+/** Notes that a batch, which was just appended, counts as direct until the signal aborts. */
+export function markDirect({ producers }: Partition, batch: Uint8Array, signal: AbortSignal): void {
+  const appended = producers.get(readBatchHeader(batch).producerId)?.batches.at(-1);
+  if (appended !== undefined) directUntil.set(appended, signal);
+}
 
 /** Describes, for each partition, the last batch of a producer's open transaction. */
 export async function describeLastBatches(
@@ -34,15 +45,11 @@ async function lastBatchOf(
   await transactionStarts.whenAppended(partition, producerId);
   return batchPreparation.runInOrder(partition, async (checker) => {
     partition.requireLeader();
-    const { producers, log } = partition;
+    const { producers } = partition;
     const last = producers.openSince(producerId) === -1 ? undefined : producers.get(producerId)?.batches.at(-1);
-    if (last === undefined || last.baseOffset < log.startOffset) return NO_BATCH;
-    const [stored] = (await log.read({ from: last.baseOffset, until: last.lastOffset + 1, maxBytes: 1 })).parts;
-    if (stored === undefined) return NO_BATCH;
-    return {
-      ...NO_BATCH,
-      firstRecordChecksum: await checker.checksumOfFirstRecord(stored),
-      isFromClient: transactionStarts.isFromClient(last),
-    };
+    if (last === undefined || last.baseOffset < partition.startOffset) return NO_BATCH;
+    const stored = await readStoredBatch(partition, last);
+    const firstRecordChecksum = stored === null ? undefined : await checker.checksumOfFirstRecord(stored);
+    return { ...NO_BATCH, firstRecordChecksum, isDirect: directUntil.get(last)?.aborted === false };
   });
 }

@@ -1,6 +1,5 @@
 import { type BatchHeader, type pb, ProtocolError, tryReadBatchHeader, uuidToBytes } from "@ottla/protocol";
 import type { Partition } from "../../partition/partition.ts";
-import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { AddPartitionsBatcher } from "./add-partitions-batcher.ts";
@@ -35,22 +34,10 @@ export class TransactionStarts {
   /** For each partition and producer, the last queued append, which the next batch waits for. */
   readonly #queues = new Map<string, Promise<unknown>>();
   readonly #addPartitions = new AddPartitionsBatcher();
-  readonly #fromClients = new WeakSet<ProducedBatch>();
 
   /** Resolves when the producer's queued batches for this partition are appended or rejected. */
   async whenAppended(partition: Partition, producerId: number): Promise<void> {
     await this.#queues.get(queueKey(partition, producerId));
-  }
-
-  /** Remembers that a batch, which was just appended, has come from its client and not through another broker. */
-  markFromClient(partition: Partition, batch: Uint8Array): void {
-    const header = transactionalHeader(batch);
-    const appended = header === null ? undefined : partition.producers.get(header.producerId)?.batches.at(-1);
-    if (appended !== undefined) this.#fromClients.add(appended);
-  }
-
-  isFromClient(batch: ProducedBatch): boolean {
-    return this.#fromClients.has(batch);
   }
 
   /** Queues a transactional batch behind its producer's earlier ones, verifies it if necessary, and then calls `append`.

@@ -76,7 +76,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   ResolveTransactionAnswer: {  },
   DescribeLastBatchesCall: { producerId: "uint64", partitions: "TopicPartition[]" },
   DescribeLastBatchesAnswer: { partitions: "LastBatch[]" },
-  LastBatch: { errorCode: "int32", errorMessage: "string", firstRecordChecksum: "uint32?", isFromClient: "bool", errorDetails: "ErrorDetails?" },
+  LastBatch: { errorCode: "int32", errorMessage: "string", firstRecordChecksum: "uint32?", isDirect: "bool", errorDetails: "ErrorDetails?" },
   InDoubtTransaction: { producerId: "uint64", firstOffset: "uint64", lastOffset: "sint64" },
   CommitOffsetsCall: { group: "string", offsets: "OffsetCommit[]", member: "GroupMember?", retentionMs: "uint64", transaction: "TransactionalProducer?", copy: "OffsetCopy?", reset: "OffsetReset?" },
   OffsetReset: {  },

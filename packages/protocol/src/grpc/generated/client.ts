@@ -3480,7 +3480,7 @@ export const ResolveTransactionAnswer: MessageType<ResolveTransactionAnswer> = m
   write: () => {},
 });
 
-/** Asks a leader for the last batch of a producer's open transaction. Brokers send this to recognize a retry of kafkajs. */
+/** Asks a leader for the last batch of a producer's open transaction. Brokers send this to recognize a kafkajs retry. */
 export interface DescribeLastBatchesCall {
   producerId: number;
   partitions: TopicPartition[];
@@ -3536,12 +3536,13 @@ export interface LastBatch {
   errorMessage: string;
   /** The CRC-32C of the key, value and headers of its first record. Absent if the partition has no batch of an open transaction. */
   firstRecordChecksum: number | undefined;
-  /** Whether this broker got the batch from the client itself, and not from another broker. */
-  isFromClient: boolean;
+  /** Whether the batch came from the client itself, over a connection that is still open, has had no failure, and has only brought batches
+   * that this broker leads. */
+  isDirect: boolean;
   errorDetails?: ErrorDetails | undefined;
 }
 export const LastBatch: MessageType<LastBatch> = messageType<LastBatch>({
-  empty: () => ({ errorCode: 0, errorMessage: "", firstRecordChecksum: undefined, isFromClient: false, errorDetails: undefined }),
+  empty: () => ({ errorCode: 0, errorMessage: "", firstRecordChecksum: undefined, isDirect: false, errorDetails: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("LastBatch");
@@ -3556,7 +3557,7 @@ export const LastBatch: MessageType<LastBatch> = messageType<LastBatch>({
           m.firstRecordChecksum = r.uint32("LastBatch.firstRecordChecksum");
           break;
         case 32:
-          m.isFromClient = r.bool("LastBatch.isFromClient");
+          m.isDirect = r.bool("LastBatch.isDirect");
           break;
         case 42:
           m.errorDetails = r.message(ErrorDetails, "LastBatch.errorDetails");
@@ -3568,7 +3569,7 @@ export const LastBatch: MessageType<LastBatch> = messageType<LastBatch>({
   },
   write: (w, m) => {
     if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "LastBatch.errorDetails").tag(42);
-    if (m.isFromClient) w.bool(m.isFromClient).tag(32);
+    if (m.isDirect) w.bool(m.isDirect).tag(32);
     if (m.firstRecordChecksum !== undefined) w.uint32(m.firstRecordChecksum, "LastBatch.firstRecordChecksum").tag(24);
     if (m.errorMessage !== "") w.string(m.errorMessage).tag(18);
     if (m.errorCode !== 0) w.int32(m.errorCode, "LastBatch.errorCode").tag(8);

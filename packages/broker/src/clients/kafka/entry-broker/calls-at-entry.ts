@@ -27,14 +27,15 @@ export async function deleteRecordsAtEntry(
     callFor: (led) => ({ case: "deleteRecords", value: { partitions: led } }),
     resultsOf: (answer) => (answer.case === "deleteRecords" ? answer.value.partitions : []),
     signal: context.signal,
+    timeoutMs: Math.max(1, Math.ceil(context.deadlineMs - broker.components.clock.monotonicMs())),
     // The history of changes must name the client, not this broker.
     onBehalfOf: context,
   });
 }
 
 /**
- * Asks the leaders for the partitions that this broker has answered with NOT_LEADER_OR_FOLLOWER, and for which it has therefore checked the
- * client's rights. A partition keeps that error if its leader does not answer.
+ * Asks the leaders for the partitions that this broker has answered with NOT_LEADER_OR_FOLLOWER. Permissions are checked before
+ * leadership, so the client may use these partitions. A partition keeps that error if its leader does not answer.
  */
 async function completeAtLeaders<Query extends pb.TopicPartition, Result extends { readonly errorCode: number }>(
   { leaderRequests }: KafkaComponents,

@@ -3,7 +3,7 @@ import { BATCH_HEADER_BYTES, errorName, needsLevel16Forms, pb, ProtocolError, re
 import type { Components } from "../../../operations/components.ts";
 import type { RequestContext } from "../../../operations/context.ts";
 import { isNotLeaderError, knownLeader } from "../../../operations/find-partition.ts";
-import type { ProducedPartition, ProduceRequest } from "../../../operations/records/produce.ts";
+import type { ProducedPartition, ProducePartition, ProduceRequest, ProduceResults } from "../../../operations/records/produce.ts";
 import { clientKey } from "../../../operations/topics/topic-clients.ts";
 import { isTransactional } from "../../../operations/transactions/transaction-starts.ts";
 import { type EntryComponents, isEntryBroker } from "./entry-broker.ts";
@@ -32,14 +32,12 @@ const RESPONSE_SLACK_MS = 1000;
 const ROUND_BYTES_MAX = 4 << 20;
 
 type ForwarderComponents = EntryComponents & Components<"clock" | "partitions">;
-type Batch = ProduceRequest["partitions"][number];
-type Results = ProducedPartition[] | Promise<ProducedPartition[]>;
 
 /** A batch that waits to be sent to its leader, because this broker does not lead the partition or has found the batch out of order. */
 interface QueuedBatch {
   readonly context: RequestContext;
   readonly request: ProduceRequest;
-  readonly batch: Batch;
+  readonly batch: ProducePartition;
   /** When the request's timeout ends, on the monotonic clock. */
   readonly deadlineMs: number;
   readonly refusedMs: number;
@@ -82,7 +80,7 @@ export class Forwarder {
   async produce(
     context: RequestContext,
     request: ProduceRequest,
-    appendHere: (request: ProduceRequest) => Results,
+    appendHere: (request: ProduceRequest) => ProduceResults,
   ): Promise<ProducedPartition[]> {
     const { clock } = this.#components;
     const deadlineMs = clock.monotonicMs() + request.timeoutMs;
@@ -90,7 +88,7 @@ export class Forwarder {
     const sent = request.partitions.map((batch) => ({ batch, header: Uint8Array.from(batch.records.subarray(0, BATCH_HEADER_BYTES)) }));
     const appended = appendHere(this.#underWay.size === 0 ? request : this.#behindForwarded(request));
     if (isEntryBroker(this.#components, context)) this.#firstMisdirected.clear();
-    const outcomeOf = async (batch: Batch, header: Uint8Array, at: number): Promise<ProducedPartition | QueuedBatch> => {
+    const outcomeOf = async (batch: ProducePartition, header: Uint8Array, at: number): Promise<ProducedPartition | QueuedBatch> => {
       const result = (await appended)[at] as ProducedPartition;
       const error = "error" in result ? result.error : await result.acknowledged;
       if (error === null || !this.#shouldForward(batch, error)) return result;
@@ -125,7 +123,7 @@ export class Forwarder {
     return { ...request, partitions };
   }
 
-  #shouldForward(batch: Batch, error: ProtocolError): boolean {
+  #shouldForward(batch: ProducePartition, error: ProtocolError): boolean {
     const { clock, image, nodeId } = this.#components;
     const record = this.#recordOf(batch);
     if (record === undefined) return false;
@@ -233,13 +231,13 @@ export class Forwarder {
     queued.result.resolve(result);
   }
 
-  #count(batch: Batch, change: number): void {
+  #count(batch: ProducePartition, change: number): void {
     const count = (this.#underWay.get(keyOf(batch)) ?? 0) + change;
     if (count === 0) this.#underWay.delete(keyOf(batch));
     else this.#underWay.set(keyOf(batch), count);
   }
 
-  #recordOf({ topicId, partition }: Batch): pb.PartitionRecord | undefined {
+  #recordOf({ topicId, partition }: ProducePartition): pb.PartitionRecord | undefined {
     return this.#components.image.topic(topicId)?.partitions[partition];
   }
 }
@@ -257,6 +255,6 @@ function isOutOfOrder({ error }: ProtocolError): boolean {
   return error === "OUT_OF_ORDER_SEQUENCE_NUMBER";
 }
 
-function keyOf({ topicId, partition }: Batch): string {
+function keyOf({ topicId, partition }: ProducePartition): string {
   return `${topicId} ${partition}`;
 }

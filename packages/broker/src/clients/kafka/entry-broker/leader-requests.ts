@@ -29,12 +29,13 @@ interface LeaderRequest {
   /** The request fails after this time without progress. */
   readonly silenceMs: number;
   readonly signal?: AbortSignal;
-  /** The client whose identity the request has. By default it has this broker's. */
+  /** Sends the request as this client, instead of as this broker. */
   readonly onBehalfOf?: RequestContext;
 }
 
 /** A call of client.proto that has one result for each of its partitions. */
 export interface LeaderCall<Query, Result> extends Pick<LeaderRequest, "signal" | "onBehalfOf"> {
+  readonly timeoutMs?: number;
   /** The call for one leader. */
   readonly callFor: (led: Query[]) => pb.CallRequest["call"];
   /** In the order of the call. */
@@ -67,15 +68,15 @@ export class LeaderRequests {
   /** Sends a call to the leaders of these partitions. A partition has no result if it has no leader, or the leader does not answer. */
   async callLeaders<Query extends pb.TopicPartition, Result>(
     queries: readonly Query[],
-    { callFor, resultsOf, ...options }: LeaderCall<Query, Result>,
+    { callFor, resultsOf, timeoutMs = CALL_TIMEOUT_MS, ...options }: LeaderCall<Query, Result>,
   ): Promise<Map<Query, Result>> {
     const results = new Map<Query, Result>();
     const byLeader = Map.groupBy(queries, (query) => leaderOf(this.#components, partitionIdOf(query)));
     const calls = Array.from(byLeader, async ([leader, led]): Promise<void> => {
       if (leader < 0) return;
-      const message = [pb.CallRequest.encode({ correlationId: 1, timeoutMs: CALL_TIMEOUT_MS, call: callFor(led) })];
+      const message = [pb.CallRequest.encode({ correlationId: 1, timeoutMs, call: callFor(led) })];
       const partitions = led.map(partitionIdOf);
-      const response = await this.ask({ ...options, leader, partitions, service: services.call, message, silenceMs: CALL_TIMEOUT_MS });
+      const response = await this.ask({ ...options, leader, partitions, service: services.call, message, silenceMs: timeoutMs });
       if (response === null) return;
       for (const [at, result] of resultsOf(pb.CallResponse.decode(response).answer).entries()) results.set(led[at] as Query, result);
     });

@@ -1,7 +1,12 @@
 import { requiredRights } from "@ottla/metadata";
 import { invariantBroken, kafka, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
-import { type ProducedPartition, type ProduceRequest, releaseWhenAppended } from "../../../../operations/records/produce.ts";
+import {
+  type ProducePartition,
+  type ProduceRequest,
+  type ProduceResults,
+  releaseWhenAppended,
+} from "../../../../operations/records/produce.ts";
 import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
@@ -39,7 +44,6 @@ interface RequestedTopic {
   readonly topicId: Uuid;
   readonly indexes: readonly number[];
 }
-type AppendResults = ProducedPartition[] | Promise<ProducedPartition[]>;
 type TopicAnswer = kafka.ProduceResponse["responses"][number];
 type PartitionAnswer = TopicAnswer["partitionResponses"][number];
 
@@ -70,12 +74,12 @@ export const produce = defineApi<kafka.ProduceRequest, kafka.ProduceResponse>({
 });
 
 /** Appends the batches. The results are in the order of the request. */
-function append(broker: KafkaComponents, received: Request): AppendResults {
+function append(broker: KafkaComponents, received: Request): ProduceResults {
   const { operations, components } = broker;
   const { version, context, body, pending } = received;
   const { acks, timeoutMs } = body;
   const requestError = errorOfRequest(version);
-  const partitions: ProduceRequest["partitions"][number][] = [];
+  const partitions: ProducePartition[] = [];
   const hasTopicIds = version >= FIRST_WITH_TOPIC_IDS;
   for (const { name, topicId: requestedId, partitionData } of body.topicData) {
     const topicId = hasTopicIds ? requestedId : topicIdOf(components, name);
@@ -92,8 +96,8 @@ function append(broker: KafkaComponents, received: Request): AppendResults {
   if (!isKafkajs) return operations.call("produce", context, request);
   const transactional = kafkajsTransactionOf(request);
   if (transactional === null) return appendOrForward(broker, received, request);
-  connection.movedRetryCheck ??= new MovedRetryCheck(broker);
-  return connection.movedRetryCheck.produce(context, request, transactional, () => appendOrForward(broker, received, request));
+  connection.movedRetryCheck ??= new MovedRetryCheck(broker, connection.ended);
+  return connection.movedRetryCheck.produce(context, request, transactional, (checked) => appendOrForward(broker, received, checked));
 }
 
 /** Appends the batches of a client that may be kafkajs, which also sends them to a broker that does not lead their partition. */
@@ -101,7 +105,7 @@ function appendOrForward(
   { operations, components, leaderRequests }: KafkaComponents,
   { context, pending: { connection } }: Request,
   request: ProduceRequest,
-): AppendResults {
+): ProduceResults {
   if (components.image.brokers.size < 2) return operations.call("produce", context, request);
   if (connection.forwarder === null) {
     connection.forwarder = new Forwarder(components, leaderRequests);
@@ -118,7 +122,7 @@ async function buildResponse(
   version: number,
   context: RequestContext,
   requested: readonly RequestedTopic[],
-  produced: AppendResults,
+  produced: ProduceResults,
 ): Promise<kafka.ProduceResponse> {
   const results = produced instanceof Promise ? await produced : produced;
   const leaders = new CurrentLeaders(components);
@@ -165,7 +169,7 @@ async function withHeldTime(building: Promise<kafka.ProduceResponse>, pending: P
 }
 
 /** With acks=0 there is no response: closing the connection is the only way to report an error. */
-async function finishWithoutResponse({ metrics }: KafkaComponents, results: AppendResults): Promise<null> {
+async function finishWithoutResponse({ metrics }: KafkaComponents, results: ProduceResults): Promise<null> {
   let failure: ProtocolError | null = null;
   for (const result of await results) {
     const error = "error" in result ? result.error : await result.acknowledged;

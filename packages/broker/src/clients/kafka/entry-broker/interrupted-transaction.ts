@@ -1,0 +1,92 @@
+import { type BatchHeader, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import type { RequestContext } from "../../../operations/context.ts";
+import type { ProducePartition } from "../../../operations/records/produce.ts";
+import type { KafkaComponents } from "../api.ts";
+import { transactionContext } from "../apis/transactions/transaction-error.ts";
+import { leaderOf, partitionIdOf } from "./leader-requests.ts";
+
+/** By partition: the checksum of the first record of the producer's last batch. A retry of that batch would contain this record. */
+type Checksums = ReadonlyMap<number, number>;
+
+/** A kafkajs transaction in which the client may have missed a response. It is the one that is open at the first call. */
+export class InterruptedTransaction {
+  readonly #broker: KafkaComponents;
+  readonly #transactionalId: string;
+  readonly #producer: Pick<BatchHeader, "producerId" | "producerEpoch">;
+  /** By topic id. Each topic is looked up once, so that the batches that follow are not compared with each other. */
+  readonly #checksums = new Map<Uuid, Checksums>();
+  /** A producer's transactions are numbered within each epoch. */
+  #number: number | undefined;
+  #hasEnded = false;
+
+  constructor(broker: KafkaComponents, transactionalId: string, { producerId, producerEpoch }: BatchHeader) {
+    this.#broker = broker;
+    this.#transactionalId = transactionalId;
+    this.#producer = { producerId, producerEpoch };
+  }
+
+  /** As of the last call of {@link findMovedBatch}. */
+  get hasEnded(): boolean {
+    return this.#hasEnded;
+  }
+
+  /** The first of a request's batches that repeats a record which the transaction has stored in another partition.
+   * @throws ProtocolError if the controllers or a leader cannot be asked, or a batch cannot be read */
+  async findMovedBatch(context: RequestContext, request: readonly ProducePartition[]): Promise<ProducePartition | undefined> {
+    const open = await this.#describeOpen(context);
+    this.#number ??= open?.number;
+    this.#hasEnded = open === undefined || open.number !== this.#number;
+    if (open === undefined || this.#hasEnded) return undefined;
+    const byTopic = Map.groupBy(request, ({ topicId }) => topicId);
+    for (const { topicId: idBytes, partitions } of open.partitions) {
+      const topicId = uuidFromBytes(idBytes);
+      const batches = byTopic.get(topicId);
+      if (batches === undefined) continue;
+      // In a partition for which the request has a batch, the leader recognizes a retry by its sequence number.
+      const inRequest = new Set(batches.map(({ partition }) => partition));
+      const others = partitions.filter((partition) => !inRequest.has(partition));
+      const checksums = this.#checksums.get(topicId) ?? (await this.#askLeaders(context, idBytes, others));
+      this.#checksums.set(topicId, checksums);
+      const elsewhere = new Set(others.flatMap((partition) => checksums.get(partition) ?? []));
+      if (elsewhere.size === 0) continue;
+      for (const batch of batches)
+        if (await this.#broker.components.batchPreparation.run((checker) => checker.hasRecordAmong(batch.records, elsewhere))) return batch;
+    }
+    return undefined;
+  }
+
+  async #describeOpen(context: RequestContext): Promise<pb.TransactionDescription | undefined> {
+    const { operations, components } = this.#broker;
+    const { producerId, producerEpoch } = this.#producer;
+    const call = { transactionalIds: [this.#transactionalId], onlyUnfinished: false };
+    const { transactions } = await operations.call("describeTransactions", transactionContext(components, context), call);
+    return transactions.find(
+      (each) => each.producerId === producerId && each.producerEpoch === producerEpoch && each.state === pb.TransactionState.ONGOING,
+    );
+  }
+
+  /** @throws ProtocolError LEADER_NOT_AVAILABLE */
+  async #askLeaders({ signal }: RequestContext, topicId: Uint8Array, partitions: readonly number[]): Promise<Checksums> {
+    const { components, leaderRequests } = this.#broker;
+    const { producerId } = this.#producer;
+    const places = partitions.map((partition) => ({ topicId, partition }));
+    const lastBatches = await leaderRequests.callLeaders(places, {
+      callFor: (led) => ({ case: "describeLastBatches", value: { producerId, partitions: led } }),
+      resultsOf: (answer) => (answer.case === "describeLastBatches" ? answer.value.partitions : []),
+      signal,
+    });
+    const checksums = new Map<number, number>();
+    for (const place of places) {
+      const last = lastBatches.get(place);
+      if (last?.errorCode !== 0)
+        throw new ProtocolError(
+          "LEADER_NOT_AVAILABLE",
+          last?.errorMessage ?? `The leader of partition ${place.partition} has not answered`,
+        );
+      // A client that knows the real leaders opens a connection to each, and may send them equal records on purpose.
+      const isIgnored = last.isDirect && leaderOf(components, partitionIdOf(place)) !== components.nodeId;
+      if (last.firstRecordChecksum !== undefined && !isIgnored) checksums.set(place.partition, last.firstRecordChecksum);
+    }
+    return checksums;
+  }
+}
