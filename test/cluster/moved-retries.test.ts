@@ -1,5 +1,5 @@
 /** When a broker compares a request of a kafkajs transaction with the records that the transaction has in other partitions. */
-import { encodeBatchSync, type ErrorName, errorName, kafka, setLeaderEpoch } from "@ottla/protocol";
+import { encodeBatch, type ErrorName, errorName, kafka, setLeaderEpoch } from "@ottla/protocol";
 import { TransactionsV1Connection } from "@ottla/testbed";
 import { expect, test } from "vitest";
 import { cluster } from "./three-nodes.test.kit.ts";
@@ -22,10 +22,15 @@ async function start(assignments = [1, 2, 3].map((leader) => [leader, (leader % 
   const sequences = assignments.map(() => 0);
   const add = async (partition: number, to = first) =>
     expect(await clock.run(to.addPartition(producer, { topic, partition }))).toBe("NONE");
-  async function produce(partition: number, values: string[], { to = first, timeoutMs = 30_000 } = {}): Promise<ErrorName> {
+  async function produce(
+    partition: number,
+    values: string[],
+    { to = first, timeoutMs = 30_000, codec = "none" as "none" | "gzip" } = {},
+  ): Promise<ErrorName> {
     const { transactionalId, ...identity } = producer;
     const toEncode = values.map((value) => ({ key: null, value: Buffer.from(value), timestamp: clock.wallMs() }));
-    const records = encodeBatchSync(toEncode, { ...identity, baseSequence: sequences[partition] as number, isTransactional: true });
+    const fields = { ...identity, baseSequence: sequences[partition] as number, isTransactional: true };
+    const records = await encodeBatch(toEncode, { ...fields, codec, codecs: program.codecs });
     // That is how brokers recognize the batches of kafkajs.
     setLeaderEpoch(records, 0);
     const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
@@ -72,6 +77,49 @@ test("a moved retry is rejected if it arrives together with the first attempt", 
   await at.send(0, ["before"]);
   for (const partition of [1, 2]) await at.add(partition);
   expect(await at.clock.run(Promise.all([at.produce(1, ["a"]), at.produce(2, ["a"])]))).toEqual(["NONE", REJECTED]);
+});
+
+test("a moved retry is rejected if the first attempt was stuck in the network until the client's timeout", slow, async () => {
+  await using at = await start();
+  await at.add(1);
+  await at.clock.advance(30_000);
+  expect(await at.clock.run(at.produce(1, ["a"]))).toBe("NONE");
+  expect(await at.send(2, ["a"])).toBe(REJECTED);
+});
+
+test("a transaction that begins after a long pause may send equal records", slow, async () => {
+  await using at = await start();
+  await at.send(0, ["earlier"]);
+  await at.commit();
+  await at.clock.advance(30_000);
+  expect([await at.send(1, ["a"]), await at.send(2, ["a"])]).toEqual(["NONE", "NONE"]);
+});
+
+test("a first attempt is rejected if its retry has overtaken it on a new connection", slow, async () => {
+  await using at = await start();
+  await at.send(0, ["earlier"]);
+  await at.add(1);
+  await at.send(2, ["a"], await at.connectTo(1));
+  expect(await at.clock.run(at.produce(1, ["a"]))).toBe(REJECTED);
+});
+
+test("a moved retry is rejected while the first attempt is still on its way to the leader", slow, async () => {
+  await using at = await start();
+  for (const partition of [0, 1]) await at.add(partition);
+  await at.clock.run(at.produce(1, ["earlier"]));
+  at.host(1).network.setFault({ bytesPerSecond: 100_000 }, "node-2");
+  const large = "a".repeat(200_000);
+  void at.produce(1, [large]).catch(() => {});
+  await at.clock.advance(100);
+  at.first.close();
+  expect(await at.clock.run(at.produce(0, [large], { to: await at.connectTo(1) }))).toBe(REJECTED);
+});
+
+test("a transaction continues on a new connection after a batch that expands too far to be compared", slow, async () => {
+  await using at = await start();
+  await at.add(1);
+  expect(await at.clock.run(at.produce(1, ["a".repeat(65 << 20)], { codec: "gzip" }))).toBe("NONE");
+  expect(await at.send(2, ["b"], await at.connectTo(1))).toBe("NONE");
 });
 
 test("a moved record is found wherever it is in its batch, and also after other requests", slow, async () => {

@@ -164,7 +164,7 @@ On Kafka, kafkajs 2.2.4 can silently drop records: if one \`send\` goes to sever
 
 The \`clientId\` decides which broker that is, so programs that keep the default all share one. The extra hop [costs some speed](../internals/adr/0036-kafkajs-sees-one-leader.md#cost), and a consumer pauses for some seconds when its entry broker stops or returns. The [drop-in](../guides/kafkajs.md) talks to the leaders directly.
 
-When kafkajs retries a record without a key, it may choose another partition. In a transaction, Kafka then commits the record twice. Ottla [rejects that retry](../internals/mechanisms/kafka-protocol.md#retries-to-another-partition), so \`send\` throws \`OUT_OF_ORDER_SEQUENCE_NUMBER\`. Abort the transaction and repeat it, as after any error. A record that a transaction sends twice on purpose can get that error too, after a broken connection or a pause of 20 seconds; a header that differs prevents it.
+When kafkajs retries a record without a key, it may choose another partition. In a transaction, Kafka then commits the record twice. Ottla [rejects that retry](../internals/mechanisms/kafka-protocol.md#retries-to-another-partition), so \`send\` throws \`OUT_OF_ORDER_SEQUENCE_NUMBER\`. Abort the transaction and repeat it, as after any error. If it has concurrent sends, first wait for all of them with \`Promise.allSettled\`, because kafkajs adds a send that is still retrying to the next transaction. A record that a transaction sends twice on purpose can get that error too, after a broken connection or a pause of 20 seconds; a header that differs prevents it.
 
 These faults of kafkajs remain, as on Kafka. The drop-in has neither.
 

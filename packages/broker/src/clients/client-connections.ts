@@ -18,6 +18,7 @@ import { kafkaApis } from "./kafka/apis.ts";
 import type { KafkaAcceptor } from "./kafka/kafka-acceptor.ts";
 import { kafkaProtocol } from "./kafka/kafka-protocol.ts";
 import { LeaderRequests } from "./kafka/entry-broker/leader-requests.ts";
+import { MovedRetryChecks } from "./kafka/entry-broker/moved-retry-check.ts";
 import { LateRequests } from "./kafka/late-requests.ts";
 import { ClientQuota, PERCENT_MS } from "./quotas/client-quota.ts";
 import { QuotaUsage } from "./quotas/rates.ts";
@@ -82,7 +83,16 @@ export class ClientConnections {
     const { clientWarnings, arrivingBytes } = acceptor;
     const lateRequests = new LateRequests(components.clock);
     const leaderRequests = new LeaderRequests(components);
-    this.#broker = { operations, metrics, components, clientWarnings, lateRequests, leaderRequests, apis: kafkaApis(components) };
+    this.#broker = {
+      operations,
+      metrics,
+      components,
+      clientWarnings,
+      lateRequests,
+      leaderRequests,
+      movedRetryChecks: new MovedRetryChecks(),
+      apis: kafkaApis(components),
+    };
     this.#kafka = kafkaProtocol(this.#broker, arrivingBytes);
     const { forDirectClients, forRelayedClients } = grpcServices(
       { operations, metrics, components },

@@ -5,6 +5,7 @@ import type { DiskUse, HandlerComponents } from "../client-protocol.ts";
 import type { PendingRequest } from "../pending-request.ts";
 import type { ClientWarnings } from "../../client-warnings.ts";
 import type { LeaderRequests } from "./entry-broker/leader-requests.ts";
+import type { MovedRetryChecks } from "./entry-broker/moved-retry-check.ts";
 import type { LateRequests } from "./late-requests.ts";
 
 /**
@@ -19,6 +20,7 @@ export interface KafkaComponents extends HandlerComponents {
   readonly clientWarnings: ClientWarnings;
   readonly lateRequests: LateRequests;
   readonly leaderRequests: LeaderRequests;
+  readonly movedRetryChecks: MovedRetryChecks;
   /** The supported APIs by key, as ApiVersions lists them. */
   readonly apis: ReadonlyMap<number, Api>;
 }

@@ -226,7 +226,7 @@ async function appendIfKept(
  * Like {@link topicAuthorizer}, but if the request has a transactional batch and the client may not use the transactional id, every topic
  * gets that error. Null if the cluster has no authorizer.
  */
-function produceAuthorizer(
+export function produceAuthorizer(
   components: Components<"access" | "image">,
   context: RequestContext,
   { partitions, producer }: ProduceRequest,

@@ -7,7 +7,6 @@ import { type BatchHeader, ProtocolError, readBatchHeader, tryReadBatchHeader } 
 import type { Partition } from "../../partition/partition.ts";
 import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import type { Components } from "../components.ts";
-import type { BatchChecker } from "./batch-checker.ts";
 
 /**
  * The first epoch of a producer without transactions, which Kafka always makes 0.
@@ -64,7 +63,10 @@ async function hasNewRecords(
   // forwards batches may repeat one after later ones were stored.
   if (producers.get(producerId)?.batches.some(({ crc }) => crc === (header.crc | 0))) return false;
   // Another checksum proves nothing, because kafkajs gives the records of a retry new timestamps.
-  if (!(await batchPreparation.runInOrder(partition, (checker) => differsFromStored(checker, partition, last, batch)))) return false;
+  const isSame = await batchPreparation.runInOrder(partition, (checker) =>
+    inspectStoredBatch(partition, last, (stored) => checker.beginWithSameRecords(stored, batch)),
+  );
+  if (isSame !== false) return false;
   if (producers.openSince(producerId) === -1) return true;
   // kafkajs spreads records without a key anew for a retry, so the transaction may have these records in another partition.
   throw new ProtocolError(
@@ -74,20 +76,20 @@ async function hasNewRecords(
   );
 }
 
-/** False also if the two cannot be compared: one of them cannot be decompressed, or the log no longer has all records of the stored one. */
-async function differsFromStored(checker: BatchChecker, partition: Partition, last: ProducedBatch, batch: Uint8Array): Promise<boolean> {
+/** Reads a batch of a producer from the log, and passes it to `inspect`.
+ * @returns undefined if the log no longer has all its records, or if `inspect` cannot decompress a batch
+ * @throws ProtocolError KAFKA_STORAGE_ERROR, after which the client retries, perhaps at a leader that can read the batch */
+export async function inspectStoredBatch<T>(
+  { log }: Partition,
+  { baseOffset, lastOffset }: ProducedBatch,
+  inspect: (stored: Uint8Array) => Promise<T>,
+): Promise<T | undefined> {
   try {
-    const stored = await readStoredBatch(partition, last);
-    return stored !== null && !(await checker.beginWithSameRecords(stored, batch));
+    const [stored] = (await log.read({ from: baseOffset, until: lastOffset + 1, maxBytes: 1 })).parts;
+    const isWhole = stored !== undefined && readBatchHeader(stored).recordCount === lastOffset + 1 - baseOffset;
+    return isWhole ? await inspect(stored) : undefined;
   } catch (error) {
-    // After a storage error the client retries, perhaps at a leader that can read the batch.
-    if (error instanceof ProtocolError && error.error !== "KAFKA_STORAGE_ERROR") return false;
+    if (error instanceof ProtocolError && error.error !== "KAFKA_STORAGE_ERROR") return undefined;
     throw error;
   }
-}
-
-/** Null if the log no longer has all records of the batch. */
-export async function readStoredBatch({ log }: Partition, { baseOffset, lastOffset }: ProducedBatch): Promise<Uint8Array | null> {
-  const [stored] = (await log.read({ from: baseOffset, until: lastOffset + 1, maxBytes: 1 })).parts;
-  return stored !== undefined && readBatchHeader(stored).recordCount === lastOffset + 1 - baseOffset ? stored : null;
 }

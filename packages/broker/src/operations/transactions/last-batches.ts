@@ -5,7 +5,7 @@ import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition } from "../find-partition.ts";
-import { readStoredBatch } from "../records/reused-sequence.ts";
+import { inspectStoredBatch } from "../records/reused-sequence.ts";
 
 type Needs = Components<"batchPreparation" | "image" | "nodeId" | "partitions" | "transactionStarts">;
 
@@ -47,9 +47,8 @@ async function lastBatchOf(
     partition.requireLeader();
     const { producers } = partition;
     const last = producers.openSince(producerId) === -1 ? undefined : producers.get(producerId)?.batches.at(-1);
-    if (last === undefined || last.baseOffset < partition.startOffset) return NO_BATCH;
-    const stored = await readStoredBatch(partition, last);
-    const firstRecordChecksum = stored === null ? undefined : await checker.checksumOfFirstRecord(stored);
+    if (last === undefined) return NO_BATCH;
+    const firstRecordChecksum = await inspectStoredBatch(partition, last, (stored) => checker.checksumOfFirstRecord(stored));
     return { ...NO_BATCH, firstRecordChecksum, isDirect: directUntil.get(last)?.aborted === false };
   });
 }

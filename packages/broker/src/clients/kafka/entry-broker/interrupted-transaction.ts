@@ -1,6 +1,6 @@
 import { type BatchHeader, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { RequestContext } from "../../../operations/context.ts";
-import type { ProducePartition } from "../../../operations/records/produce.ts";
+import type { ProducePartition, ProduceRequest } from "../../../operations/records/produce.ts";
 import type { KafkaComponents } from "../api.ts";
 import { transactionContext } from "../apis/transactions/transaction-error.ts";
 import { leaderOf, partitionIdOf } from "./leader-requests.ts";
@@ -11,17 +11,16 @@ type Checksums = ReadonlyMap<number, number>;
 /** A kafkajs transaction in which the client may have missed a response. It is the one that is open at the first call. */
 export class InterruptedTransaction {
   readonly #broker: KafkaComponents;
-  readonly #transactionalId: string;
   readonly #producer: Pick<BatchHeader, "producerId" | "producerEpoch">;
   /** By topic id. Each topic is looked up once, so that the batches that follow are not compared with each other. */
   readonly #checksums = new Map<Uuid, Checksums>();
   /** A producer's transactions are numbered within each epoch. */
   #number: number | undefined;
   #hasEnded = false;
+  #startedMs = Infinity;
 
-  constructor(broker: KafkaComponents, transactionalId: string, { producerId, producerEpoch }: BatchHeader) {
+  constructor(broker: KafkaComponents, { producerId, producerEpoch }: BatchHeader) {
     this.#broker = broker;
-    this.#transactionalId = transactionalId;
     this.#producer = { producerId, producerEpoch };
   }
 
@@ -30,14 +29,20 @@ export class InterruptedTransaction {
     return this.#hasEnded;
   }
 
+  /** For how long it has been open, by the wall clocks of this broker and the controller; negative if that is unknown. */
+  get ageMs(): number {
+    return this.#broker.components.clock.wallMs() - this.#startedMs;
+  }
+
   /** The first of a request's batches that repeats a record which the transaction has stored in another partition.
    * @throws ProtocolError if the controllers or a leader cannot be asked, or a batch cannot be read */
-  async findMovedBatch(context: RequestContext, request: readonly ProducePartition[]): Promise<ProducePartition | undefined> {
-    const open = await this.#describeOpen(context);
+  async findMovedBatch(context: RequestContext, request: ProduceRequest): Promise<ProducePartition | undefined> {
+    const open = await this.#describeOpen(context, request.producer.transactionalId);
     this.#number ??= open?.number;
     this.#hasEnded = open === undefined || open.number !== this.#number;
     if (open === undefined || this.#hasEnded) return undefined;
-    const byTopic = Map.groupBy(request, ({ topicId }) => topicId);
+    this.#startedMs = open.startedMs;
+    const byTopic = Map.groupBy(request.partitions, ({ topicId }) => topicId);
     for (const { topicId: idBytes, partitions } of open.partitions) {
       const topicId = uuidFromBytes(idBytes);
       const batches = byTopic.get(topicId);
@@ -55,10 +60,10 @@ export class InterruptedTransaction {
     return undefined;
   }
 
-  async #describeOpen(context: RequestContext): Promise<pb.TransactionDescription | undefined> {
+  async #describeOpen(context: RequestContext, transactionalId: string): Promise<pb.TransactionDescription | undefined> {
     const { operations, components } = this.#broker;
     const { producerId, producerEpoch } = this.#producer;
-    const call = { transactionalIds: [this.#transactionalId], onlyUnfinished: false };
+    const call = { transactionalIds: [transactionalId], onlyUnfinished: false };
     const { transactions } = await operations.call("describeTransactions", transactionContext(components, context), call);
     return transactions.find(
       (each) => each.producerId === producerId && each.producerEpoch === producerEpoch && each.state === pb.TransactionState.ONGOING,

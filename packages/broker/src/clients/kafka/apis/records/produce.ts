@@ -11,7 +11,6 @@ import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
 import { Forwarder } from "../../entry-broker/forwarder.ts";
-import { kafkajsTransactionOf, MovedRetryCheck } from "../../entry-broker/moved-retry-check.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
 import { checkItemCount } from "../limits.ts";
@@ -90,14 +89,10 @@ function append(broker: KafkaComponents, received: Request): ProduceResults {
     }
   }
   const producer = { transactionalId: body.transactionalId ?? "", addsPartitions: version >= FIRST_THAT_ADDS_PARTITIONS };
-  const { connection } = pending;
   const isKafkajs = mayBeKafkajs(received, "produce");
   const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer, mayReuseSequences: isKafkajs };
   if (!isKafkajs) return operations.call("produce", context, request);
-  const transactional = kafkajsTransactionOf(request);
-  if (transactional === null) return appendOrForward(broker, received, request);
-  connection.movedRetryCheck ??= new MovedRetryCheck(broker, connection.ended);
-  return connection.movedRetryCheck.produce(context, request, transactional, (checked) => appendOrForward(broker, received, checked));
+  return broker.movedRetryChecks.produce(broker, context, request, (checked) => appendOrForward(broker, received, checked));
 }
 
 /** Appends the batches of a client that may be kafkajs, which also sends them to a broker that does not lead their partition. */
