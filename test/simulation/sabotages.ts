@@ -67,6 +67,14 @@ export const sabotages = {
       broken: "false",
     },
   ],
+  /** A transaction of kafkajs accepts the retry of a record that it already has in another partition. */
+  "accept-a-moved-retry": [
+    {
+      file: "packages/broker/src/clients/kafka/entry-broker/moved-retry-check.ts",
+      intact: "if (moved === undefined) return null;",
+      broken: "return null;",
+    },
+  ],
   /** A follower truncates its log to its own high watermark. */
   P13: [
     {
@@ -473,6 +481,7 @@ export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>>
 /** The safety checks of the Kafka transport, those that protect kafkajs, and those that need the late markers of an imitated Kafka. */
 export const kafkaSabotages: readonly SabotageName[] = [
   "P27",
+  "accept-a-moved-retry",
   "end-any-transaction",
   "join-any-transaction",
   "commit-offsets-without-the-lease",

@@ -24,11 +24,13 @@ import { resultAnomalies } from "./history/transactions.ts";
 import { READER_GROUP, type Program } from "./load/program.ts";
 import { JOBS_TOPIC, type JobSender, jobSettings, OLD_JOBS_TOPIC } from "./load/job-sender.ts";
 import { KAFKAJS_PARTITIONS, KAFKAJS_TOPIC, type KafkajsProgram } from "./load/kafkajs-program.ts";
+import { type KafkajsTransactions, RECEIPTS_TIMEOUT_MS, RECEIPTS_TOPIC } from "./load/kafkajs-transactions.ts";
 import { type Processor, RESULTS_TOPIC, TRANSACTION_TIMEOUT_MS, transactionTimeoutMsOf } from "./load/processor.ts";
 import { type ProducerV1, TRANSFERS_PARTITIONS, TRANSFERS_TOPIC } from "./load/producer-v1.ts";
 import {
   jobSenderOf,
   createKafkajsProgram,
+  createKafkajsTransactions,
   createProcessors,
   createProducerV1,
   createPrograms,
@@ -109,6 +111,7 @@ class Simulation {
   #processors: readonly Processor[] = [];
   readonly #producerV1: ProducerV1 | null;
   readonly #kafkajs: KafkajsProgram | null;
+  readonly #kafkajsTransactions: KafkajsTransactions | null;
   readonly #startSharers: () => SimulatedShareConsumer[];
   #sharers: readonly SimulatedShareConsumer[] = [];
   readonly #jobSender: JobSender | null;
@@ -208,6 +211,8 @@ class Simulation {
     this.#startProcessors = () => createProcessors(context);
     this.#producerV1 = scenario.kafka === null || scenario.processors === 0 ? null : createProducerV1(context);
     this.#kafkajs = scenario.kafka === null ? null : createKafkajsProgram(context);
+    this.#kafkajsTransactions =
+      scenario.kafka === null ? null : createKafkajsTransactions({ ...context, random: new SeededRandom(seed ^ 0x7a27) });
     this.#startSharers = () => createShareConsumers(context);
     this.#jobSender = scenario.sharers === 0 ? null : jobSenderOf(context);
     this.#streams = scenario.streams === 0 ? null : new StreamsLoad({ cluster, clock, trace, random: random.fork() });
@@ -283,9 +288,15 @@ class Simulation {
 
   /** All programs that use the cluster. */
   get #load(): readonly { readonly errors: ReadonlyMap<string, number>; stop(): Promise<void> }[] {
-    const optional = [this.#jobSender, this.#producerV1, this.#kafkajs, this.#streams, this.#schemas, this.#remote].filter(
-      (program) => program !== null,
-    );
+    const optional = [
+      this.#jobSender,
+      this.#producerV1,
+      this.#kafkajs,
+      this.#kafkajsTransactions,
+      this.#streams,
+      this.#schemas,
+      this.#remote,
+    ].filter((program) => program !== null);
     return [...this.#programs, this.#table, ...this.#workers, ...this.#processors, ...this.#sharers, ...optional];
   }
 
@@ -310,6 +321,7 @@ class Simulation {
     this.#processors = this.#startProcessors();
     this.#producerV1?.start();
     this.#kafkajs?.start();
+    this.#kafkajsTransactions?.start();
     this.#sharers = this.#startSharers();
     this.#jobSender?.start();
     this.#schemas?.start();
@@ -353,7 +365,7 @@ class Simulation {
     // The final checks read everything, which would take longer than the run may.
     if (this.#readersTakeTurns) this.#driver.objectStores.shared.latencyMs = 2;
     if (this.#streams !== null) this.#findings.push(...(await this.#streams.finish()));
-    if (this.#processors.length > 0) await this.#finishResults();
+    if (this.#processors.length > 0 || this.#kafkajsTransactions !== null) await this.#finishResults();
     await this.#health.until("L9", HEALED_WITHIN_MS, "the end of all load", () => this.#health.recoveredAndCleanedUp);
     if (sickNode?.isIdle === true) {
       await this.#checkSickNode(sickNode);
@@ -386,7 +398,8 @@ class Simulation {
   async #finishResults(): Promise<void> {
     const decided = (): boolean => this.#invariants.undecidedLogs().length === 0;
     const missing = (): string => `a transaction is still undecided in ${this.#invariants.undecidedLogs().join(", ")}`;
-    const withinMs = transactionTimeoutMsOf(this.#scenario) + ABORTED_WITHIN_MS;
+    const receiptsTimeoutMs = this.#kafkajsTransactions === null ? 0 : RECEIPTS_TIMEOUT_MS;
+    const withinMs = Math.max(transactionTimeoutMsOf(this.#scenario), receiptsTimeoutMs) + ABORTED_WITHIN_MS;
     await this.#health.until("T3", withinMs, "the end of all programs", decided, missing);
     await this.#processors[0]?.finish();
     // An imitated Kafka answers a commit before its markers are written.
@@ -472,6 +485,7 @@ class Simulation {
     const { nodes, loss, sickNode } = this.#scenario;
     const replicas = nodes === 3 && loss === null && sickNode === null ? { replicationFactor: 2 } : {};
     await ottla.admin().createTopic({ name: KAFKAJS_TOPIC, partitions: KAFKAJS_PARTITIONS, ...replicas });
+    await ottla.admin().createTopic({ name: RECEIPTS_TOPIC, partitions: KAFKAJS_PARTITIONS });
   }
 
   /** Reads everything and checks the whole history. */
@@ -494,6 +508,8 @@ class Simulation {
     const mayLoseRecords = acknowledgesUnsynced || damage !== null || this.#invariants.electionLosses.length > 0;
     if (this.#kafkajs !== null && !mayLoseRecords)
       this.#findings.push(...(await this.#kafkajs.findings(() => readResults(this.#cluster, this.#trace, KAFKAJS_TOPIC))));
+    if (this.#kafkajsTransactions !== null && !mayLoseRecords)
+      this.#findings.push(...this.#kafkajsTransactions.findings((await readResults(this.#cluster, this.#trace, RECEIPTS_TOPIC)).flat()));
     if (this.#processors.length === 0) return;
     this.#findings.push(...resultAnomalies(history.drains, await readResults(this.#cluster, this.#trace, RESULTS_TOPIC), mayLoseRecords));
     if (this.#producerV1 === null) return;

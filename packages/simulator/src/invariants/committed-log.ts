@@ -1,4 +1,5 @@
 import { batchIndexOf, type ReplicaLog, type WrittenBatch } from "../disk/replica-log.ts";
+import { RECEIPTS_TOPIC } from "../load/kafkajs-transactions.ts";
 import { LatestRecords } from "./latest-records.ts";
 import { Violation } from "./violation.ts";
 
@@ -39,8 +40,8 @@ export class CommittedLog {
   /** Below this offset replicas may be compacted, and differ in bytes. */
   compactedTo = 0;
   readonly #latest = new LatestRecords();
-  /** The next sequence number of each producer and epoch. */
-  readonly #sequences = new Map<string, number>();
+  /** For each producer and epoch, the first sequence number of its last batch, and the next sequence number. */
+  readonly #sequences = new Map<string, { readonly last: number; readonly next: number }>();
   /** For each node, the offset below which its log was verified. */
   readonly #verified = new Map<number, number>();
 
@@ -207,13 +208,19 @@ export class CommittedLog {
     // A control batch has no sequence.
     if (producerId < 0 || baseSequence < 0) return;
     const producer = `${producerId} ${producerEpoch}`;
-    const next = this.#sequences.get(producer);
-    if (next !== undefined && next !== baseSequence)
+    const known = this.#sequences.get(producer);
+    if (known !== undefined && known.next !== baseSequence && !(known.last === baseSequence && this.#beginsKafkajsTransaction(producerId)))
       throw new Violation(
         "P17",
-        `${this.name}@${baseOffset}: producer ${producerId}, epoch ${producerEpoch} has sequence ${baseSequence}, expected ${next}`,
+        `${this.name}@${baseOffset}: producer ${producerId}, epoch ${producerEpoch} has sequence ${baseSequence}, expected ${known.next}`,
       );
-    this.#sequences.set(producer, lastSequence + 1);
+    this.#sequences.set(producer, { last: baseSequence, next: lastSequence + 1 });
+  }
+
+  /** Whether the newest batch begins a transaction of kafkajs. Only such a batch may reuse the sequence number of the previous one. */
+  #beginsKafkajsTransaction(producerId: number): boolean {
+    const previous = this.batches.slice(0, -1).findLast((batch) => batch.producerId === producerId);
+    return this.name.startsWith(`${RECEIPTS_TOPIC}-`) && previous?.transaction !== "part";
   }
 }
 

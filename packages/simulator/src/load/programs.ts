@@ -10,6 +10,7 @@ import type { Trace } from "../trace.ts";
 import { ABORTED_JOB_VALUE, JOBS_TOPIC, JobSender, OLD_JOBS_TOPIC } from "./job-sender.ts";
 import type { KafkajsClientOptions } from "./kafkajs-client.ts";
 import { KAFKAJS_TOPIC, KafkajsProgram } from "./kafkajs-program.ts";
+import { KafkajsTransactions, RECEIPTS_TOPIC } from "./kafkajs-transactions.ts";
 import { Processor, transactionTimeoutMsOf } from "./processor.ts";
 import { ProducerV1 } from "./producer-v1.ts";
 import { Program } from "./program.ts";
@@ -189,6 +190,11 @@ export function createProducerV1(context: ProgramsContext): ProducerV1 {
 /** Creates the program that behaves as kafkajs does. */
 export function createKafkajsProgram(context: ProgramsContext): KafkajsProgram {
   return new KafkajsProgram({ ...rawKafkaOptions(context), name: "kafkajs", topic: KAFKAJS_TOPIC }, "kafkajs");
+}
+
+/** Creates the transactional producer that behaves as that of kafkajs does. */
+export function createKafkajsTransactions(context: ProgramsContext): KafkajsTransactions {
+  return new KafkajsTransactions({ ...rawKafkaOptions(context), name: "kafkajs-transactions", topic: RECEIPTS_TOPIC }, "receipt");
 }
 
 /** The options of a program that writes Kafka's requests itself. It runs on the machine of the first program. */
