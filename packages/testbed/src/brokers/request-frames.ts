@@ -28,7 +28,9 @@ export function requestOf(frame: Uint8Array): Request | null {
  * error, so the error reaches the client in request order.
  */
 export function placeholderRequest({ correlationId, clientId }: kafka.RequestHeader): Uint8Array {
-  return Buffer.concat(kafka.encodeRequest(kafka.apis.apiVersions, 0, { correlationId, clientId }, {}));
+  // After any other version, the broker would no longer take the connection for one of kafkajs.
+  const version = 2;
+  return Buffer.concat(kafka.encodeRequest(kafka.apis.apiVersions, version, { correlationId, clientId }, {}));
 }
 
 export function correlationIdOf([head]: Frame): number {
