@@ -130,6 +130,14 @@ test("a moved record is found wherever it is in its batch, and also after other 
   expect(await at.send(2, ["c", "d", "a"], second)).toBe(REJECTED);
 });
 
+test("a moved retry is rejected if its first attempt is in a partition of a request that was rejected", slow, async () => {
+  await using at = await start();
+  await at.send(1, ["a"]);
+  await at.send(2, ["b"]);
+  const second = await at.connectTo(1);
+  expect([await at.send(1, ["b"], second), await at.send(0, ["a"], second)]).toEqual([REJECTED, REJECTED]);
+});
+
 test("the next transaction may repeat the records of an interrupted one", slow, async () => {
   await using at = await start();
   await at.send(1, ["a"]);
@@ -160,6 +168,19 @@ test("a moved retry is rejected on a connection that the client had left for ano
   await at.send(1, ["a"], await at.connectTo(3));
   await at.clock.run(at.stop(3));
   expect(await at.send(0, ["a"])).toBe(REJECTED);
+});
+
+test("a moved retry is rejected although the broker of the first attempt has already returned", slow, async () => {
+  await using at = await start([[1], [2], [2]]);
+  await at.send(0, ["earlier"]);
+  await at.commit();
+  await at.send(0, ["before"]);
+  await at.send(1, ["a"], await at.connectTo(3));
+  at.cutOff(3);
+  await at.clock.advance(6000);
+  at.heal(3);
+  await at.clock.advance(6000);
+  expect(await at.send(2, ["a"])).toBe(REJECTED);
 });
 
 test("a request must be retried while a partition that could have its records has no leader", slow, async () => {

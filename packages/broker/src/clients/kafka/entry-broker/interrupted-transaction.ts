@@ -35,7 +35,7 @@ export class InterruptedTransaction {
   }
 
   /** The first of a request's batches that repeats a record which the transaction has stored in another partition.
-   * @throws ProtocolError if the controllers or a leader cannot be asked, or a batch cannot be read */
+   * @throws ProtocolError if the controllers or a leader cannot be asked */
   async findMovedBatch(context: RequestContext, request: ProduceRequest): Promise<ProducePartition | undefined> {
     const open = await this.#describeOpen(context, request.producer.transactionalId);
     this.#number ??= open?.number;
@@ -54,10 +54,19 @@ export class InterruptedTransaction {
       this.#checksums.set(topicId, checksums);
       const elsewhere = new Set(others.flatMap((partition) => checksums.get(partition) ?? []));
       if (elsewhere.size === 0) continue;
-      for (const batch of batches)
-        if (await this.#broker.components.batchPreparation.run((checker) => checker.hasRecordAmong(batch.records, elsewhere))) return batch;
+      for (const batch of batches) if (await this.#hasRecordAmong(batch, elsewhere)) return batch;
     }
     return undefined;
+  }
+
+  /** False also for a batch that cannot be read. If it is corrupt, the append reports that as clients expect. */
+  async #hasRecordAmong({ records }: ProducePartition, checksums: ReadonlySet<number>): Promise<boolean> {
+    try {
+      return await this.#broker.components.batchPreparation.run((checker) => checker.hasRecordAmong(records, checksums));
+    } catch (error) {
+      if (error instanceof ProtocolError) return false;
+      throw error;
+    }
   }
 
   async #describeOpen(context: RequestContext, transactionalId: string): Promise<pb.TransactionDescription | undefined> {

@@ -3,8 +3,7 @@
  * cannot show that, and a transaction would commit the record twice. This check rejects such a retry, so that the program can abort.
  */
 import { BoundedMap } from "@ottla/host";
-import type { ClusterImage } from "@ottla/metadata";
-import { type BatchHeader, needsLevel16Forms, ProtocolError, tryReadBatchHeader } from "@ottla/protocol";
+import { type BatchHeader, needsLevel16Forms, type pb, ProtocolError, tryReadBatchHeader } from "@ottla/protocol";
 import type { RequestContext } from "../../../operations/context.ts";
 import {
   produceAuthorizer,
@@ -59,7 +58,8 @@ class MovedRetryCheck {
   /** Whether the previous request has failed, or was answered so late that the client may have stopped waiting. */
   #mayHaveMissedResponse = false;
   #previousArrivedMs = -Infinity;
-  #previousBrokerStates = "";
+  /** As of the previous request. A broker's record is a new object after each change, even if it is as it was before. */
+  #brokers: readonly pb.BrokerRecord[] = [];
   /** That of the previous request. */
   #connection: ProducerConnection | null = null;
 
@@ -70,7 +70,7 @@ class MovedRetryCheck {
   produce(context: RequestContext, request: ProduceRequest, header: BatchHeader, append: Append): ProduceResults {
     const { components } = this.#broker;
     const { clock, image, nodeId } = components;
-    const [arrivedMs, brokerStates, running] = [clock.monotonicMs(), brokerStatesOf(image), this.#running];
+    const [arrivedMs, brokers, running] = [clock.monotonicMs(), [...image.brokers.values()], this.#running];
     const connection = this.#connection?.disconnected === context.signal ? this.#connection : new ProducerConnection(context.signal);
     const followsPause = arrivedMs - this.#previousArrivedMs > LONG_PAUSE_MS;
     const mayBeRetry =
@@ -79,29 +79,26 @@ class MovedRetryCheck {
       connection !== this.#connection ||
       // kafkajs sends one request at a time, unless it has stopped waiting for the previous one.
       running !== null ||
-      // The client may have used another entry broker meanwhile.
-      brokerStates !== this.#previousBrokerStates;
-    [this.#previousArrivedMs, this.#previousBrokerStates, this.#connection] = [arrivedMs, brokerStates, connection];
+      // After a change among the brokers, the client may have used another entry broker meanwhile.
+      brokers.some((broker, at) => broker !== this.#brokers[at]);
+    [this.#previousArrivedMs, this.#brokers, this.#connection] = [arrivedMs, brokers, connection];
     if (mayBeRetry) this.#interrupted = new InterruptedTransaction(this.#broker, header);
     if (request.partitions.some((batch) => leaderOf(components, batch) !== nodeId)) connection.endDirect();
 
     const interrupted = this.#interrupted;
     const appendNow = (): ProduceResults => append({ ...request, directUntil: connection.directUntil });
-    let refusal: ProtocolError | null = null;
     const checkThenAppend = async (transaction: InterruptedTransaction): Promise<ProducedPartition[]> => {
       await running;
-      const error = (refusal = await this.#refusalOf(context, request, transaction));
+      const error = await this.#refusalOf(context, request, transaction);
       return error === null ? appendNow() : request.partitions.map(() => ({ error, outcome: "not-appended", leader: undefined }));
     };
     const results = interrupted === null ? appendNow() : checkThenAppend(interrupted);
     const done = areAllAcknowledged(results).then((isAcknowledged) => {
       if (this.#running === done) this.#running = null;
-      // A request that this check has rejected has stored nothing.
-      const hasFailed = !isAcknowledged && refusal === null;
-      if (hasFailed) connection.endDirect();
+      if (!isAcknowledged) connection.endDirect();
       // After a pause in the middle of a transaction, this request itself may have been stuck in the network.
       const mayHaveBeenStuck = followsPause && (interrupted?.ageMs ?? 0) > LONG_PAUSE_MS;
-      this.#mayHaveMissedResponse = hasFailed || mayHaveBeenStuck || clock.monotonicMs() - arrivedMs > SLOW_RESPONSE_MS;
+      this.#mayHaveMissedResponse = !isAcknowledged || mayHaveBeenStuck || clock.monotonicMs() - arrivedMs > SLOW_RESPONSE_MS;
     });
     this.#running = done;
     return results;
@@ -120,8 +117,6 @@ class MovedRetryCheck {
       return new ProtocolError("OUT_OF_ORDER_SEQUENCE_NUMBER", text, { notAppended: true });
     } catch (cause) {
       if (!(cause instanceof ProtocolError)) throw cause;
-      // The append finds the same fault, such as a corrupt batch, and reports it as clients expect.
-      if (!cause.retriable || cause.error === "CORRUPT_MESSAGE") return null;
       const text = `Cannot check whether the request is a retry: ${cause.message}`;
       return new ProtocolError("NOT_ENOUGH_REPLICAS", text, { cause, notAppended: true });
     }
@@ -144,13 +139,6 @@ class ProducerConnection {
   endDirect(): void {
     this.#direct.abort();
   }
-}
-
-/** A text that changes whenever a client may have got another entry broker. */
-function brokerStatesOf({ brokers }: ClusterImage): string {
-  return Array.from(brokers.values(), ({ brokerEpoch, fenced, shuttingDown, demotion }) =>
-    [brokerEpoch, fenced || shuttingDown || demotion !== undefined].join(),
-  ).join();
 }
 
 async function areAllAcknowledged(results: ProduceResults): Promise<boolean> {
