@@ -164,11 +164,13 @@ On Kafka, kafkajs 2.2.4 can silently drop records: if one \`send\` goes to sever
 
 The \`clientId\` decides which broker that is, so programs that keep the default all share one. The extra hop [costs some speed](../internals/adr/0036-kafkajs-sees-one-leader.md#cost), and a consumer pauses for some seconds when its entry broker stops or returns. The [drop-in](../guides/kafkajs.md) talks to the leaders directly.
 
-When kafkajs retries a record without a key, it may choose another partition. In a transaction, Kafka then commits the record twice. Ottla [rejects that retry](../internals/mechanisms/kafka-protocol.md#retries-to-another-partition), so \`send\` throws \`OUT_OF_ORDER_SEQUENCE_NUMBER\`. Abort the transaction and repeat it, as after any error. If it has concurrent sends, first wait for all of them with \`Promise.allSettled\`, because kafkajs adds a send that is still retrying to the next transaction. A record that a transaction sends twice on purpose can get that error too, after a broken connection or a pause of 20 seconds; a header that differs prevents it.
+When kafkajs retries a record without a key, it may choose another partition. In a transaction, Kafka then commits the record twice. Ottla [rejects that retry](../internals/mechanisms/kafka-protocol.md#retries-to-another-partition), so \`send\` throws \`OUT_OF_ORDER_SEQUENCE_NUMBER\`. Abort the transaction and repeat it, as after any error. If it has concurrent sends, first wait for all of them with \`Promise.allSettled\`, because kafkajs adds a send that is still retrying to the next transaction.
+
+Equal records that a transaction sends to different partitions on purpose can get that error too, if a failure or a pause of 20 seconds comes between them. A header that differs prevents it.
 
 These faults of kafkajs remain, as on Kafka. The drop-in has neither.
 
-- Outside a transaction, a retry can store records twice. \`idempotent: true\` does not prevent that for records without a key, or for concurrent sends.
+- Outside a transaction, a retry can store records twice. \`idempotent: true\` does not prevent that for records without a key, or for concurrent sends. In a transaction that can happen only with a \`requestTimeout\` below 20 seconds, because a broker may not notice so short a timeout.
 - A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can drop or repeat records, also in a transaction, when a broker fails or stops, or when a leader moves and its \`metadataMaxAge\` is above the default. Brokers log a warning when they notice one. The broker setting \`auto.create.topics.enable=false\` forbids new topics without that risk.
 
 Java's client 2.0, and Sarama when it is set to Kafka 2.0, send the same requests as kafkajs and get an entry broker too.

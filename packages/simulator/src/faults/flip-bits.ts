@@ -11,7 +11,7 @@ interface StoredData {
 /**
  * Flips one or two random bits under the data directory of a simulated node: each in a non-empty file, or in a value of a key-value store.
  * In a segment file, one flip in four makes the whole sector unreadable instead.
- * @param hasLostPower spares the write journal, where damage at the end cannot then be told from a torn write
+ * @param hasLostPower if true, the write journal is spared: after a power failure, damage at its end cannot be told from a torn write
  * @returns the paths of the damaged files
  */
 export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom, hasLostPower: boolean): Promise<string[]> {

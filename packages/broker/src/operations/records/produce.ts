@@ -27,7 +27,10 @@ export interface ProduceRequest {
   readonly producer: ProducerOfBatch;
   /** Whether the client may give new records the sequence numbers of earlier ones, as kafkajs does. */
   readonly mayReuseSequences?: boolean;
-  /** For a kafkajs transaction. Until this aborts, the client seems to send each batch directly to its leader, and to get the responses. */
+  /**
+   * Set in a kafkajs transaction. Until it aborts, the client seems to know the real leaders and to get all responses, so other brokers
+   * need not expect a retry of these batches.
+   */
   readonly directUntil?: AbortSignal;
 }
 

@@ -14,7 +14,7 @@ const NO_BATCH: pb.LastBatch = { errorCode: 0, errorMessage: "", firstRecordChec
 /** The `directUntil` of the request that brought a batch. Very few batches have one, so it is no field of the producer state. */
 const directUntil = new WeakMap<ProducedBatch, AbortSignal>();
 
-/** Notes that a batch, which was just appended, counts as direct until the signal aborts. */
+/** Remembers the `directUntil` of the request whose batch was just appended. */
 export function markDirect({ producers }: Partition, batch: Uint8Array, signal: AbortSignal): void {
   const appended = producers.get(readBatchHeader(batch).producerId)?.batches.at(-1);
   if (appended !== undefined) directUntil.set(appended, signal);

@@ -8,13 +8,14 @@ import { leaderOf, partitionIdOf } from "./leader-requests.ts";
 /** By partition: the checksum of the first record of the producer's last batch. A retry of that batch would contain this record. */
 type Checksums = ReadonlyMap<number, number>;
 
-/** A kafkajs transaction in which the client may have missed a response. It is the one that is open at the first call. */
+/** A kafkajs transaction in which the client may have missed a response. It stands for the transaction that is open when
+ * {@link findMovedBatch} is first called. */
 export class InterruptedTransaction {
   readonly #broker: KafkaComponents;
   readonly #producer: Pick<BatchHeader, "producerId" | "producerEpoch">;
   /** By topic id. Each topic is looked up once, so that the batches that follow are not compared with each other. */
   readonly #checksums = new Map<Uuid, Checksums>();
-  /** A producer's transactions are numbered within each epoch. */
+  /** The transaction's number, which tells it from the producer's next one. */
   #number: number | undefined;
   #hasEnded = false;
   #startedMs = Infinity;
@@ -24,7 +25,7 @@ export class InterruptedTransaction {
     this.#producer = { producerId, producerEpoch };
   }
 
-  /** As of the last call of {@link findMovedBatch}. */
+  /** Whether the last call of {@link findMovedBatch} has found another transaction open, or none. */
   get hasEnded(): boolean {
     return this.#hasEnded;
   }

@@ -13,18 +13,18 @@ import {
 } from "../../../operations/records/produce.ts";
 import { mayBeFromKafkajs } from "../../../operations/records/reused-sequence.ts";
 import type { KafkaComponents } from "../api.ts";
-import { leaderOf } from "./leader-requests.ts";
 import { InterruptedTransaction } from "./interrupted-transaction.ts";
+import { leaderOf } from "./leader-requests.ts";
 
 /** The client may have stopped waiting for a response that took the broker longer than this. */
 const SLOW_RESPONSE_MS = 4000;
-/** After such a pause, the last response may have been stuck in the network. By default, kafkajs waits for 30 s and then retries. */
+/** A longer pause between two requests may have been a timeout at the client. By default, kafkajs retries after 30 s without a response. */
 const LONG_PAUSE_MS = 20_000;
 const PRODUCERS_MAX = 10_000;
 
 type Append = (request: ProduceRequest) => ProduceResults;
 
-/** The checks of the producers that have sent to this broker. A producer that was forgotten is treated as a new one. */
+/** Keeps a check for each transactional producer. Forgetting one is safe, because the first request of a new check is always compared. */
 export class MovedRetryChecks {
   readonly #byProducerId = new BoundedMap<number, MovedRetryCheck>(PRODUCERS_MAX);
 
@@ -58,9 +58,9 @@ class MovedRetryCheck {
   /** Whether the previous request has failed, or was answered so late that the client may have stopped waiting. */
   #mayHaveMissedResponse = false;
   #previousArrivedMs = -Infinity;
-  /** As of the previous request. A broker's record is a new object after each change, even if it is as it was before. */
+  /** The brokers' records at the previous request. Each change makes a new object, so `!==` also notices a change that was undone. */
   #brokers: readonly pb.BrokerRecord[] = [];
-  /** That of the previous request. */
+  /** The connection of the previous request. */
   #connection: ProducerConnection | null = null;
 
   constructor(broker: KafkaComponents) {
