@@ -57,7 +57,7 @@ export function checkCandidates(ledger: Ledger, log: string): void {
 }
 
 /** The leader's replica; null while the broker does not know yet that it leads. */
-function leaderOf(ledger: Ledger, record: pb.PartitionRecord, log: string): ReplicaInspection | null {
+export function leaderOf(ledger: Ledger, record: pb.PartitionRecord, log: string): ReplicaInspection | null {
   const node = ledger.node(record.leader);
   if (node === undefined || !node.running || node.brokerEpoch !== record.leaderBrokerEpoch) return null;
   for (const replica of node.replicas)

@@ -3,7 +3,7 @@ import { getOrCreate } from "@ottla/host";
 import type { pb } from "@ottla/protocol";
 import type { LogObserver } from "../disk/replica-logs.ts";
 import { AppendChecks } from "./appends.ts";
-import { checkCandidates } from "./candidates.ts";
+import { checkCandidates, leaderOf } from "./candidates.ts";
 import type { CommittedLog } from "./committed-log.ts";
 import { CommittedMetadata } from "./decisions.ts";
 import { Elections, type ElectionLoss } from "./elections.ts";
@@ -321,6 +321,9 @@ export class Invariants {
     if (replica.highWatermark <= committed.highWatermark) return;
     // Ignore a replica whose epoch is before the last election that lost records: its high watermark may still cover the lost records.
     if (replica.leaderEpoch < committed.lastLossEpoch) return;
+    // After such an election, a replica that still has the lost records can become the leader, with the high watermark that it had before.
+    // Its followers repeat that value, possibly before their disks have the records, and commit nothing themselves.
+    if (committed.lastLossEpoch >= 0 && replica.role !== "leader" && replica.highWatermark <= this.#leaderHighWatermark(log)) return;
     if (replica.role === "leader") {
       const endOffsetAt = (id: number): number => this.#ledger.observed.replicaLog(id, log)?.endOffset ?? 0;
       checkMinInSync({ name: committed.name, nodeId, leader: replica, formerIsr, endOffsetAt });
@@ -328,6 +331,12 @@ export class Invariants {
     committed.commitUpTo(nodeId, this.#ledger.observed.replicaLog(nodeId, log), replica.highWatermark);
     if (replica.role === "leader") committed.raiseStableOffset(nodeId, replica.highWatermark, replica.stableOffset);
     this.#ledger.changedLogs.add(log);
+  }
+
+  /** -1 while the partition has no running leader. */
+  #leaderHighWatermark(log: string): number {
+    const record = this.metadata.partitions.get(log)?.record;
+    return (record === undefined ? null : leaderOf(this.#ledger, record, log))?.highWatermark ?? -1;
   }
 
   /**
