@@ -47,6 +47,7 @@ const readingCalls: ReadonlySet<string> = new Set([
   "describeConfigs",
   "describeEvents",
   "describeGroups",
+  "describeLastBatches",
   "describeLogDirs",
   "describeQuorum",
   "describeQuotas",
