@@ -25,12 +25,12 @@ async function start(assignments = [1, 2, 3].map((leader) => [leader, (leader % 
   async function produce(
     partition: number,
     values: string[],
-    { to = first, timeoutMs = 30_000, codec = "none" as "none" | "gzip" } = {},
+    { to = first, timeoutMs = 30_000, isCompressed = false } = {},
   ): Promise<ErrorName> {
     const { transactionalId, ...identity } = producer;
     const toEncode = values.map((value) => ({ key: null, value: Buffer.from(value), timestamp: clock.wallMs() }));
     const fields = { ...identity, baseSequence: sequences[partition] as number, isTransactional: true };
-    const records = await encodeBatch(toEncode, { ...fields, codec, codecs: program.codecs });
+    const records = await encodeBatch(toEncode, { ...fields, codec: isCompressed ? "gzip" : "none", codecs: program.codecs });
     // That is how brokers recognize the batches of kafkajs.
     setLeaderEpoch(records, 0);
     const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
@@ -118,7 +118,7 @@ test("a moved retry is rejected while the first attempt is still on its way to t
 test("a transaction continues on a new connection after a batch that expands too far to be compared", slow, async () => {
   await using at = await start();
   await at.add(1);
-  expect(await at.clock.run(at.produce(1, ["a".repeat(65 << 20)], { codec: "gzip" }))).toBe("NONE");
+  expect(await at.clock.run(at.produce(1, ["a".repeat(65 << 20)], { isCompressed: true }))).toBe("NONE");
   expect(await at.send(2, ["b"], await at.connectTo(1))).toBe("NONE");
 });
 
