@@ -70,7 +70,7 @@ test("a retry is rejected if it moves a record to a partition that the transacti
   expect(await transact(cluster.producer, [[{ value: "a" }], [{ value: "b" }]])).toBe(REJECTED);
 });
 
-test("a moved retry is rejected by the next entry broker when the first one has stopped", slow, async () => {
+test("a retry to another partition is rejected by the next entry broker when the first one has stopped", slow, async () => {
   const stopFirst = (disconnect: () => Promise<void>): unknown => cluster.nodes[0]?.close().then(disconnect);
   await using cluster = await start({ ...transactional, ...inTurn(0, 1, 1, 1, 1, 1) }, {}, losingResponse(1, stopFirst));
   const run = () => transact(cluster.producer, [[{ value: "a" }]]);
@@ -78,7 +78,7 @@ test("a moved retry is rejected by the next entry broker when the first one has 
   expect(await cluster.stored()).toEqual(["a"]);
 });
 
-test("a moved retry is rejected although another send has reached the new connection first", slow, async () => {
+test("a retry to another partition is rejected although another send has reached the new connection first", slow, async () => {
   const disconnected = Promise.withResolvers<void>();
   await using cluster = await start(
     transactional,

@@ -1,4 +1,7 @@
-/** When a broker compares a request of a kafkajs transaction with the records that the transaction has in other partitions. */
+/**
+ * In a kafkajs transaction, a retry can send a stored record to another partition. These tests show when a broker rejects a request as such
+ * a retry, and when it accepts an equal record.
+ */
 import { encodeBatch, type ErrorName, errorName, kafka, setLeaderEpoch } from "@ottla/protocol";
 import { TransactionsV1Connection } from "@ottla/testbed";
 import { expect, test } from "vitest";
@@ -31,7 +34,7 @@ async function start(assignments = [1, 2, 3].map((leader) => [leader, (leader % 
     const toEncode = values.map((value) => ({ key: null, value: Buffer.from(value), timestamp: clock.wallMs() }));
     const fields = { ...identity, baseSequence: sequences[partition] as number, isTransactional: true };
     const records = await encodeBatch(toEncode, { ...fields, codec: isCompressed ? "gzip" : "none", codecs: program.codecs });
-    // That is how brokers recognize the batches of kafkajs.
+    // kafkajs writes 0 as the leader epoch, and brokers recognize its batches by that.
     setLeaderEpoch(records, 0);
     const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
     const { responses } = await to.request(kafka.apis.produce, 7, { transactionalId, acks: -1, timeoutMs, topicData });
@@ -60,7 +63,7 @@ test.for([
 test.for([
   { name: "has timed out at the broker", syncMs: 500, timeoutMs: 100, first: "REQUEST_TIMED_OUT" },
   { name: "was slow", syncMs: 5000, timeoutMs: 30_000, first: "NONE" },
-])("a moved retry is rejected after a request that $name", slow, async ({ syncMs, timeoutMs, first }) => {
+])("a retry to another partition is rejected after a request that $name", slow, async ({ syncMs, timeoutMs, first }) => {
   await using at = await start();
   await at.send(0, ["earlier"]);
   await at.add(2);
@@ -70,7 +73,7 @@ test.for([
   expect(await at.clock.run(at.produce(2, ["a"]))).toBe(REJECTED);
 });
 
-test("a moved retry is rejected if it arrives together with the first attempt", slow, async () => {
+test("a retry to another partition is rejected if it arrives together with the first attempt", slow, async () => {
   await using at = await start();
   await at.send(0, ["earlier"]);
   await at.commit();
@@ -79,13 +82,17 @@ test("a moved retry is rejected if it arrives together with the first attempt", 
   expect(await at.clock.run(Promise.all([at.produce(1, ["a"]), at.produce(2, ["a"])]))).toEqual(["NONE", REJECTED]);
 });
 
-test("a moved retry is rejected if the first attempt was stuck in the network until the client's timeout", slow, async () => {
-  await using at = await start();
-  await at.add(1);
-  await at.clock.advance(30_000);
-  expect(await at.clock.run(at.produce(1, ["a"]))).toBe("NONE");
-  expect(await at.send(2, ["a"])).toBe(REJECTED);
-});
+test(
+  "a retry to another partition is rejected if the first attempt was stuck in the network until the client's timeout",
+  slow,
+  async () => {
+    await using at = await start();
+    await at.add(1);
+    await at.clock.advance(30_000);
+    expect(await at.clock.run(at.produce(1, ["a"]))).toBe("NONE");
+    expect(await at.send(2, ["a"])).toBe(REJECTED);
+  },
+);
 
 test("a transaction that begins after a long pause may send equal records", slow, async () => {
   await using at = await start();
@@ -103,7 +110,7 @@ test("a first attempt is rejected if its retry has overtaken it on a new connect
   expect(await at.clock.run(at.produce(1, ["a"]))).toBe(REJECTED);
 });
 
-test("a moved retry is rejected while the first attempt is still on its way to the leader", slow, async () => {
+test("a retry to another partition is rejected while the first attempt is still on its way to the leader", slow, async () => {
   await using at = await start();
   for (const partition of [0, 1]) await at.add(partition);
   await at.clock.run(at.produce(1, ["earlier"]));
@@ -115,14 +122,14 @@ test("a moved retry is rejected while the first attempt is still on its way to t
   expect(await at.clock.run(at.produce(0, [large], { to: await at.connectTo(1) }))).toBe(REJECTED);
 });
 
-test("a transaction continues on a new connection after a batch that expands too far to be compared", slow, async () => {
+test("a transaction continues on a new connection although its last batch is too large to decompress", slow, async () => {
   await using at = await start();
   await at.add(1);
   expect(await at.clock.run(at.produce(1, ["a".repeat(65 << 20)], { isCompressed: true }))).toBe("NONE");
   expect(await at.send(2, ["b"], await at.connectTo(1))).toBe("NONE");
 });
 
-test("a moved record is found wherever it is in its batch, and also after other requests", slow, async () => {
+test("a repeated record is found at the end of a batch, in the second request of a new connection", slow, async () => {
   await using at = await start();
   await at.send(1, ["a", "b"]);
   const second = await at.connectTo(1);
@@ -130,15 +137,19 @@ test("a moved record is found wherever it is in its batch, and also after other 
   expect(await at.send(2, ["c", "d", "a"], second)).toBe(REJECTED);
 });
 
-test("a moved retry is rejected if its first attempt is in a partition of a request that was rejected", slow, async () => {
-  await using at = await start();
-  await at.send(1, ["a"]);
-  await at.send(2, ["b"]);
-  const second = await at.connectTo(1);
-  expect([await at.send(1, ["b"], second), await at.send(0, ["a"], second)]).toEqual([REJECTED, REJECTED]);
-});
+test(
+  "a retry to another partition is rejected also after another request was rejected for the partition of its first attempt",
+  slow,
+  async () => {
+    await using at = await start();
+    await at.send(1, ["a"]);
+    await at.send(2, ["b"]);
+    const second = await at.connectTo(1);
+    expect([await at.send(1, ["b"], second), await at.send(0, ["a"], second)]).toEqual([REJECTED, REJECTED]);
+  },
+);
 
-test("the next transaction may repeat the records of an interrupted one", slow, async () => {
+test("after a reconnect in one transaction, the next one may send equal records to several partitions", slow, async () => {
   await using at = await start();
   await at.send(1, ["a"]);
   const second = await at.connectTo(1);
@@ -148,9 +159,9 @@ test("the next transaction may repeat the records of an interrupted one", slow, 
 });
 
 test.for([
-  { name: "is open and has only brought its own partitions", earlierPartition: 0, closes: false, result: "NONE" },
+  { name: "is open and has carried only batches that this broker leads", earlierPartition: 0, closes: false, result: "NONE" },
   { name: "has closed", earlierPartition: 0, closes: true, result: REJECTED },
-  { name: "has served as an entry broker's", earlierPartition: 2, closes: false, result: REJECTED },
+  { name: "has carried a batch for another leader", earlierPartition: 2, closes: false, result: REJECTED },
 ])("an equal record at a second broker gets $result if the connection to the first $name", slow, async (each) => {
   await using at = await start();
   await at.send(each.earlierPartition, ["earlier"]);
@@ -160,7 +171,7 @@ test.for([
   expect(await at.send(1, ["a"], await at.connectTo(2))).toBe(each.result);
 });
 
-test("a moved retry is rejected on a connection that the client had left for another entry broker", slow, async () => {
+test("a retry to another partition is rejected on a connection that the client had left for another entry broker", slow, async () => {
   await using at = await start();
   await at.send(0, ["earlier"]);
   await at.commit();
@@ -170,7 +181,7 @@ test("a moved retry is rejected on a connection that the client had left for ano
   expect(await at.send(0, ["a"])).toBe(REJECTED);
 });
 
-test("a moved retry is rejected although the broker of the first attempt has already returned", slow, async () => {
+test("a retry to another partition is rejected although the broker of the first attempt has already returned", slow, async () => {
   await using at = await start([[1], [2], [2]]);
   await at.send(0, ["earlier"]);
   await at.commit();
@@ -183,7 +194,7 @@ test("a moved retry is rejected although the broker of the first attempt has alr
   expect(await at.send(2, ["a"])).toBe(REJECTED);
 });
 
-test("a request must be retried while a partition that could have its records has no leader", slow, async () => {
+test("a request gets a retriable error while another partition of its transaction has no leader", slow, async () => {
   await using at = await start([[1], [2], [3]]);
   await at.send(2, ["a"]);
   await at.clock.run(at.stop(3));

@@ -192,7 +192,7 @@ export function createKafkajsProgram(context: ProgramsContext): KafkajsProgram {
   return new KafkajsProgram({ ...rawKafkaOptions(context), name: "kafkajs", topic: KAFKAJS_TOPIC }, "kafkajs");
 }
 
-/** Creates the transactional producer that behaves as that of kafkajs does. */
+/** Creates a transactional producer that imitates kafkajs. */
 export function createKafkajsTransactions(context: ProgramsContext): KafkajsTransactions {
   return new KafkajsTransactions({ ...rawKafkaOptions(context), name: "kafkajs-transactions", topic: RECEIPTS_TOPIC }, "receipt");
 }

@@ -14,7 +14,7 @@ export interface RelayedClient {
 
 /** The client of a request that this broker has accepted. The identity does not expire, so use it for that request only. */
 export function relayedClientOf({ principal, kafkaPrincipal, clientId, peer }: RequestContext): RelayedClient {
-  // The other broker trusts this one, as it would trust a certificate.
+  // This broker has already authenticated the client. With the proof "certificate", the other broker does not look for a password.
   return { identity: principal === null ? null : { principal, kafkaPrincipal, proof: "certificate", expiresMs: Infinity }, clientId, peer };
 }
 

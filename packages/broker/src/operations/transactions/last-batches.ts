@@ -11,10 +11,13 @@ type Needs = Components<"batchPreparation" | "image" | "nodeId" | "partitions" |
 
 const NO_BATCH: pb.LastBatch = { errorCode: 0, errorMessage: "", firstRecordChecksum: undefined, isDirect: false };
 
-/** The `directUntil` of the request that brought a batch. Very few batches have one, so it is no field of the producer state. */
+/**
+ * For batches that kafkajs has sent to this leader itself: a signal that aborts once the client may retry them at another broker. Few
+ * batches have one, so it is kept here and not in the state of every producer.
+ */
 const directUntil = new WeakMap<ProducedBatch, AbortSignal>();
 
-/** Remembers the `directUntil` of the request whose batch was just appended. */
+/** Stores that signal for a batch that was just appended. */
 export function markDirect({ producers }: Partition, batch: Uint8Array, signal: AbortSignal): void {
   const appended = producers.get(readBatchHeader(batch).producerId)?.batches.at(-1);
   if (appended !== undefined) directUntil.set(appended, signal);

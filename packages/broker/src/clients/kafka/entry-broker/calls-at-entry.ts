@@ -1,4 +1,4 @@
-/** ListOffsets and DeleteRecords for a client whose entry broker this is. */
+/** ListOffsets and DeleteRecords at an entry broker, which asks the leaders of the partitions that it does not lead. */
 import { errors, type pb } from "@ottla/protocol";
 import type { RequestContext } from "../../../operations/context.ts";
 import type { KafkaComponents } from "../api.ts";

@@ -13,7 +13,7 @@ type Checksums = ReadonlyMap<number, number>;
 export class InterruptedTransaction {
   readonly #broker: KafkaComponents;
   readonly #producer: Pick<BatchHeader, "producerId" | "producerEpoch">;
-  /** By topic id. Each topic is looked up once, so that the batches that follow are not compared with each other. */
+  /** By topic id. The leaders are asked only once, so that records which are stored after the interruption may be equal to each other. */
   readonly #checksums = new Map<Uuid, Checksums>();
   /** The transaction's number, which tells it from the producer's next one. */
   #number: number | undefined;
