@@ -57,6 +57,7 @@ const CLUSTER_GUARDS = [
   "acknowledge-before-the-journal-is-synced",
   "trim-before-segments-are-synced",
   "ignore-a-failed-journal-sync",
+  "trust-a-torn-journal",
   "keep-the-journal-id",
   "replay-what-was-synced",
   "acknowledge-across-a-gap",

@@ -161,6 +161,10 @@ export const sabotages = {
       broken: "const synced = file.sync().catch(() => undefined);",
     },
   ],
+  /** Damage in the last frames of the journal counts as a torn write. */
+  "trust-a-torn-journal": [
+    { file: "packages/log/src/journal/frames.ts", intact: "wasSynced || !isIncomplete(file, intactEnd, salt)", broken: "wasSynced" },
+  ],
   /** A truncation leaves the log's entries in the journal valid. */
   "keep-the-journal-id": [
     {
@@ -447,6 +451,7 @@ export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<
   S1: ["failing disk"],
   S7: ["flipped bits"],
   "ignore-a-failed-journal-sync": ["failing journal"],
+  "trust-a-torn-journal": ["damaged journal"],
   "keep-the-journal-id": ["isolate", "cut from", "power loss", "kill"],
   // A harmless kind: the processors make the fault themselves, and the next owner of their partitions needs a cluster that works.
   "fetch-unstable-offsets": ["passing topic"],
@@ -457,6 +462,7 @@ export const sabotageFaults: Partial<Record<keyof typeof sabotages, NonNullable<
 
 /** The size of the write journal, where the drawn sizes would need too many seeds. A large journal keeps old entries, a tiny one leaves gaps. */
 export const sabotageJournalBytes: Partial<Record<keyof typeof sabotages, number>> = {
+  "trust-a-torn-journal": 64 << 20,
   "keep-the-journal-id": 64 << 20,
   "replay-what-was-synced": 64 << 20,
   "acknowledge-across-a-gap": 1024,

@@ -14,6 +14,10 @@ export const ENTRY_HEADER_BYTES = 32;
  * is part of the format: a reader tells damage from a torn end by it.
  */
 export const MAX_UNSYNCED_FRAMES = 2;
+/** A disk writes at least this many aligned bytes entirely or not at all. */
+const SECTOR_BYTES = 512;
+/** A valid frame ends with a few zeros of its own, so a shorter run of zeros does not show that a sector is missing. */
+const MIN_MISSING_BYTES = 16;
 
 /** The copy of one write to a segment. */
 export interface JournalEntry {
@@ -59,15 +63,18 @@ function checksum(payload: Uint8Array, salt: number): number {
 }
 
 /**
- * Reads a file of the journal. Invalid bytes are damage if they were synced, and otherwise a torn end. They were synced if they lie below
- * `syncedBytes`, or before more valid frames than can have waited for a sync together with them.
+ * Reads a file of the journal. An invalid frame is a torn end if a part of it was never written, and otherwise damage. It is always damage
+ * if it was synced: if it lies below `syncedBytes`, or before more valid frames than can have waited for a sync together with it.
  * @throws NewerFormatError
  */
 export function parseJournalFile(file: Uint8Array, path: string, syncedBytes: number): { entries: JournalEntry[]; isDamaged: boolean } {
   const entries: JournalEntry[] = [];
   const header = decodeFile(file.subarray(0, JOURNAL_HEADER_BYTES), format, path);
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
-  if (header?.length !== 4) return { entries, isDamaged: syncedBytes > 0 || placedFrames(view) > MAX_UNSYNCED_FRAMES };
+  if (header?.length !== 4) {
+    const isTorn = file.length < JOURNAL_HEADER_BYTES || isZero(file.subarray(0, JOURNAL_HEADER_BYTES + 8));
+    return { entries, isDamaged: syncedBytes > 0 || !isTorn };
+  }
   const salt = new FieldReader(header).u32();
   /** The end of the valid frames before the first invalid byte. */
   let intactEnd = JOURNAL_HEADER_BYTES;
@@ -83,15 +90,31 @@ export function parseJournalFile(file: Uint8Array, path: string, syncedBytes: nu
       at = from + payload.length;
     }
   }
-  return { entries, isDamaged: laterFrames >= MAX_UNSYNCED_FRAMES || intactEnd < syncedBytes };
+  const wasSynced = laterFrames >= MAX_UNSYNCED_FRAMES || intactEnd < syncedBytes;
+  return { entries, isDamaged: wasSynced || !isIncomplete(file, intactEnd, salt) };
 }
 
-/** Counts the frames that state their own position, which is all that can be checked without the salt. */
-function placedFrames(file: DataView): number {
-  let count = 0;
-  for (let at = JOURNAL_HEADER_BYTES; at + FRAME_HEADER_BYTES < file.byteLength && file.getUint32(at) === at; count++)
-    at += FRAME_HEADER_BYTES + file.getUint32(at + 4);
-  return count;
+/**
+ * Whether the invalid frame at this position was not written, or only in part. Frames are written over zeros or beyond the end of the
+ * file, so that is what a missing sector leaves. A frame that has all its sectors may have been acknowledged.
+ */
+function isIncomplete(file: Uint8Array, at: number, salt: number): boolean {
+  const from = at + FRAME_HEADER_BYTES;
+  if (from > file.length || isZero(file.subarray(at, at + 8))) return true;
+  const header = new FieldReader(file.subarray(at, from));
+  const [position, length, stated] = [header.u32(), header.u32(), header.u32()];
+  if (position !== at) return false;
+  // A flipped bit in the length would make a complete frame reach into the zeros after it.
+  for (let bit = 0; bit < 32; bit++) if (checksum(file.subarray(from, from + ((length ^ (1 << bit)) >>> 0)), salt) === stated) return false;
+  const end = from + length;
+  if (end > file.length) return true;
+  for (let sector = at - (at % SECTOR_BYTES) + SECTOR_BYTES; sector + MIN_MISSING_BYTES <= end; sector += SECTOR_BYTES)
+    if (isZero(file.subarray(sector, Math.min(sector + SECTOR_BYTES, end)))) return true;
+  return false;
+}
+
+function isZero(bytes: Uint8Array): boolean {
+  return bytes.every((byte) => byte === 0);
 }
 
 function decodeEntries(payload: Uint8Array, into: JournalEntry[]): void {

@@ -94,11 +94,11 @@ export class JournalCopies {
     return changed;
   }
 
-  /** For each file with several synced frames, the bytes of all but the last two of them. */
-  earlierFrames(): { path: string; from: number; until: number }[] {
+  /** For each file with synced frames, the bytes of the last `count` of them. A file's first frame includes its header. */
+  lastSyncedFrames(count: number): { path: string; from: number; until: number }[] {
     return [...this.#files].flatMap(([path, { frames, syncedCount }]) => {
-      const until = frames[syncedCount - 3]?.end;
-      return until === undefined ? [] : { path, from: JOURNAL_HEADER_BYTES, until };
+      const [first, last] = [frames[Math.max(0, syncedCount - count)], frames[syncedCount - 1]];
+      return first === undefined || last === undefined ? [] : { path, from: first.position, until: last.end };
     });
   }
 

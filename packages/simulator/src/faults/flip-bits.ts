@@ -1,5 +1,4 @@
 import { DiskError, type MemoryHost, type SeededRandom } from "@ottla/host";
-import { isJournalFile } from "../disk/journal-copies.ts";
 import { DATA_DIRECTORY } from "../machine/machine.ts";
 
 interface StoredData {
@@ -11,10 +10,9 @@ interface StoredData {
 /**
  * Flips one or two random bits under the data directory of a simulated node: each in a non-empty file, or in a value of a key-value store.
  * In a segment file, one flip in four makes the whole sector unreadable instead.
- * @param hasLostPower if true, the write journal is spared: after a power failure, damage at its end cannot be told from a torn write
  * @returns the paths of the damaged files
  */
-export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom, hasLostPower: boolean): Promise<string[]> {
+export async function flipBits({ disk, stores }: MemoryHost, random: SeededRandom): Promise<string[]> {
   const damaged: string[] = [];
   if (!(await disk.exists(DATA_DIRECTORY))) return damaged;
   const found: StoredData = { files: [], stores: [] };
@@ -29,7 +27,7 @@ export async function flipBits({ disk, stores }: MemoryHost, random: SeededRando
       continue;
     }
     const chosen = found.files[random.below(Math.max(1, found.files.length))];
-    if (chosen === undefined || (hasLostPower && isJournalFile(chosen.path))) continue;
+    if (chosen === undefined) continue;
     const [at, bit] = [random.below(chosen.size), random.below(8)];
     if (bit < 2 && chosen.path.endsWith(".log")) disk.makeUnreadable(chosen.path, at);
     else disk.flipBit(chosen.path, at, bit);

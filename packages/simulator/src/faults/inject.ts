@@ -102,7 +102,7 @@ const injections: Record<FaultKind, Injection> = {
     await delay(clock, forMs);
     // The callback changes the disk before the node starts.
     await cluster.start(node, async (host) => {
-      const damaged = await flipBits(host, random, machine.hasLostPower);
+      const damaged = await flipBits(host, random);
       if (damaged.some((path) => path.endsWith("/log/directory.id"))) machine.keepsDeletedLogs = true;
     });
   },

@@ -68,10 +68,13 @@ export const journalFaults: Record<JournalFaultKind, (fault: Fault, context: Fau
   },
   async "damaged journal"({ node, forMs }, { cluster, clock, random, mayLoseData }) {
     const machine = cluster.machine(node);
-    // After a power failure, damage in the last two frames cannot be told from a torn end, because the mark is not synced.
-    const range = drawOne(machine.logs.journal.earlierFrames(), random);
+    // Half of the flips hit the last frames, where damage looks like a torn write.
+    const frameCount = random.below(2) === 0 ? 2 : Infinity;
+    const range = drawOne(machine.logs.journal.lastSyncedFrames(frameCount), random);
     if (range === undefined || !mayLoseData(node)) return;
-    machine.losePower(drawKeepUnsynced(random));
+    // If all nodes lose power, the damaged one is back first and may be elected.
+    const cut = random.below(2) === 0 ? [machine] : cluster.machines;
+    for (const each of cut) each.losePower(drawKeepUnsynced(random));
     machine.damaged = true;
     // The node starts at once, so that no other fault can start it first and empty the journal.
     await cluster.start(node, async ({ disk }) => {
@@ -81,6 +84,7 @@ export const journalFaults: Record<JournalFaultKind, (fault: Fault, context: Fau
       if (until > range.from) disk.flipBit(range.path, range.from + random.below(until - range.from), random.below(8));
     });
     await delay(clock, Math.min(forMs, 1_000));
+    for (const other of cut) if (other !== machine) await cluster.start(other.nodeId);
   },
 };
 
