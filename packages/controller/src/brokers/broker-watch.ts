@@ -1,13 +1,15 @@
 import { type Address, deadline, delay, type Host, NetworkError, patienceLeftMs } from "@ottla/host";
+import type { pb } from "@ottla/protocol";
 import type { Environment } from "../commands/context.ts";
 import type { IncarnationStatus } from "./registration.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { Proposer } from "../commands/proposer.ts";
 import type { State } from "../state/state.ts";
-import { fence, unfence } from "./fencing.ts";
+import { fence, fenceTogether, unfence } from "./fencing.ts";
 import type { BrokerSession } from "../server/broker-session.ts";
 import type { RoundTrips } from "../server/round-trips.ts";
 import { Liveness } from "./liveness.ts";
+import { PossibleOutage } from "./possible-outage.ts";
 
 /** After a controller election, a broker whose process still accepts connections has this long to open a session with the new leader. */
 const RECONNECT_GRACE_MS = 1000;
@@ -50,6 +52,8 @@ export class BrokerWatch {
   readonly #onUnfenced: () => void;
   #probes = new AbortController();
   #fencings = 0;
+  /** Null while this controller does not lead. */
+  #outage: PossibleOutage | null = null;
 
   constructor(o: {
     host: Host;
@@ -75,8 +79,9 @@ export class BrokerWatch {
   onLeadershipGained(): void {
     const nowMs = this.#host.clock.monotonicMs();
     this.#liveness.onLeadershipGained(nowMs);
-    for (const { nodeId, brokerEpoch, fenced } of this.#state.brokers.values()) {
-      if (fenced) continue;
+    const live = [...this.#state.brokers.values()].filter(({ fenced }) => !fenced);
+    this.#outage = new PossibleOutage(live, () => this.#fenceTogether(live));
+    for (const { nodeId, brokerEpoch } of live) {
       this.#liveSinceMs.set(nodeId, nowMs);
       this.#liveness.expectSession(nodeId, brokerEpoch, RECONNECT_GRACE_MS, nowMs);
       this.#awaitSession(nodeId, brokerEpoch, ROUND_TRIPS_AFTER_ELECTION);
@@ -88,6 +93,7 @@ export class BrokerWatch {
     this.#probes = new AbortController();
     this.#liveness.clear();
     this.#liveSinceMs.clear();
+    this.#outage = null;
   }
 
   /** Every message of a broker counts as a heartbeat. */
@@ -103,7 +109,13 @@ export class BrokerWatch {
     this.#liveness.recordHeartbeat(nodeId, brokerEpoch, session, this.#host.clock.monotonicMs());
     this.#lastMessageMs.set(session, this.#host.clock.monotonicMs());
     if (former && former !== session) former.close();
+    this.#outage?.onHeartbeat(nodeId);
     this.onApplied(nodeId, appliedIndex);
+  }
+
+  /** Call it before a broker is fenced or registers again. See {@link PossibleOutage.postpones}. */
+  postpones(nodeId: number, retry: () => void): boolean {
+    return this.#outage?.postpones(nodeId, retry) ?? false;
   }
 
   /** Called when a broker has applied the log up to `appliedIndex`. Unfences a fenced broker once it has applied its own registration
@@ -202,15 +214,28 @@ export class BrokerWatch {
   }
 
   #fence(nodeId: number, brokerEpoch: number, why: string): void {
+    if (this.postpones(nodeId, () => this.#fence(nodeId, brokerEpoch, why))) return;
     const run = (entry: PendingEntry): void => {
       // The broker may have come back while this decision waited for its turn.
       if (this.isConnected(nodeId) || !fence(entry, this.#environment, nodeId, brokerEpoch, why)) return;
-      this.#fencings++;
-      this.#liveSinceMs.delete(nodeId);
+      this.#onFenced(nodeId);
     };
     // If the records cannot be appended, the broker gets a new deadline, at which `tick` fences it again.
     const refused = (): void => this.#liveness.expectSession(nodeId, brokerEpoch, RETRY_MS, this.#host.clock.monotonicMs());
     this.#proposer.decide(run, { refused });
+  }
+
+  /** If the records cannot be appended, each broker is still fenced on its own. */
+  #fenceTogether(brokers: readonly pb.BrokerRecord[]): void {
+    this.#proposer.decide((entry) => {
+      const absent = brokers.filter(({ nodeId }) => !this.isConnected(nodeId));
+      for (const nodeId of fenceTogether(entry, this.#environment, absent)) this.#onFenced(nodeId);
+    });
+  }
+
+  #onFenced(nodeId: number): void {
+    this.#fencings++;
+    this.#liveSinceMs.delete(nodeId);
   }
 }
 

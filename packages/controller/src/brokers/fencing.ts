@@ -18,6 +18,22 @@ export function fence(entry: PendingEntry, environment: Environment, nodeId: num
   return true;
 }
 
+/** Fences brokers in one step, so that each stays eligible wherever it was in sync. Skips those that are fenced or have another epoch by now.
+ * @returns the node ids of the brokers that it has fenced */
+export function fenceTogether(entry: PendingEntry, environment: Environment, brokers: readonly pb.BrokerRecord[]): number[] {
+  const fenced: number[] = [];
+  for (const { nodeId, brokerEpoch } of brokers) {
+    const broker = entry.state.brokers.get(nodeId);
+    if (broker?.brokerEpoch !== brokerEpoch || broker.fenced) continue;
+    entry.write({ case: "broker", value: { ...broker, fenced: true } });
+    writeEvent(entry, "fenced", { nodeId }, `Broker ${nodeId} is fenced: all brokers have stopped or lost contact at the same time`);
+    fenced.push(nodeId);
+  }
+  const changes = fenced.flatMap((nodeId) => removeFromIsr(entry, environment, nodeId));
+  writeLeaderEvents(entry, changes, "all brokers are fenced");
+  return fenced;
+}
+
 /** Unfences a broker, and elects leaders for its leaderless partitions where that is now possible.
  * @returns false when the broker is not fenced, is shutting down or has another epoch by now */
 export function unfence(entry: PendingEntry, environment: Environment, nodeId: number, brokerEpoch: number): boolean {

@@ -30,7 +30,8 @@ export function removeFromIsr(
     const reportChangesPartition =
       report !== null && (partition.elr.includes(nodeId) || !partition.reports.some((known) => sameReport(known, report)));
     if (!isInSync && !reportChangesPartition) continue;
-    const isr = partition.isr.filter((each) => each !== nodeId);
+    // Brokers that are fenced together leave in the same change.
+    const isr = partition.isr.filter((each) => each !== nodeId && entry.state.brokers.isActive(each));
     const change = changePartition(entry, environment, partition, { isr, ...(report ? { unclean: [nodeId], reports: [report] } : {}) });
     if (change) changes.push(change);
   }

@@ -1,0 +1,43 @@
+/**
+ * A controller that was just elected does not know whether all brokers went down together, as in a power failure. If they did, they must
+ * leave the in-sync replicas in one step, which keeps them all eligible as leaders. Otherwise the first to leave would stop being eligible,
+ * although the others cannot have committed anything without it, and a partition could wait for a machine that never returns.
+ *
+ * So fencings and registrations wait here until one broker is heard from, or all are known to be gone. Each broker has a deadline for its first
+ * heartbeat, which bounds the wait.
+ */
+export class PossibleOutage {
+  /** The node ids of the brokers that were live at the election. Empty once the wait is over. */
+  readonly #brokers: Set<number>;
+  readonly #gone = new Set<number>();
+  readonly #retries: (() => void)[] = [];
+  readonly #fenceAll: () => void;
+
+  constructor(live: readonly { readonly nodeId: number }[], fenceAll: () => void) {
+    // A single broker stays eligible anyway.
+    this.#brokers = new Set(live.length > 1 ? live.map(({ nodeId }) => nodeId) : []);
+    this.#fenceAll = fenceAll;
+  }
+
+  /** Notes that a broker's process is gone.
+   * @returns true if the broker may not leave the in-sync replicas on its own yet; `retry` is then called when the wait is over */
+  postpones(nodeId: number, retry: () => void): boolean {
+    if (!this.#brokers.has(nodeId)) return false;
+    this.#gone.add(nodeId);
+    this.#retries.push(retry);
+    if (this.#gone.size === this.#brokers.size) {
+      this.#fenceAll();
+      this.#end();
+    }
+    return true;
+  }
+
+  onHeartbeat(nodeId: number): void {
+    if (this.#brokers.has(nodeId)) this.#end();
+  }
+
+  #end(): void {
+    this.#brokers.clear();
+    for (const retry of this.#retries.splice(0)) retry();
+  }
+}
