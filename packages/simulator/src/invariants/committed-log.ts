@@ -40,8 +40,8 @@ export class CommittedLog {
   /** Below this offset replicas may be compacted, and differ in bytes. */
   compactedTo = 0;
   readonly #latest = new LatestRecords();
-  /** For each producer and epoch, the first sequence number of its last batch, and the next sequence number. */
-  readonly #sequences = new Map<string, { readonly last: number; readonly next: number }>();
+  /** For each producer and epoch, the offset and first sequence number of its last batch, and the next sequence number. */
+  readonly #sequences = new Map<string, { readonly baseOffset: number; readonly last: number; readonly next: number }>();
   /** For each node, the offset below which its log was verified. */
   readonly #verified = new Map<number, number>();
 
@@ -149,6 +149,9 @@ export class CommittedLog {
   /** Marks batches that were damaged in every replica. */
   markDamaged(fromOffset: number, untilOffset: number): void {
     for (const batch of this.batches) if (batch.baseOffset >= fromOffset && batch.baseOffset < untilOffset) batch.damaged = true;
+    // If a producer retries a batch that no replica has any more, the leader is right to store it again.
+    for (const [producer, { baseOffset }] of this.#sequences)
+      if (baseOffset >= fromOffset && baseOffset < untilOffset) this.#sequences.delete(producer);
   }
 
   /**
@@ -214,7 +217,7 @@ export class CommittedLog {
         "P17",
         `${this.name}@${baseOffset}: producer ${producerId}, epoch ${producerEpoch} has sequence ${baseSequence}, expected ${known.next}`,
       );
-    this.#sequences.set(producer, { last: baseSequence, next: lastSequence + 1 });
+    this.#sequences.set(producer, { baseOffset, last: baseSequence, next: lastSequence + 1 });
   }
 
   /** Whether the newest batch begins a transaction of kafkajs. Only such a batch may reuse the sequence number of the previous one. */
