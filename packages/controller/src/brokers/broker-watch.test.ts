@@ -115,3 +115,25 @@ test.each([
   }
   expect(passedMs).toBe(expectedMs);
 });
+
+test("after an outage of all brokers, none registers before all have left the in-sync replicas together", () => {
+  const host = memoryHost();
+  const decisions = new Decisions();
+  const { state, environment } = decisions;
+  for (const nodeId of [1, 2, 3]) decisions.broker(nodeId, nodeId);
+  decisions.create({ name: "orders", replicationFactor: 3 });
+  const queue: ((entry: PendingEntry) => void)[] = [];
+  const proposer = { decide: (run: (entry: PendingEntry) => void) => void queue.push(run) };
+  const timing = { sessionTimeoutMs: 2_500, tickMs: 100, roundTrips: new RoundTrips() };
+  const watch = new BrokerWatch({ host, state, proposer, environment, ...timing, onUnfenced: () => {} });
+  // These brokers have no address for other nodes, so the watch takes all three for dead at once.
+  watch.onLeadershipGained();
+  const eligibleAtRegistration: number[][] = [];
+  const register = (): void => {
+    if (watch.postpones(1, register)) return;
+    for (const { elr } of state.partitions.onBroker(1)) eligibleAtRegistration.push(elr.toSorted((a, b) => a - b));
+  };
+  register();
+  for (const run of queue) decisions.entry(run);
+  expect(eligibleAtRegistration).toEqual([[1, 2, 3]]);
+});

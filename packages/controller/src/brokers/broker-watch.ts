@@ -230,6 +230,7 @@ export class BrokerWatch {
     this.#proposer.decide((entry) => {
       const absent = brokers.filter(({ nodeId }) => !this.isConnected(nodeId));
       for (const nodeId of fenceTogether(entry, this.#environment, absent)) this.#onFenced(nodeId);
+      this.#outage?.end();
     });
   }
 

@@ -9,13 +9,16 @@
 export class PossibleOutage {
   /** The node ids of the brokers that were live at the election. Empty once the wait is over. */
   readonly #brokers: Set<number>;
-  readonly #gone = new Set<number>();
+  /** Those of them that are not known to be gone. */
+  readonly #unknown: Set<number>;
   readonly #retries: (() => void)[] = [];
   readonly #fenceAll: () => void;
 
+  /** @param fenceAll queues the decision that fences the brokers; that decision calls {@link end} */
   constructor(live: readonly { readonly nodeId: number }[], fenceAll: () => void) {
     // A single broker stays eligible anyway.
     this.#brokers = new Set(live.length > 1 ? live.map(({ nodeId }) => nodeId) : []);
+    this.#unknown = new Set(this.#brokers);
     this.#fenceAll = fenceAll;
   }
 
@@ -23,20 +26,16 @@ export class PossibleOutage {
    * @returns true if the broker may not leave the in-sync replicas on its own yet; `retry` is then called when the wait is over */
   postpones(nodeId: number, retry: () => void): boolean {
     if (!this.#brokers.has(nodeId)) return false;
-    this.#gone.add(nodeId);
     this.#retries.push(retry);
-    if (this.#gone.size === this.#brokers.size) {
-      this.#fenceAll();
-      this.#end();
-    }
+    if (this.#unknown.delete(nodeId) && this.#unknown.size === 0) this.#fenceAll();
     return true;
   }
 
   onHeartbeat(nodeId: number): void {
-    if (this.#brokers.has(nodeId)) this.#end();
+    if (this.#brokers.has(nodeId)) this.end();
   }
 
-  #end(): void {
+  end(): void {
     this.#brokers.clear();
     for (const retry of this.#retries.splice(0)) retry();
   }
