@@ -8,7 +8,7 @@ export { compactedBatch, emptyBatch, isFoundBy, type SurvivingRecords, type Time
 export { decompress, decompressSync, compress, MAX_DECOMPRESSED_BYTES } from "./batch/compression.ts";
 export { encodeEndMarker, type EndMarker, isRecoveredMarker, readEndMarker, RECOVERED_MARKER_NUMBER } from "./batch/control.ts";
 export { endingInMarker, isGapMarker } from "./batch/gap-marker.ts";
-export { crc32c } from "./batch/crc32c.ts";
+export { crc32c, isCrcErrorOfOneBit } from "./batch/crc32c.ts";
 export { decodeBatch, decodeBatchSync, openBatch, type DecodeLimits } from "./batch/decode.ts";
 export { compressBatch, encodeBatch, encodeBatchSync, type CompressedBatchOptions } from "./batch/encode.ts";
 export {

@@ -1,4 +1,4 @@
-import { crc32c } from "@ottla/protocol";
+import { crc32c, isCrcErrorOfOneBit } from "@ottla/protocol";
 import { FieldReader, FieldWriter } from "../format/fields.ts";
 import { decodeFile, encodeFile, FILE_HEADER_BYTES, type FileFormat } from "../format/file-header.ts";
 import { assert } from "./assert.ts";
@@ -16,8 +16,6 @@ export const ENTRY_HEADER_BYTES = 32;
 export const MAX_UNSYNCED_FRAMES = 2;
 /** A disk writes at least this many aligned bytes entirely or not at all. */
 const SECTOR_BYTES = 512;
-/** A valid frame ends with a few zeros of its own, so a shorter run of zeros does not show that a sector is missing. */
-const MIN_MISSING_BYTES = 16;
 
 /** The copy of one write to a segment. */
 export interface JournalEntry {
@@ -72,8 +70,8 @@ export function parseJournalFile(file: Uint8Array, path: string, syncedBytes: nu
   const header = decodeFile(file.subarray(0, JOURNAL_HEADER_BYTES), format, path);
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
   if (header?.length !== 4) {
-    const isTorn = file.length < JOURNAL_HEADER_BYTES || isZero(file.subarray(0, JOURNAL_HEADER_BYTES + 8));
-    return { entries, isDamaged: syncedBytes > 0 || !isTorn };
+    const isTorn = file.length < JOURNAL_HEADER_BYTES || isZero(file.subarray(0, JOURNAL_HEADER_BYTES));
+    return { entries, isDamaged: syncedBytes > 0 || !isTorn || placedFrames(view) >= MAX_UNSYNCED_FRAMES };
   }
   const salt = new FieldReader(header).u32();
   /** The end of the valid frames before the first invalid byte. */
@@ -94,23 +92,42 @@ export function parseJournalFile(file: Uint8Array, path: string, syncedBytes: nu
   return { entries, isDamaged: wasSynced || !isIncomplete(file, intactEnd, salt) };
 }
 
+/** Counts the frames that state their own position, which is all that can be checked without the salt. */
+function placedFrames(file: DataView): number {
+  let count = 0;
+  for (let at = JOURNAL_HEADER_BYTES; at + FRAME_HEADER_BYTES < file.byteLength; at++) {
+    if (file.getUint32(at) !== at) continue;
+    count++;
+    at += FRAME_HEADER_BYTES + file.getUint32(at + 4) - 1;
+  }
+  return count;
+}
+
 /**
  * Whether the invalid frame at this position was not written, or only in part. Frames are written over zeros or beyond the end of the
  * file, so that is what a missing sector leaves. A frame that has all its sectors may have been acknowledged.
  */
 function isIncomplete(file: Uint8Array, at: number, salt: number): boolean {
   const from = at + FRAME_HEADER_BYTES;
-  if (from > file.length || isZero(file.subarray(at, at + 8))) return true;
+  if (from > file.length || isZero(file.subarray(at, from))) return true;
   const header = new FieldReader(file.subarray(at, from));
   const [position, length, stated] = [header.u32(), header.u32(), header.u32()];
-  if (position !== at) return false;
-  // A flipped bit in the length would make a complete frame reach into the zeros after it.
-  for (let bit = 0; bit < 32; bit++) if (checksum(file.subarray(from, from + ((length ^ (1 << bit)) >>> 0)), salt) === stated) return false;
-  const end = from + length;
-  if (end > file.length) return true;
-  for (let sector = at - (at % SECTOR_BYTES) + SECTOR_BYTES; sector + MIN_MISSING_BYTES <= end; sector += SECTOR_BYTES)
-    if (isZero(file.subarray(sector, Math.min(sector + SECTOR_BYTES, end)))) return true;
-  return false;
+  // A frame may have zeros of its own, and a wrong length reaches into the zeros after it. So flipped bits are looked for first.
+  const checksumError = (bytes: number): number => checksum(file.subarray(from, from + bytes), salt) ^ stated;
+  if (position === at && from + length <= file.length && isCrcErrorOfOneBit(checksumError(length), length)) return false;
+  for (let bit = 1; bit < 2 ** 32; bit *= 2) {
+    const isFlipped =
+      position === at ? checksumError((length ^ bit) >>> 0) === 0 : (position ^ at) >>> 0 === bit && checksumError(length) === 0;
+    if (isFlipped) return false;
+  }
+  // After a wrong position, the length cannot be trusted either.
+  const end = position === at ? from + length : from;
+  for (let start = at; start < end;) {
+    const nextSector = start - (start % SECTOR_BYTES) + SECTOR_BYTES;
+    if (isZero(file.subarray(start, Math.min(nextSector, end)))) return true;
+    start = nextSector;
+  }
+  return end > file.length;
 }
 
 function isZero(bytes: Uint8Array): boolean {

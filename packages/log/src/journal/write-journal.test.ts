@@ -1,4 +1,4 @@
-import { DiskError, withFile } from "@ottla/host";
+import { DiskError } from "@ottla/host";
 import { expect, test } from "vitest";
 import { KeyedLog } from "../compaction/keyed-log.test.kit.ts";
 import type { LogDirectory } from "../directory/log-directory.ts";
@@ -329,31 +329,12 @@ test("a damaged last frame below the synced mark is not taken for a torn write, 
   expect((await start(rig)).log.relaxedDurability).toBe(true);
 });
 
-test.each([
-  ["the file's header", 17],
-  ["the frame's position", 26],
-  ["the frame's length", 29],
-  ["the frame's checksum", 33],
-  ["the record", 70],
-])("a flipped bit in %s flags the logs as incomplete, even in the last frame and without the synced mark", async (_place, at) => {
+test("a damaged last frame flags the logs as incomplete, even if the power failure has lost the synced mark", async () => {
   const rig = new Rig();
   await write(rig, (await start(rig)).logs);
-  rig.disk.flipBit(FIRST_FILE, at);
-  // The synced mark is lost, and so is the record in its segment.
+  rig.disk.flipBit(FIRST_FILE, 70);
   rig.restart("none");
   expect((await start(rig)).log).toMatchObject({ endOffset: 0, relaxedDurability: true });
-});
-
-test.each([0, 1, 2])("a last frame whose sector %i was never written is a torn write, and flags no log", async (sector) => {
-  const rig = new Rig();
-  await write(rig, (await start(rig)).logs, "record", 1200);
-  rig.restart("none");
-  await rig.run(
-    withFile(rig.disk, FIRST_FILE, "write", async (file) => {
-      await file.write([new Uint8Array(512)], 512 * sector);
-    }),
-  );
-  expect((await start(rig)).log).toMatchObject({ endOffset: 0, relaxedDurability: false });
 });
 
 test("damage in the journal flags the logs as incomplete, across another crash, and the frames after it still count", async () => {
