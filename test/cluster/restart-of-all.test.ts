@@ -23,7 +23,7 @@ test.each([
   [2, 3],
   [3, 1],
 ])(
-  "all nodes lose power, and one stays down: if the last write of node %i is damaged, node %i leads with every record",
+  "all nodes lose power, and one stays down: if the last write of node %i is damaged, node %i provides it and writes continue",
   { tags: "slow" },
   async (damaged, intact) => {
     await using nodes = new SimulatedNodes();

@@ -83,7 +83,7 @@ export async function openComponents(
       },
       onLeadershipGained: () => components().server.onLeadershipGained(),
       onLeadershipLost: () => components().server.onLeadershipLost(),
-      onOtherLeader: () => components().server.redirectToLeader(),
+      onOtherLeader: () => components().server.onOtherLeader(),
       onDigestMismatch: (error) => listener.onDigestMismatch(error, components().replica.restoredFrom),
       onOutdatedDirectory: (suspension) => listener.onOutdatedDirectory(suspension),
       onSnapshotReceived: (index) => listener.onSnapshotReceived(index),

@@ -74,11 +74,12 @@ export class Healing {
     if (invariants.metadata.brokers.has(spare.nodeId)) await cluster.start(spare.nodeId);
     const electUnclean = (): void => {
       // The lost node can have been the only one with some acknowledged records only if brokers acknowledge unsynced records. The
-      // controllers also wait for it while the other replicas are empty (P21).
-      const waitsWithEmptyLogs = [...invariants.metadata.partitions.values()].some(
-        ({ record: { leader, reports } }) => leader < 0 && reports.length > 0 && reports.every(({ endOffset }) => endOffset === 0),
+      // controllers also wait for it while the other replicas are empty, or are all torn or damaged (P21).
+      const waitsForLostNode = [...invariants.metadata.partitions.values()].some(
+        ({ record: { leader, reports, replicas } }) =>
+          leader < 0 && reports.length > 0 && (reports.length === replicas.length - 1 || reports.every(({ endOffset }) => endOffset === 0)),
       );
-      if (!acknowledgesUnsynced && !waitsWithEmptyLogs) return;
+      if (!acknowledgesUnsynced && !waitsForLostNode) return;
       this.healedMs = clock.monotonicMs();
       void operator.electUnclean();
     };

@@ -130,7 +130,7 @@ test("after an outage of all brokers, none registers before all have left the in
   watch.onLeadershipGained();
   const eligibleAtRegistration: number[][] = [];
   const register = (): void => {
-    if (watch.postpones(1, register)) return;
+    if (watch.postpone(1, register)) return;
     for (const { elr } of state.partitions.onBroker(1)) eligibleAtRegistration.push(elr.toSorted((a, b) => a - b));
   };
   register();

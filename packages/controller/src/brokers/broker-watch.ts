@@ -52,7 +52,8 @@ export class BrokerWatch {
   readonly #onUnfenced: () => void;
   #probes = new AbortController();
   #fencings = 0;
-  /** Null while this controller does not lead. */
+  /** Whether this process has known an active controller. If so, the cluster has not just lost all its nodes. */
+  #hasKnownLeader = false;
   #outage: PossibleOutage | null = null;
 
   constructor(o: {
@@ -80,12 +81,17 @@ export class BrokerWatch {
     const nowMs = this.#host.clock.monotonicMs();
     this.#liveness.onLeadershipGained(nowMs);
     const live = [...this.#state.brokers.values()].filter(({ fenced }) => !fenced);
-    this.#outage = new PossibleOutage(live, () => this.#fenceTogether(live));
+    if (!this.#hasKnownLeader) this.#outage = new PossibleOutage(live, () => this.#fenceTogether(live));
+    this.#hasKnownLeader = true;
     for (const { nodeId, brokerEpoch } of live) {
       this.#liveSinceMs.set(nodeId, nowMs);
       this.#liveness.expectSession(nodeId, brokerEpoch, RECONNECT_GRACE_MS, nowMs);
       this.#awaitSession(nodeId, brokerEpoch, ROUND_TRIPS_AFTER_ELECTION);
     }
+  }
+
+  onOtherLeader(): void {
+    this.#hasKnownLeader = true;
   }
 
   onLeadershipLost(): void {
@@ -113,9 +119,9 @@ export class BrokerWatch {
     this.onApplied(nodeId, appliedIndex);
   }
 
-  /** Call it before a broker is fenced or registers again. See {@link PossibleOutage.postpones}. */
-  postpones(nodeId: number, retry: () => void): boolean {
-    return this.#outage?.postpones(nodeId, retry) ?? false;
+  /** Call it before a broker is fenced or registers again. See {@link PossibleOutage.postpone}. */
+  postpone(nodeId: number, retry: () => void): boolean {
+    return this.#outage?.postpone(nodeId, retry) ?? false;
   }
 
   /** Called when a broker has applied the log up to `appliedIndex`. Unfences a fenced broker once it has applied its own registration
@@ -214,7 +220,7 @@ export class BrokerWatch {
   }
 
   #fence(nodeId: number, brokerEpoch: number, why: string): void {
-    if (this.postpones(nodeId, () => this.#fence(nodeId, brokerEpoch, why))) return;
+    if (this.postpone(nodeId, () => this.#fence(nodeId, brokerEpoch, why))) return;
     const run = (entry: PendingEntry): void => {
       // The broker may have come back while this decision waited for its turn.
       if (this.isConnected(nodeId) || !fence(entry, this.#environment, nodeId, brokerEpoch, why)) return;

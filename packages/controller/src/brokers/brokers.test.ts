@@ -2,7 +2,7 @@ import { errorName, type pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { writeEvent } from "../cluster/events.ts";
 import { Decisions, idOf, registration } from "../commands/decisions.test.kit.ts";
-import { fence, unfence } from "./fencing.ts";
+import { fence, fenceTogether, unfence } from "./fencing.ts";
 import { canMoveLeaders, moveLeadersAway, electPreferredLeaders } from "../partitions/elections.ts";
 import { changePartition } from "../partitions/partition-change.ts";
 import { electLongestLog } from "../partitions/unclean-election.ts";
@@ -104,38 +104,31 @@ test("a log that was not synced when the broker ended is not eligible, whatever 
   }
 });
 
-test("when all candidates may lack records, the longest log is elected after enough of them have reported, and the loss is recorded (P21)", () => {
+test("when all candidates may lack records, the longest log is elected after all of them have reported, and the loss is recorded (P21)", () => {
   const decisions = cluster(3);
   const topicId = decisions.topicId("t");
   const replicas = [...only(decisions).replicas];
   const cut = (endOffset: number, lastEpoch: number) => ({ damaged: [{ topicId, partition: 0, kind: 0, lastEpoch, endOffset }] });
   // All at once: nobody was fenced when the power went.
   const [a = 0, b = 0, c = 0] = replicas;
-  decisions.entry((entry) => {
-    for (const nodeId of [a, b, c]) entry.write({ case: "broker", value: { ...present(decisions, nodeId), fenced: true } });
-    entry.write({
-      case: "partition",
-      value: { ...only(decisions), leader: -1, leaderBrokerEpoch: 0, isr: [], elr: [a, b, c], lastEligible: [a, b, c] },
-    });
-  });
+  const brokers = replicas.map((nodeId) => present(decisions, nodeId));
+  decisions.entry((entry) => void fenceTogether(entry, decisions.environment, brokers));
   startAgain(decisions, a, 71, cut(900, 1));
   unfenceNode(decisions, a);
-  const electNow = () =>
-    decisions.entry((entry) => void electLongestLog(entry, decisions.environment, only(decisions), { isWaitOver: true }));
-  electNow();
-  expect(only(decisions).leader, "one of three is too few").toBe(-1);
   startAgain(decisions, b, 72, cut(700, 2));
   unfenceNode(decisions, b);
+  decisions.entry((entry) => void electLongestLog(entry, decisions.environment, only(decisions), { isWaitOver: true }));
   expect(only(decisions), "the third may be intact").toMatchObject({ leader: -1, elr: [c], lastEligible: [a, b, c] });
   const waited = structuredClone(only(decisions).reports);
   expect(waited).toEqual([
     { nodeId: a, lastEpoch: 1, endOffset: 900, isReplaced: false },
     { nodeId: b, lastEpoch: 2, endOffset: 700, isReplaced: false },
   ]);
-  electNow();
+  startAgain(decisions, c, 73, cut(600, 2));
+  unfenceNode(decisions, c);
   expect(only(decisions)).toMatchObject({ leader: b, isr: [b], elr: [], lastEligible: [], reports: [] });
   expect(events(decisions, "unclean")).toEqual([
-    `Broker ${b} leads t-0 in leader epoch 1: the logs of all candidates were truncated, damaged or replaced, and broker ${b} has the most complete log; its log ends at offset 700 of epoch 2. Acknowledged records that the new leader lacks may be lost; candidates were [${a}, ${b}, ${c}]`,
+    `Broker ${b} leads t-0 in leader epoch ${only(decisions).leaderEpoch}: the logs of all candidates were truncated, damaged or replaced, and broker ${b} has the most complete log; its log ends at offset 700 of epoch 2. Acknowledged records that the new leader lacks may be lost; candidates were [${a}, ${b}, ${c}]`,
   ]);
 });
 

@@ -1,7 +1,7 @@
 /**
- * A controller that was just elected does not know whether all brokers went down together, as in a power failure. If they did, they must
- * leave the in-sync replicas in one step, which keeps them all eligible as leaders. Otherwise the first to leave would stop being eligible,
- * although the others cannot have committed anything without it, and a partition could wait for a machine that never returns.
+ * The first active controller after a start does not know whether all brokers went down with it, as in a power failure. If they did, they
+ * must leave the in-sync replicas in one step, which keeps them all eligible as leaders. If they left one by one, the first would stop being
+ * eligible although it has every committed record, and a partition could wait for a machine that never returns.
  *
  * So fencings and registrations wait here until one broker is heard from, or all are known to be gone. Each broker has a deadline for its first
  * heartbeat, which bounds the wait.
@@ -22,9 +22,9 @@ export class PossibleOutage {
     this.#fenceAll = fenceAll;
   }
 
-  /** Notes that a broker's process is gone.
+  /** Notes that a broker's process is gone, and has all brokers fenced if it was the last.
    * @returns true if the broker may not leave the in-sync replicas on its own yet; `retry` is then called when the wait is over */
-  postpones(nodeId: number, retry: () => void): boolean {
+  postpone(nodeId: number, retry: () => void): boolean {
     if (!this.#brokers.has(nodeId)) return false;
     this.#retries.push(retry);
     if (this.#unknown.delete(nodeId) && this.#unknown.size === 0) this.#fenceAll();

@@ -128,14 +128,14 @@ export class Commands {
     const { sequence, timeoutMs } = command;
     const startedMs = this.#options.host.clock.monotonicMs();
     const refuse = (error: ErrorName, text: string): void => session.reply(refusalReply(sequence, error, text, NO_INDEX));
-    const mustWait = (): boolean =>
+    const postponeRegistration = (): boolean =>
       command.command.case === "register" &&
-      this.#options.brokerWatch.postpones(session.nodeId, () => this.enqueue(session, request, command, bytes));
+      this.#options.brokerWatch.postpone(session.nodeId, () => this.enqueue(session, request, command, bytes));
     return {
       bytes,
       deadlineMs: startedMs + timeoutMs,
       startsEntry: startsEntry(command),
-      decide: (entry) => (mustWait() ? noop : this.#decide(entry, session, request, command)),
+      decide: (entry) => (postponeRegistration() ? noop : this.#decide(entry, session, request, command)),
       expire: () =>
         refuse(
           "REQUEST_TIMED_OUT",

@@ -10,7 +10,7 @@ import { electLongestLog } from "./unclean-election.ts";
 /**
  * Removes a broker from the in-sync replicas of its partitions, and elects new leaders for those that it led. If no replica can lead, the
  * partition stays leaderless until one of the replicas that were in sync or eligible returns. Eligible replicas (`elr`, KIP-966) are out of
- * sync but have all committed records.
+ * sync but have all committed records. Other brokers that the same decision has fenced leave in the same change.
  * @param uncleanReportOf returns null unless the broker's replica is unclean, that is, may lack acknowledged records. For an unclean
  *   replica it returns a report of where the log ends, by which an unclean election can later find the longest log.
  */
@@ -30,7 +30,6 @@ export function removeFromIsr(
     const reportChangesPartition =
       report !== null && (partition.elr.includes(nodeId) || !partition.reports.some((known) => sameReport(known, report)));
     if (!isInSync && !reportChangesPartition) continue;
-    // Brokers that are fenced together leave in the same change.
     const isr = partition.isr.filter((each) => each !== nodeId && entry.state.brokers.isActive(each));
     const change = changePartition(entry, environment, partition, { isr, ...(report ? { unclean: [nodeId], reports: [report] } : {}) });
     if (change) changes.push(change);
@@ -45,7 +44,7 @@ export function electWhereLeaderless(entry: PendingEntry, environment: Environme
   for (const partition of [...leaderless]) {
     if (!partition.replicas.includes(broker.nodeId)) continue;
     // With an empty request, `changePartition` elects a live eligible replica if there is one. If it changes nothing, try the unclean
-    // replica with the longest log. Until the wait is over, that election requires that all candidates have reported, and that the broker
+    // replica with the longest log. That election requires that all candidates have reported and, until the wait is over, that the broker
     // with the longest log is live.
     const change =
       changePartition(entry, environment, partition, {}) ?? electLongestLog(entry, environment, partition, { isWaitOver: false });

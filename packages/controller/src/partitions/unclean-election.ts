@@ -4,20 +4,15 @@ import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import type { Environment } from "../commands/context.ts";
 import { partitionName, writeEvent } from "../cluster/events.ts";
-import { changePartition, minInSyncOf, type PartitionChange } from "./partition-change.ts";
+import { changePartition, type PartitionChange } from "./partition-change.ts";
 
 /**
  * A leaderless partition waits for its candidates (`lastEligible`): the replicas that were last known to have all committed records. When a
  * replica comes back and may have lost records, it reports where its log ends (`reports`).
- * @returns how many candidates have reported: "all"; "enough", which is at least min.insync.replicas of them (P21 in
- * docs/internals/invariants.md); or "too few", which is also the result for a partition that has a leader
+ * @returns whether all of them have reported. One that is still away may have the only intact copy (P21 in docs/internals/invariants.md)
  */
-function recoveryStage(state: State, environment: Environment, partition: pb.PartitionRecord): "too few" | "enough" | "all" {
-  const { reports, lastEligible, leader } = partition;
-  const reportCount = reports.filter(({ nodeId }) => lastEligible.includes(nodeId)).length;
-  if (leader !== -1 || reportCount === 0) return "too few";
-  if (reportCount === lastEligible.length) return "all";
-  return reportCount >= Math.min(minInSyncOf(state, environment, partition), lastEligible.length) ? "enough" : "too few";
+function haveAllCandidatesReported({ reports, lastEligible }: pb.PartitionRecord): boolean {
+  return lastEligible.length > 0 && lastEligible.every((candidate) => reports.some(({ nodeId }) => nodeId === candidate));
 }
 
 /**
@@ -25,8 +20,7 @@ function recoveryStage(state: State, environment: Environment, partition: pb.Par
  * such a loss keeps its records (P25). The longest log is the one with the latest epoch and then the highest end offset; a damaged log counts
  * up to its first damage. The winner need not be a candidate. It may have lost records earlier, but if its log is the longest, it has every
  * committed record that the others have. An empty log wins only if all replicas are empty, because the others would delete the only copies.
- * @param isWaitOver false: all candidates must have reported, and the broker with the longest log must be live. True: "enough" reports
- *   suffice, and only the logs of live brokers are compared.
+ * @param isWaitOver false: the broker with the longest log must be live. True: only the logs of live brokers are compared.
  * @returns null when no replica can be elected yet
  */
 export function electLongestLog(
@@ -36,8 +30,7 @@ export function electLongestLog(
   { isWaitOver }: { readonly isWaitOver: boolean },
 ): PartitionChange | null {
   const { state } = entry;
-  const stage = recoveryStage(state, environment, partition);
-  if (stage === "too few" || (stage === "enough" && !isWaitOver)) return null;
+  if (!haveAllCandidatesReported(partition)) return null;
   const isLive = ({ nodeId }: pb.ReplicaReport): boolean => state.brokers.isActive(nodeId);
   const longest = longestLog(partition, (report) => !isWaitOver || isLive(report));
   if (!longest || !isLive(longest)) return null;
@@ -60,11 +53,11 @@ export function electLongestLog(
 }
 
 /**
- * Whether {@link electAfterWait} should be tried if the partition stays leaderless. That requires either enough reports from its
+ * Whether {@link electAfterWait} should be tried if the partition stays leaderless. That requires either reports from all its
  * candidates, or a live replica and a topic that allows unclean elections.
  */
 export function canElectUnclean(state: State, environment: Environment, partition: pb.PartitionRecord): boolean {
-  if (recoveryStage(state, environment, partition) !== "too few") return true;
+  if (haveAllCandidatesReported(partition)) return true;
   return allowsUncleanElection(state, environment, partition) && liveReplicas(state, partition).length > 0;
 }
 

@@ -243,7 +243,8 @@ export class Server {
   }
 
   /** Called when another controller leads. Redirects all sessions to it, so that commands that wait here reach it without delay. */
-  redirectToLeader(): void {
+  onOtherLeader(): void {
+    this.#brokerWatch.onOtherLeader();
     const { leader } = this.#replica.quorum.status;
     if (this.#replica.proposer.leading || leader === -1 || leader === this.#options.nodeId) return;
     for (const session of this.#sessions) session.redirect(leader);
