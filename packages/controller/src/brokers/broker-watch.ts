@@ -52,7 +52,7 @@ export class BrokerWatch {
   readonly #onUnfenced: () => void;
   #probes = new AbortController();
   #fencings = 0;
-  /** Whether this process has known an active controller. If so, the cluster has not just lost all its nodes. */
+  /** Whether there has been an active controller since this process started. If so, the next election does not follow an outage of all nodes. */
   #hasKnownLeader = false;
   #outage: PossibleOutage | null = null;
 
@@ -231,7 +231,7 @@ export class BrokerWatch {
     this.#proposer.decide(run, { refused });
   }
 
-  /** If the records cannot be appended, each broker is still fenced on its own. */
+  /** Ends an outage of all brokers. If its records cannot be appended, the postponed fencings and registrations still run, one by one. */
   #fenceTogether(brokers: readonly pb.BrokerRecord[]): void {
     this.#proposer.decide((entry) => {
       const absent = brokers.filter(({ nodeId }) => !this.isConnected(nodeId));

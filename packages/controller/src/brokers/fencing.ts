@@ -18,8 +18,8 @@ export function fence(entry: PendingEntry, environment: Environment, nodeId: num
   return true;
 }
 
-/** Fences brokers in one step, so that each stays eligible wherever it was in sync. Skips those that are fenced or have another epoch by now.
- * @returns the node ids of the brokers that it has fenced */
+/** Fences brokers in one step, so that each stays eligible as leader wherever it was in sync.
+ * @returns their node ids, without the brokers that are already fenced or have another epoch by now */
 export function fenceTogether(entry: PendingEntry, environment: Environment, brokers: readonly pb.BrokerRecord[]): number[] {
   const fenced: number[] = [];
   for (const { nodeId, brokerEpoch } of brokers) {

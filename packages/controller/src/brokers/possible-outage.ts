@@ -3,8 +3,8 @@
  * must leave the in-sync replicas in one step, which keeps them all eligible as leaders. If they left one by one, the first would stop being
  * eligible although it has every committed record, and a partition could wait for a machine that never returns.
  *
- * So fencings and registrations wait here until one broker is heard from, or all are known to be gone. Each broker has a deadline for its first
- * heartbeat, which bounds the wait.
+ * So fencings and registrations wait here until one broker is heard from, or all are known to be gone. Each broker has a deadline for its
+ * first heartbeat, which bounds the wait.
  */
 export class PossibleOutage {
   /** The node ids of the brokers that were live at the election. Empty once the wait is over. */

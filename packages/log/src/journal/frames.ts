@@ -110,16 +110,9 @@ function placedFrames(file: DataView): number {
 function isIncomplete(file: Uint8Array, at: number, salt: number): boolean {
   const from = at + FRAME_HEADER_BYTES;
   if (from > file.length || isZero(file.subarray(at, from))) return true;
-  const header = new FieldReader(file.subarray(at, from));
-  const [position, length, stated] = [header.u32(), header.u32(), header.u32()];
-  // A frame may have zeros of its own, and a wrong length reaches into the zeros after it. So flipped bits are looked for first.
-  const checksumError = (bytes: number): number => checksum(file.subarray(from, from + bytes), salt) ^ stated;
-  if (position === at && from + length <= file.length && isCrcErrorOfOneBit(checksumError(length), length)) return false;
-  for (let bit = 1; bit < 2 ** 32; bit *= 2) {
-    const isFlipped =
-      position === at ? checksumError((length ^ bit) >>> 0) === 0 : (position ^ at) >>> 0 === bit && checksumError(length) === 0;
-    if (isFlipped) return false;
-  }
+  // A frame may have zeros of its own, and a wrong length reaches into the zeros after it. So a flipped bit is looked for first.
+  if (hasOneFlippedBit(file, at, salt)) return false;
+  const { position, length } = readFrameHeader(file, at);
   // After a wrong position, the length cannot be trusted either.
   const end = position === at ? from + length : from;
   for (let start = at; start < end;) {
@@ -128,6 +121,22 @@ function isIncomplete(file: Uint8Array, at: number, salt: number): boolean {
     start = nextSector;
   }
   return end > file.length;
+}
+
+/** Whether the frame at this position would be valid but for one bit, in its header or its payload. */
+function hasOneFlippedBit(file: Uint8Array, at: number, salt: number): boolean {
+  const from = at + FRAME_HEADER_BYTES;
+  const { position, length, storedChecksum } = readFrameHeader(file, at);
+  const checksumError = (payloadBytes: number): number => checksum(file.subarray(from, from + payloadBytes), salt) ^ storedChecksum;
+  const withOneBitFlipped = (field: number): number[] => Array.from({ length: 32 }, (_, bit) => (field ^ (1 << bit)) >>> 0);
+  if (position !== at) return withOneBitFlipped(position).includes(at) && checksumError(length) === 0;
+  if (withOneBitFlipped(length).some((trueLength) => checksumError(trueLength) === 0)) return true;
+  return from + length <= file.length && isCrcErrorOfOneBit(checksumError(length), length);
+}
+
+function readFrameHeader(file: Uint8Array, at: number): { position: number; length: number; storedChecksum: number } {
+  const fields = new FieldReader(file.subarray(at, at + FRAME_HEADER_BYTES));
+  return { position: fields.u32(), length: fields.u32(), storedChecksum: fields.u32() };
 }
 
 function isZero(bytes: Uint8Array): boolean {

@@ -74,7 +74,7 @@ export function crc32c(bytes: Uint8Array, before?: number): number {
 /** Whether one flipped bit, in the data or in their stored CRC, explains why the CRC does not match.
  * @param error the computed CRC XOR the stored one */
 export function isCrcErrorOfOneBit(error: number, dataBytes: number): boolean {
-  // Each step gives the error of the bit before: first those of the stored CRC, then those of the data, from their end.
+  // `caused` is the error that flipping one bit would cause. The loop tries the bits of the stored CRC, and then the data from last to first.
   for (let bits = 32 + 8 * dataBytes, caused = 1 << 31; bits > 0; bits--, caused = caused & 1 ? (caused >>> 1) ^ POLYNOMIAL : caused >>> 1)
     if (caused === (error | 0)) return true;
   return false;
