@@ -19,6 +19,7 @@ export class LeaderConnector {
   readonly #running: Promise<void>;
   #pause: AbortController | null = null;
   #failure: string | null = null;
+  #isUnreached = false;
 
   /** @param serve uses a session; resolves or rejects when the session has ended */
   constructor(options: LeaderConnectorOptions, serve: (session: Session) => Promise<void>) {
@@ -30,6 +31,11 @@ export class LeaderConnector {
   /** Why the last attempt failed; null while there is a session. */
   get failure(): string | null {
     return this.#failure;
+  }
+
+  /** Whether the last attempt failed in a way that points to a fault of the connection. */
+  get isUnreached(): boolean {
+    return this.#isUnreached;
   }
 
   get stopped(): boolean {
@@ -58,6 +64,7 @@ export class LeaderConnector {
         const session = await dial(this.#stop.signal);
         if (this.stopped) return session.close();
         this.#failure = null;
+        this.#isUnreached = false;
         const startedMs = clock.monotonicMs();
         await this.#serve(session);
         // Only a session that has lasted resets the backoff, so that a leader which closes each session at once is not dialled in a tight
@@ -67,6 +74,8 @@ export class LeaderConnector {
         if (this.stopped) return;
         const isNetworkError = error instanceof NetworkError;
         this.#failure = `broker ${leader}, its leader, cannot be followed: ${messageOf(error)}`;
+        // With this answer, a healthy leader says that it has not learned of this broker's registration yet.
+        this.#isUnreached = !(isNetworkError && error.reason.kind === "rejected" && error.reason.code === "STALE_BROKER_EPOCH");
         logger[isNetworkError ? "debug" : "warn"](
           { leader, err: error },
           `Cannot follow broker ${leader}, which leads some partitions; dialling it again`,

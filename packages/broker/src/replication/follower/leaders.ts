@@ -47,7 +47,7 @@ export class LeaderLinks {
 
   /** The brokers to which the last attempt to connect has failed. */
   unreachedBrokers(): number[] {
-    return [...this.#links].flatMap(([nodeId, link]) => (link.failure === null ? [] : nodeId));
+    return [...this.#links].flatMap(([nodeId, link]) => (link.isUnreached ? nodeId : []));
   }
 
   /** While this is wanted, every live broker gets a session, even if it leads nothing here. That shows whether it can be reached. */
