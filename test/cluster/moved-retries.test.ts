@@ -129,7 +129,7 @@ test("a transaction continues on a new connection although its last batch is too
   expect(await at.send(2, ["b"], await at.connectTo(1))).toBe("NONE");
 });
 
-test("a repeated record is found at the end of a batch, in the second request of a new connection", slow, async () => {
+test("after a reconnect, a retried record is detected even if it is last in its batch and another request came first", slow, async () => {
   await using at = await start();
   await at.send(1, ["a", "b"]);
   const second = await at.connectTo(1);
@@ -194,12 +194,16 @@ test("a retry to another partition is rejected although the broker of the first 
   expect(await at.send(2, ["a"])).toBe(REJECTED);
 });
 
-test("a request gets a retriable error while another partition of its transaction has no leader", slow, async () => {
-  await using at = await start([[1], [2], [3]]);
-  await at.send(2, ["a"]);
-  await at.clock.run(at.stop(3));
-  expect(await at.send(1, ["b"])).toBe("NOT_ENOUGH_REPLICAS");
-  await at.clock.run(at.start(3));
-  await at.clock.advance(1000);
-  expect([await at.send(1, ["a"]), await at.send(1, ["b"])]).toEqual([REJECTED, "NONE"]);
-});
+test(
+  "a possible retry gets a retriable error while it cannot be checked, because another partition of its transaction has no leader",
+  slow,
+  async () => {
+    await using at = await start([[1], [2], [3]]);
+    await at.send(2, ["a"]);
+    await at.clock.run(at.stop(3));
+    expect(await at.send(1, ["b"])).toBe("NOT_ENOUGH_REPLICAS");
+    await at.clock.run(at.start(3));
+    await at.clock.advance(1000);
+    expect([await at.send(1, ["a"]), await at.send(1, ["b"])]).toEqual([REJECTED, "NONE"]);
+  },
+);

@@ -126,7 +126,7 @@ test("after an outage of all brokers, none registers before all have left the in
   const proposer = { decide: (run: (entry: PendingEntry) => void) => void queue.push(run) };
   const timing = { sessionTimeoutMs: 2_500, tickMs: 100, roundTrips: new RoundTrips() };
   const watch = new BrokerWatch({ host, state, proposer, environment, ...timing, onUnfenced: () => {} });
-  // These brokers have no address for other nodes, so the watch takes all three for dead at once.
+  // The controller has no address at which to probe these brokers, so it treats all three as dead immediately.
   watch.onLeadershipGained();
   const eligibleAtRegistration: number[][] = [];
   const register = (): void => {

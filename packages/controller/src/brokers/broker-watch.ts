@@ -231,7 +231,7 @@ export class BrokerWatch {
     this.#proposer.decide(run, { refused });
   }
 
-  /** Ends an outage of all brokers. If its records cannot be appended, the postponed fencings and registrations still run, one by one. */
+  /** Fences all brokers after an outage. If that cannot be written to the log, each broker still leaves the in-sync replicas on its own. */
   #fenceTogether(brokers: readonly pb.BrokerRecord[]): void {
     this.#proposer.decide((entry) => {
       const absent = brokers.filter(({ nodeId }) => !this.isConnected(nodeId));

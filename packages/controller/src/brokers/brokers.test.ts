@@ -115,9 +115,13 @@ test("when all candidates may lack records, the longest log is elected after all
   decisions.entry((entry) => void fenceTogether(entry, decisions.environment, brokers));
   startAgain(decisions, a, 71, cut(900, 1));
   unfenceNode(decisions, a);
+  const electNow = () =>
+    decisions.entry((entry) => void electLongestLog(entry, decisions.environment, only(decisions), { isWaitOver: true }));
+  electNow();
+  expect(only(decisions).leader, "one of three is too few").toBe(-1);
   startAgain(decisions, b, 72, cut(700, 2));
   unfenceNode(decisions, b);
-  decisions.entry((entry) => void electLongestLog(entry, decisions.environment, only(decisions), { isWaitOver: true }));
+  electNow();
   expect(only(decisions), "the third may be intact").toMatchObject({ leader: -1, elr: [c], lastEligible: [a, b, c] });
   const waited = structuredClone(only(decisions).reports);
   expect(waited).toEqual([

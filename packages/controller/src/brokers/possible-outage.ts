@@ -9,20 +9,20 @@
 export class PossibleOutage {
   /** The node ids of the brokers that were live at the election. Empty once the wait is over. */
   readonly #brokers: Set<number>;
-  /** Those of them that are not known to be gone. */
+  /** The brokers that may still be running. */
   readonly #unknown: Set<number>;
   readonly #retries: (() => void)[] = [];
   readonly #fenceAll: () => void;
 
-  /** @param fenceAll queues the decision that fences the brokers; that decision calls {@link end} */
+  /** @param fenceAll called when all the brokers are known to be gone. It must fence them, and call {@link end} afterwards */
   constructor(live: readonly { readonly nodeId: number }[], fenceAll: () => void) {
-    // A single broker stays eligible anyway.
+    // A cluster with one live broker need not wait: the last replica to leave the in-sync replicas always stays eligible as leader.
     this.#brokers = new Set(live.length > 1 ? live.map(({ nodeId }) => nodeId) : []);
     this.#unknown = new Set(this.#brokers);
     this.#fenceAll = fenceAll;
   }
 
-  /** Notes that a broker's process is gone, and has all brokers fenced if it was the last.
+  /** Records that a broker's process is gone. If no other broker can still be running, calls `fenceAll`.
    * @returns true if the broker may not leave the in-sync replicas on its own yet; `retry` is then called when the wait is over */
   postpone(nodeId: number, retry: () => void): boolean {
     if (!this.#brokers.has(nodeId)) return false;
@@ -35,6 +35,7 @@ export class PossibleOutage {
     if (this.#brokers.has(nodeId)) this.end();
   }
 
+  /** Ends the wait, and retries the fencings and registrations that were postponed. */
   end(): void {
     this.#brokers.clear();
     for (const retry of this.#retries.splice(0)) retry();

@@ -22,7 +22,7 @@ function journalOf(...batches: Uint8Array[]) {
 const isDamaged = (file: Uint8Array) => parseJournalFile(file, "writes-0.journal", 0).isDamaged;
 const text = (bytes: number) => Buffer.alloc(bytes, "record");
 
-test("a last frame that lacks a sector is a torn end, wherever the sectors begin", () => {
+test("a last frame with an unwritten sector counts as an interrupted write and not as damage, at every alignment", () => {
   const takenForDamage: string[] = [];
   for (let shift = 0; shift < SECTOR; shift++) {
     const { file, lastFrameAt, end } = journalOf(text(1500 + shift), text(600));
@@ -35,7 +35,7 @@ test("a last frame that lacks a sector is a torn end, wherever the sectors begin
   expect(takenForDamage).toEqual([]);
 });
 
-test("any flipped bit is damage, also in a last frame with a sector of zeros of its own", () => {
+test("a flipped bit in any byte counts as damage, even if the last record contains a whole sector of zeros", () => {
   const { file, end } = journalOf(text(20), Buffer.alloc(2 * SECTOR));
   const unnoticed: number[] = [];
   for (let at = 0; at < end; at++) {
@@ -46,13 +46,21 @@ test("any flipped bit is damage, also in a last frame with a sector of zeros of 
   expect(unnoticed).toEqual([]);
 });
 
-test("wrong bytes in a last frame that has all its sectors are damage", () => {
+test("overwritten bytes count as damage in a last frame that was written completely", () => {
   const { file, lastFrameAt } = journalOf(text(20), text(600));
   expect(isDamaged(Buffer.from(file).fill(0xff, lastFrameAt + 100, lastFrameAt + 200))).toBe(true);
   expect(isDamaged(Buffer.from(file).fill(0xff, lastFrameAt, lastFrameAt + 200))).toBe(true);
 });
 
-test("a first sector of zeros is a torn end before one more frame, and damage before two", () => {
+test("zeros in place of the first sector count as an interrupted write if one frame follows, and as damage if two follow", () => {
   expect(isDamaged(journalOf(text(600), text(20)).file.fill(0, 0, SECTOR))).toBe(false);
   expect(isDamaged(journalOf(text(600), text(20), text(20)).file.fill(0, 0, SECTOR))).toBe(true);
+});
+
+test("a sector of zeros counts as damage if its frame is known to have been synced", () => {
+  const last = journalOf(text(1500));
+  last.file.fill(0, SECTOR, 2 * SECTOR);
+  expect(isDamaged(last.file)).toBe(false);
+  expect(parseJournalFile(last.file, "writes-0.journal", last.end).isDamaged, "below the synced mark").toBe(true);
+  expect(isDamaged(journalOf(text(1500), text(20), text(20)).file.fill(0, SECTOR, 2 * SECTOR)), "before two valid frames").toBe(true);
 });

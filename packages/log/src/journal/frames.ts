@@ -110,7 +110,7 @@ function placedFrames(file: DataView): number {
 function isIncomplete(file: Uint8Array, at: number, salt: number): boolean {
   const from = at + FRAME_HEADER_BYTES;
   if (from > file.length || isZero(file.subarray(at, from))) return true;
-  // A frame may have zeros of its own, and a wrong length reaches into the zeros after it. So a flipped bit is looked for first.
+  // Rule out a flipped bit first. Otherwise zeros in a record, or padding that a wrong length includes, would pass for a missing sector.
   if (hasOneFlippedBit(file, at, salt)) return false;
   const { position, length } = readFrameHeader(file, at);
   // After a wrong position, the length cannot be trusted either.

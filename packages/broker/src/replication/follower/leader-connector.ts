@@ -33,7 +33,7 @@ export class LeaderConnector {
     return this.#failure;
   }
 
-  /** Whether the last attempt failed in a way that points to a fault of the connection. */
+  /** Whether the last attempt to connect failed. The controller uses this to find brokers that others cannot reach. */
   get isUnreached(): boolean {
     return this.#isUnreached;
   }
@@ -74,7 +74,7 @@ export class LeaderConnector {
         if (this.stopped) return;
         const isNetworkError = error instanceof NetworkError;
         this.#failure = `broker ${leader}, its leader, cannot be followed: ${messageOf(error)}`;
-        // With this answer, a healthy leader says that it has not learned of this broker's registration yet.
+        // STALE_BROKER_EPOCH does not count: the leader was reached, and only has not learned yet that this broker has restarted.
         this.#isUnreached = !(isNetworkError && error.reason.kind === "rejected" && error.reason.code === "STALE_BROKER_EPOCH");
         logger[isNetworkError ? "debug" : "warn"](
           { leader, err: error },

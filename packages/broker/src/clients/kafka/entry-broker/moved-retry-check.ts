@@ -24,7 +24,7 @@ const PRODUCERS_MAX = 10_000;
 
 type Append = (request: ProduceRequest) => ProduceResults;
 
-/** Keeps the state of the check for each producer. Dropping a state is safe: the producer's next request then counts as a possible retry. */
+/** Holds one {@link MovedRetryCheck} for each producer. Evicting one is safe: that producer's next request is then checked as a possible retry. */
 export class MovedRetryChecks {
   readonly #byProducerId = new BoundedMap<number, MovedRetryCheck>(PRODUCERS_MAX);
 
