@@ -1,5 +1,5 @@
 // Imports between packages only go down, through each package's src/index.ts, and package.json and tsconfig.json name exactly what is
-// imported.
+// imported, in the versions that the ADRs pin.
 import { readdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -53,7 +53,7 @@ function read(directory: string): PackageFiles {
 const { workspaces } = readJson<{ workspaces: string[] }>("package.json");
 const manifests = workspaces.map((directory) => readJson<PackageJson>(directory, "package.json"));
 const found = workspaces.map(read).flatMap((pack) => [...violations(pack), ...layerViolations(pack)]);
-found.push(...missingInRoot());
+found.push(...missingInRoot(), ...changedPins());
 for (const violation of found) console.error(violation);
 if (found.length > 0) process.exitCode = 1;
 
@@ -66,4 +66,18 @@ function missingInRoot(): string[] {
     .flatMap((manifest) => Object.entries({ ...manifest.dependencies, ...manifest.optionalDependencies }))
     .filter(([name, version]) => !name.startsWith("@ottla/") && carried[name] !== version)
     .map(([name, version]) => `package.json must depend on ${name} ${version}, as the packages do`);
+}
+
+/** An ADR holds a dependency back with the words "`NAME` is pinned to VERSION". Only a change of that ADR allows another version. */
+function changedPins(): string[] {
+  const folder = "docs/internals/adr";
+  return readdirSync(path.join(root, folder)).flatMap((file) => {
+    const pins = readFileSync(path.join(root, folder, file), "utf8").matchAll(/`([^`]+)` is pinned to (\d+\.\d+\.\d+)/g);
+    return [...pins].flatMap(([, name = "", pinned]) =>
+      [readJson<PackageJson>("package.json"), ...manifests].flatMap((manifest) => {
+        const version = { ...manifest.dependencies, ...manifest.optionalDependencies, ...manifest.devDependencies }[name] ?? pinned;
+        return version === pinned ? [] : [`${manifest.name} depends on ${name} ${version}, but ${folder}/${file} pins it to ${pinned}`];
+      }),
+    );
+  });
 }
