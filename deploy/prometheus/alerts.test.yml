@@ -103,7 +103,7 @@ tests:
           - exp_labels: { severity: warning, group: billing }
             exp_annotations:
               summary: "The group billing is 10m 0s behind"
-              description: "The lag may be in a topic that the group has given up, or in partitions where a consumer with auto.offset.reset=latest has never committed. `ottla group describe` points out both."
+              description: "The lag may be in a topic that the group has given up, which `ottla group describe` points out."
       - alertname: OttlaJobsWithoutWorkers
         eval_time: 90m
         exp_alerts:

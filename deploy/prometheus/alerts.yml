@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: "A partition got a leader that may lack acknowledged records; `ottla cluster events` names it"
 
-      # The second line leaves out groups that never commit, whose lag is the whole log although they may have read it.
+      # The second line leaves out groups that never commit, whose lag grows although they may have read everything.
       - alert: OttlaGroupBehind
         expr: |
           max by (group) (kafka_consumergroup_group_max_lag_seconds) > 300
@@ -155,7 +155,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind"
-          description: "The lag may be in a topic that the group has given up, or in partitions where a consumer with auto.offset.reset=latest has never committed. `ottla group describe` points out both."
+          description: "The lag may be in a topic that the group has given up, which `ottla group describe` points out."
 
       # The part after `or` is for a counter that appears above 0, as it does for a group without members. It compares with the last sample
       # before the hour, because the scrape of exactly an hour ago may have been missed.

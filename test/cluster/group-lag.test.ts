@@ -15,7 +15,22 @@ async function start(nodes: SimulatedNodes): Promise<Ottla> {
       [0, 0, 0, 1, 1, 1].map((partition) => ({ value: "order", partition })),
     ),
   );
+  await nodes.clock.advance(1_000);
   return ottla;
+}
+
+async function send(nodes: SimulatedNodes, topic: string, ...partitions: number[]): Promise<void> {
+  const records = partitions.map((partition) => ({ value: "order", partition }));
+  await nodes.clock.run(nodes.client().producer().sendAll(topic, records));
+  await nodes.clock.advance(1_000);
+}
+
+/** Starts a member that begins at the end of its topics and commits nothing by itself, as kafkajs does in a quiet partition. */
+async function join(nodes: SimulatedNodes, topics: string[], { group = GROUP, address = "node-1:9093" } = {}) {
+  const consumer = nodes.client(address).consumer({ group, topics, offsetReset: "latest", autoCommit: false });
+  void consumer.run({ eachRecord() {} });
+  await nodes.clock.advance(5_000);
+  return consumer;
 }
 
 /** A group's total lag according to the admin client over both protocols, the metrics and the lag history. */
@@ -27,6 +42,8 @@ async function lagsOf(nodes: SimulatedNodes, group = GROUP): Promise<number[]> {
       .get(1)
       ?.samples()
       .find(({ name }) => name === "kafka_consumergroup_lag_sum");
+  // The metrics are refreshed at most every 15 s.
+  await clock.advance(15_000);
   metric();
   await clock.advance(2_000);
   const measured = sum((metric()?.values ?? []).map((each) => ("value" in each ? each.value : null)));
@@ -35,12 +52,47 @@ async function lagsOf(nodes: SimulatedNodes, group = GROUP): Promise<number[]> {
   return [...rows.map((each) => sum(each.map(({ lag }) => lag))), measured, history?.points.at(-1)?.lag ?? 0];
 }
 
-test("the lag includes a partition in which the group has never committed, from the start of its log", async () => {
+test("a partition without a commit has a lag only from the first record that came after an administrator created the group", async () => {
   await using nodes = new SimulatedNodes();
   const admin = (await start(nodes)).admin();
   await nodes.clock.run(admin.commitGroupOffsets(GROUP, [{ topic: "orders", partition: 0, offset: 3 }]));
-  await nodes.clock.run(admin.deleteRecords([{ topic: "orders", partition: 1, before: 1 }]));
+  expect(await lagsOf(nodes)).toEqual([0, 0, 0, 0]);
+  await send(nodes, "orders", 1, 1);
   expect(await lagsOf(nodes)).toEqual([2, 2, 2, 2]);
+  await nodes.clock.run(admin.deleteRecords([{ topic: "orders", partition: 1, before: 4 }]));
+  expect(await lagsOf(nodes)).toEqual([1, 1, 1, 1]);
+});
+
+test.each(["node-1:9093", "node-1:9092"])(
+  "a group at %s is not behind by records from before it began, and stays behind by later ones when it restarts",
+  async (address) => {
+    await using nodes = new SimulatedNodes();
+    const admin = (await start(nodes)).admin();
+    const first = await join(nodes, ["orders"], { address });
+    await nodes.clock.run(first.commit([{ topic: "orders", partition: 0, offset: 3 }]));
+    expect(await lagsOf(nodes)).toEqual([0, 0, 0, 0]);
+    expect(await nodes.clock.run(admin.groupLag(GROUP))).toMatchObject([{ lag: 0 }, { committed: null, lag: null, lagMs: null }]);
+    await send(nodes, "orders", 0, 1);
+    await nodes.clock.run(first.close());
+    const second = await join(nodes, ["orders"], { address });
+    await nodes.clock.run(second.commit([{ topic: "orders", partition: 0, offset: 4 }]));
+    expect(await lagsOf(nodes)).toEqual([1, 1, 1, 1]);
+  },
+);
+
+test("a group that subscribes to a second topic is not behind by the records that this topic got before", async () => {
+  await using nodes = new SimulatedNodes();
+  const admin = (await start(nodes)).admin();
+  await nodes.clock.run(admin.createTopic({ name: "refunds", partitions: 2 }));
+  const first = await join(nodes, ["orders"]);
+  await nodes.clock.run(first.commit([{ topic: "orders", partition: 0, offset: 3 }]));
+  await send(nodes, "refunds", 0, 1, 1);
+  await nodes.clock.run(first.close());
+  const second = await join(nodes, ["orders", "refunds"]);
+  expect(await lagsOf(nodes)).toEqual([0, 0, 0, 0]);
+  await send(nodes, "refunds", 0, 1);
+  await nodes.clock.run(second.commit([{ topic: "refunds", partition: 0, offset: 2 }]));
+  expect(await lagsOf(nodes)).toEqual([1, 1, 1, 1]);
 });
 
 test("the lag of a stopped group includes a partition that is added later", async () => {
@@ -53,13 +105,13 @@ test("the lag of a stopped group includes a partition that is added later", asyn
 });
 
 test.each([
-  { group: GROUP, lag: 6 },
+  { group: GROUP, lag: 2 },
   { group: "ottla-schedule-nightly", lag: 0 },
 ])("the group $group has a lag of $lag while its member has committed nothing", async ({ group, lag }) => {
   await using nodes = new SimulatedNodes();
-  const ottla = await start(nodes);
-  void ottla.consumer({ group, topics: ["orders"], autoCommit: false }).run({ eachRecord() {} });
-  await nodes.clock.advance(1_000);
+  await start(nodes);
+  await join(nodes, ["orders"], { group });
+  await send(nodes, "orders", 0, 1);
   expect(await lagsOf(nodes, group)).toEqual([lag, lag, lag, lag]);
 });
 
@@ -79,8 +131,7 @@ test("a topic that a group's members gave up more than offsets.retention.minutes
   void ottla.consumer({ group: GROUP, topics: ["orders"], autoCommitIntervalMs: 100 }).run({ eachRecord() {} });
   await nodes.clock.advance(1_000);
   nodes.clock.shiftWall(180_000);
-  // Kafka's protocol cannot tell which topics are given up.
-  expect(await lagsOf(nodes)).toEqual([0, 1, 0, 0]);
+  expect(await lagsOf(nodes)).toEqual([0, 0, 0, 0]);
 });
 
 test("a topic that a consumer with assign gave up more than offsets.retention.minutes before its last commit is no lag", async () => {
@@ -91,7 +142,7 @@ test("a topic that a consumer with assign gave up more than offsets.retention.mi
   await nodes.clock.run(ottla.consumer({ group: GROUP, assign: ["former"], count: 1 }).run({ eachRecord() {} }));
   nodes.clock.shiftWall(180_000);
   await nodes.clock.run(ottla.consumer({ group: GROUP, assign: ["orders"], until: "end" }).run({ eachRecord() {} }));
-  expect(await lagsOf(nodes)).toEqual([0, 1, 0, 0]);
+  expect(await lagsOf(nodes)).toEqual([0, 0, 0, 0]);
 });
 
 test("a consumer that assigns itself a whole topic has a lag in a partition that it has not reached", async () => {
@@ -105,14 +156,6 @@ async function hintsOf(nodes: SimulatedNodes, address = "node-1:9093"): Promise<
   const rows = await nodes.clock.run(nodes.client(address).admin().groupLag(GROUP));
   return rows.flatMap(({ topic, partition, hint }) => (hint === undefined ? [] : `${topic}-${partition}: ${hint}`));
 }
-
-test("a lag where the group has never committed has a hint, and an ordinary lag has none", async () => {
-  await using nodes = new SimulatedNodes();
-  const admin = (await start(nodes)).admin();
-  await nodes.clock.run(admin.commitGroupOffsets(GROUP, [{ topic: "orders", partition: 0, offset: 1 }]));
-  for (const address of ["node-1:9093", "node-1:9092"])
-    expect(await hintsOf(nodes, address)).toEqual([expect.stringMatching(/^orders-1: .*auto.offset.reset=latest/)]);
-});
 
 test("a lag in a topic that the group seems to have given up has a hint, while its members run and after they stop", async () => {
   await using nodes = new SimulatedNodes();

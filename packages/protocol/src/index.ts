@@ -127,7 +127,6 @@ export {
   shareMembersFromLevel16,
 } from "./share-members.ts";
 export { shareProgressAtLevel16, shareProgressOrigin, shareProgressOriginFields } from "./share-progress-origin.ts";
-export { readsWholeTopics } from "./group-lag.ts";
 export { CONSOLE_CLIENT_ID, recentClientLines, type TopicClient, type TopicClients, topicClientsCaveats } from "./topic-clients.ts";
 export { withoutManyUnused } from "./unused-groups.ts";
 export { parseTypedTime, type TypedTime, zoneName } from "./typed-time.ts";

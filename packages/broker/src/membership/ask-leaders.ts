@@ -9,6 +9,8 @@ interface OffsetQuery {
   readonly log: { readonly topicId: Uuid; readonly partition: number };
   /** Asks for the first record at or after this offset, in place of the timestamp. */
   readonly atOffset?: number;
+  /** Replaces the timestamp that all queries share. */
+  readonly timestamp?: number;
 }
 
 /** Lists an offset for each query, at the leader of its partition. A query is left out if there is no leader, or the leader fails. */
@@ -22,10 +24,10 @@ export async function askLeaders<Query extends OffsetQuery>(
   byLeader.delete(NO_LEADER);
   const offsets = new Map<Query, number>();
   const lookups = Array.from(byLeader, async ([leader, asked]) => {
-    const partitions = asked.map(({ log: { topicId, partition }, atOffset }) => ({
+    const partitions = asked.map(({ log: { topicId, partition }, atOffset, timestamp: own }) => ({
       topicId: uuidToBytes(topicId),
       partition,
-      timestamp,
+      timestamp: own ?? timestamp,
       leaderEpoch: -1,
       atOffset,
     }));

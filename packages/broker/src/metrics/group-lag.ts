@@ -157,7 +157,10 @@ export class GroupLag {
       { group, partitions: [], forLag: {} },
       COMMAND_TIMEOUT_MS,
     );
-    return offsets.flatMap((offset) => this.#position(group, offset));
+    return offsets.flatMap((each) => {
+      if (each.offset >= 0) return this.#position(group, each);
+      return each.commitTimeMs < 0 ? [] : this.#position(group, each, each.commitTimeMs);
+    });
   }
 
   async #sharePositionsOf(group: string): Promise<SharePosition[]> {
@@ -178,13 +181,17 @@ export class GroupLag {
   }
 
   /** Returns a list that holds the position, or an empty list if this broker does not lead the partition. */
-  #position(group: string, { topicId, partition, offset }: Pick<pb.FetchedOffset, "topicId" | "partition" | "offset">): GroupPosition[] {
+  #position(
+    group: string,
+    { topicId, partition, offset }: Pick<pb.FetchedOffset, "topicId" | "partition" | "offset">,
+    beganMs?: number,
+  ): GroupPosition[] {
     const { image, nodeId, partitions } = this.#components;
     const id = uuidFromBytes(topicId);
     const topic = image.topic(id);
     const replica = partitions.get(id, partition);
     if (topic === undefined || replica === undefined || topic.partitions[partition]?.leader !== nodeId) return [];
     const next = Math.max(offset, replica.startOffset);
-    return [{ group, topic: topic.name, partition: replica, offset, next, end: replica.highWatermark, unreadSinceMs: null }];
+    return [{ group, topic: topic.name, partition: replica, offset, beganMs, next, end: replica.highWatermark, unreadSinceMs: null }];
   }
 }

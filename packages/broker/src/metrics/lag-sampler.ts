@@ -37,8 +37,13 @@ interface Log {
 
 interface Position {
   readonly log: Log;
-  /** The committed offset, or 0 without one. For a share group, the offset up to which it has received records. */
-  readonly offset: number;
+  /**
+   * The committed offset. Without one, the offset of the first record from `beganMs` on, or Infinity until there is such a record. For a
+   * share group, the offset up to which it has received records.
+   */
+  offset: number;
+  /** Only without a commit: when the group began to read the topic, if that is known. */
+  readonly beganMs?: number | undefined;
   /** How many records below `offset` a share group has not finished. */
   readonly unfinished: number;
   /** The log's end at the last search for a record after `offset`, and whether there was none. */
@@ -105,6 +110,7 @@ export class LagSampler {
     const current = await this.#updatePositions(groups.filter(mayHaveLag));
     const positions = [...current.values()].flat();
     await this.#updateLogs([...new Set(positions.map(({ log }) => log))]);
+    await this.#findFirstOffsets(positions);
     await this.#searchForRecords(positions);
     const lags = new Map<string, TopicLags | null>(groups.map(({ group }) => [group, null]));
     for (const [group, ofGroup] of current) {
@@ -159,7 +165,12 @@ export class LagSampler {
       return started.map((each) => ({ log: this.#logOf(each), offset: each.endOffset, unfinished: each.unfinished }));
     }
     const { offsets } = await controllerLink.command("fetchOffsets", { ...call, forLag: {} }, TIMEOUT_MS, options);
-    return offsets.map((each) => ({ log: this.#logOf(each), offset: Math.max(0, each.offset), unfinished: 0 }));
+    return offsets.map((each) => ({
+      log: this.#logOf(each),
+      offset: each.offset < 0 ? Infinity : each.offset,
+      beganMs: each.offset < 0 && each.commitTimeMs >= 0 ? each.commitTimeMs : undefined,
+      unfinished: 0,
+    }));
   }
 
   /** Groups share the object of a partition, so that its offsets are looked up once. */
@@ -187,6 +198,17 @@ export class LagSampler {
     ]);
     for (const [{ log }, offset] of starts) log.start = offset;
     for (const [{ log }, offset] of ends) log.end = offset;
+  }
+
+  async #findFirstOffsets(positions: readonly Position[]): Promise<void> {
+    const queries = positions
+      .filter(({ log, offset, searched }) => offset === Infinity && log.end > log.start && searched?.end !== log.end)
+      .flatMap((position) => (position.beganMs === undefined ? [] : { position, log: position.log, timestamp: position.beganMs }))
+      .slice(0, READS_MAX);
+    const found = await askLeaders(this.#components, queries, { timestamp: LATEST, isolation: READ_UNCOMMITTED }, this.#stopped.signal);
+    for (const [{ position, log }, offset] of found)
+      if (offset < 0) position.searched = { end: log.end, isCaughtUp: true };
+      else position.offset = offset;
   }
 
   async #searchForRecords(positions: readonly Position[]): Promise<void> {

@@ -1,3 +1,4 @@
+import { listOffset } from "../partition/reading/list-offsets.ts";
 import { recordAt } from "../partition/reading/record-at.ts";
 import type { BatchHost } from "../partition/reading/walk-batch.ts";
 import type { GroupPosition } from "./group-series.ts";
@@ -35,8 +36,8 @@ export class UnreadTimes {
   }
 
   /**
-   * Sets `unreadSinceMs` of each position, and moves `next` to the end if no record is left to read. Positions beyond READS_MAX keep the
-   * timestamp from an earlier refresh.
+   * Sets `unreadSinceMs` of each position, and moves `next` to the end if no record is left to read. Without a commit, `next` moves to
+   * the first record that came after the group began. Positions beyond READS_MAX keep the result of an earlier refresh.
    */
   async updatePositions(positions: readonly GroupPosition[]): Promise<void> {
     const unread = positions.filter(({ next, end }) => next < end);
@@ -48,7 +49,7 @@ export class UnreadTimes {
       const position = unread[at];
       if (position === undefined) continue;
       const { topicId, index } = position.partition;
-      const key = `${topicId}/${index}/${position.group}`;
+      const key = `${topicId}/${index}/${position.beganMs}/${position.group}`;
       let found = this.#cache.get(key);
       const stillValid = found !== undefined && isValidFor(found, position) ? found : null;
       // No read is needed if the cached record is final, or if the last search found nothing and the partition has not grown since.
@@ -58,25 +59,35 @@ export class UnreadTimes {
         found = await this.#find(position, stillValid?.unreadOffset ?? position.next);
         this.#first = at + 1;
       }
-      if (found === undefined) continue;
+      if (found === undefined) {
+        if (position.beganMs !== undefined) position.next = position.end;
+        continue;
+      }
       nextCache.set(key, found);
       if (isValidFor(found, position) && found.unreadOffset >= position.end) position.next = position.end;
-      else position.unreadSinceMs = found.sinceMs;
+      else {
+        position.unreadSinceMs = found.sinceMs;
+        if (position.beganMs !== undefined) position.next = Math.max(position.next, found.unreadOffset);
+      }
     }
     this.#cache = nextCache;
   }
 
   /** @param from the offset at which to start: it is known that there is no readable record between the group's position and this offset */
-  async #find({ partition, next, end }: GroupPosition, from: number): Promise<FoundRecord> {
+  async #find({ partition, beganMs, next, end }: GroupPosition, from: number): Promise<FoundRecord | undefined> {
     try {
       const stableOffset = partition.lastStableOffset;
       const noLeaderEpoch = -1;
-      const { offset, timestamp } = await recordAt(partition, from, noLeaderEpoch, "read_committed", this.#host);
-      if (offset < 0) return { next, unreadOffset: end, sinceMs: null, isFinal: false };
+      const none = { next, unreadOffset: end, sinceMs: null, isFinal: false };
+      const first =
+        beganMs === undefined ? from : (await listOffset(partition, beganMs, noLeaderEpoch, "read_uncommitted", this.#host)).offset;
+      if (first < 0) return none;
+      const { offset, timestamp } = await recordAt(partition, Math.max(from, first), noLeaderEpoch, "read_committed", this.#host);
+      if (offset < 0) return none;
       return { next, unreadOffset: offset, sinceMs: timestamp < 0 ? null : timestamp, isFinal: offset < stableOffset };
     } catch {
       // The partition may have another leader by now, or be damaged. Other metrics report both.
-      return { next, unreadOffset: from, sinceMs: null, isFinal: false };
+      return beganMs === undefined ? { next, unreadOffset: from, sinceMs: null, isFinal: false } : undefined;
     }
   }
 }

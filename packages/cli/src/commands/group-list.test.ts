@@ -29,20 +29,20 @@ async function run(...words: string[]): Promise<{ output: string; errors: string
   return printed;
 }
 
-test("the lag counts partitions without a commit, in every command that shows it", { tags: "slow" }, async () => {
+test("the lag in a partition without a commit counts only new records, in every command", { tags: "slow" }, async () => {
   const admin = node.ottla.admin();
   await admin.createTopic({ name: "refunds", partitions: 2 });
-  await node.ottla.producer().send("refunds", { value: "1", partition: 1 });
+  await node.ottla.producer().send("refunds", { value: "old", partition: 1, timestamp: Date.now() - 60_000 });
   await admin.commitGroupOffsets("stopped", [{ topic: "refunds", partition: 0, offset: 0 }]);
   await using consumer = node.ottla.consumer({ group: "new", topics: ["refunds"], autoCommit: false });
   await new Promise((resolve) => void consumer.run({ eachRecord: resolve }));
+  expect((await run("group", "describe", "stopped")).output).toContain("Caught up");
+  await node.ottla.producer().send("refunds", { value: "new", partition: 1 });
   const behind: unknown = JSON.parse((await run("group", "list", "--behind", "--json")).output);
-  expect((await run("group", "list", "--behind")).errors).toContain("Hint: the lag of group new and 1 more");
-  expect((await run("group", "describe", "new")).output).toContain("auto.offset.reset=latest");
   for (const group of ["stopped", "new"]) {
     expect(behind).toContainEqual(expect.objectContaining({ group, lag: 1 }));
     expect((await run("group", "describe", group)).output).toContain("1 offset behind");
-    expect((await run("group", "offsets", group)).output).toMatch(/refunds +1 +- +1 +1 /);
+    expect((await run("group", "offsets", group)).output).toMatch(/refunds +1 +- +2 +1 /);
   }
 });
 

@@ -31,7 +31,8 @@ function judgeLag(facts: GroupFacts, time: DurationText): GroupVerdict {
   if (lags.every(({ lag }) => lag === null)) return unknown("No offsets", "No committed offset was found, so the group's lag is unknown.");
   const behind = lags.filter(({ lag }) => (lag ?? 0) > 0);
   const lag = sum(behind);
-  if (lag === 0) return good("Caught up", `The group has read every record${hasMembers ? "" : ", and has no members now"}.`);
+  const read = lags.some((row) => row.lag === null) ? "has no lag where it has committed" : "has read every record";
+  if (lag === 0) return good("Caught up", `The group ${read}${hasMembers ? "" : ", and has no members now"}.`);
   const oldest = oldestText(behind, time);
   if (!hasMembers && !hasUnlistedReader(facts))
     // Without the times of commits, a consumer that has never joined cannot be told from one that has stopped.

@@ -72,8 +72,9 @@ export interface PartitionLag extends TopicPartition {
   /** The next offset that will be written; null if the partition's leader does not answer. */
   readonly end: number | null;
   /**
-   * How many offsets the group has yet to read, from the start of the log if it has not committed; null if that is unknown. Transaction
-   * markers and compacted records have offsets too, so there may be fewer records.
+   * How many offsets the group has yet to read; null if that is unknown. Transaction markers and compacted records have offsets too, so
+   * there may be fewer records. Without a commit, the lag begins at the first record that came after the group began, and is null if all
+   * records are older.
    */
   readonly lag: number | null;
   /** The age of the oldest record that the group has yet to read: 0 if there is none, null if it is unknown. */

@@ -1,4 +1,4 @@
-import { type pb, ProtocolError, readsWholeTopics, uuidFromBytes } from "@ottla/protocol";
+import { type pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
@@ -23,12 +23,13 @@ const READ_COMMITTED = 1;
 interface Position extends TopicPartition {
   readonly group: string;
   readonly committed: number | null;
+  /** Without a commit, only the records from this time on are a lag. It is when the group began to read the topic, or -1 if unknown. */
+  readonly beganMs: number;
   readonly owner: PartitionOwner | null;
 }
 
 interface Committed extends TopicPartition {
   readonly offset: number;
-  readonly leaderEpoch: number;
   readonly commitTimeMs: number;
 }
 
@@ -44,32 +45,24 @@ export async function computeGroupLag(
   const positions = new Map<string, Position>();
   const [described, committed] = await Promise.all([describeGroups(cluster, groups, limits), committedOffsets(cluster, groups, limits)]);
   for (const [group, offsets] of committed)
-    for (const { topic, partition, offset } of offsets)
-      positions.set(keyOf({ group, topic, partition }), { group, topic, partition, committed: offset < 0 ? null : offset, owner: null });
+    for (const { topic, partition, offset, commitTimeMs } of offsets) {
+      const progress = offset < 0 ? { committed: null, beganMs: commitTimeMs } : { committed: offset, beganMs: -1 };
+      positions.set(keyOf({ group, topic, partition }), { group, topic, partition, ...progress, owner: null });
+    }
   for (const { group, members } of described)
     for (const { memberId, instanceId, clientId, clientHost, assigned } of members)
       for (const topicPartition of assigned) {
         const owner = { memberId, instanceId, clientId, clientHost };
         const key = keyOf({ group, ...topicPartition });
-        positions.set(key, { group, ...topicPartition, committed: positions.get(key)?.committed ?? null, owner });
+        positions.set(key, { group, ...topicPartition, committed: null, beganMs: -1, ...positions.get(key), owner });
       }
-  const ofWholeTopics = new Set(
-    described.filter((each) => readsWholeTopics(each, committed.get(each.group) ?? [])).map(({ group }) => group),
-  );
   // `withTopics` fetches the metadata of the topics. The string names the action in its error for a topic or partition that does not exist.
   return await withTopics(cluster, "read the lag on", [...positions.values()], limits, async (topics) => {
-    // Over gRPC the controllers have added these partitions already, but Kafka does not.
-    const readTopics = new Map(Array.from(positions.values(), (each) => [`${each.topic}/${each.group}`, each]));
-    for (const { group, topic } of readTopics.values())
-      for (const { partition } of ofWholeTopics.has(group) ? resolvedTopic(topics, topic).partitions : []) {
-        const position = { group, topic, partition, committed: null, owner: null };
-        if (!positions.has(keyOf(position))) positions.set(keyOf(position), position);
-      }
     const order = new Map(groups.map((group, at) => [group, at]));
     const sorted = [...positions.values()].sort(
       (one, other) => (order.get(one.group) ?? 0) - (order.get(other.group) ?? 0) || byTopicAndPartition(one, other),
     );
-    return withHints(await withLag(cluster, topics, sorted, { ages, ofWholeTopics }, limits), described, committed);
+    return withHints(await withLag(cluster, topics, sorted, ages, limits), described, committed);
   });
 }
 
@@ -78,11 +71,12 @@ async function committedOffsets(cluster: Cluster, groups: readonly string[], lim
   for (let from = 0; from < groups.length; from += GROUPS_AT_ONCE)
     await Promise.all(
       groups.slice(from, from + GROUPS_AT_ONCE).map(async (group) => {
-        const { offsets } = await cluster.call(
-          "fetchOffsets",
-          { case: "fetchOffsets", value: { group, partitions: [], forLag: {} } },
-          limits,
-        );
+        const call = { case: "fetchOffsets" as const, value: { group, partitions: [], forLag: {} } };
+        const { offsets } = await cluster.call("fetchOffsets", call, { ...limits, native: true }).catch((error: unknown) => {
+          // An earlier release of Ottla gives only Kafka's facts over a Kafka listener.
+          if (!(error instanceof ProtocolError) || error.error !== "UNSUPPORTED_VERSION") throw error;
+          return cluster.call("fetchOffsets", call, limits);
+        });
         for (const offset of offsets) found.push({ group, offset });
       }),
     );
@@ -90,20 +84,19 @@ async function committedOffsets(cluster: Cluster, groups: readonly string[], lim
   const names = await topicNames(cluster, ids, limits);
   const committed = new Map<string, Committed[]>(groups.map((group) => [group, []]));
   for (const { group, offset: fetched } of found) {
-    const { topicId, partition, offset, leaderEpoch, commitTimeMs } = fetched;
+    const { topicId, partition, offset, commitTimeMs } = fetched;
     const topic = names.get(uuidFromBytes(topicId));
-    if (topic !== undefined) committed.get(group)?.push({ topic, partition, offset, leaderEpoch, commitTimeMs });
+    if (topic !== undefined) committed.get(group)?.push({ topic, partition, offset, commitTimeMs });
   }
   return committed;
 }
 
-/** Adds the end offset and the lag, in offsets and in time, to each position.
- * @param options.ofWholeTopics the groups that have a lag also where they have not committed */
+/** Adds the end offset and the lag, in offsets and in time, to each position. */
 async function withLag(
   cluster: Cluster,
   topics: ReadonlyMap<string, TopicInfo>,
   positions: readonly Position[],
-  { ages, ofWholeTopics }: { ages: boolean; ofWholeTopics: ReadonlySet<string> },
+  ages: boolean,
   limits: CallLimits,
 ): Promise<PartitionLag[]> {
   const limitsOfLeaders = withMaxSilence(limits, LEADER_SILENCE_MS);
@@ -125,25 +118,34 @@ async function withLag(
     return offsets;
   };
   const [starts, ends] = await Promise.all([offsetsAt(EARLIEST_TIMESTAMP), offsetsAt(LATEST_TIMESTAMP)]);
-  const rows = positions.map((position) => {
+  const uncommitted = positions.flatMap(({ topic, partition, beganMs }, at) =>
+    beganMs >= 0 && (ends.get(`${topic}-${partition}`) ?? 0) > 0
+      ? { topic: resolvedTopic(topics, topic), partition, timestamp: beganMs, at }
+      : [],
+  );
+  /** For the index of a position without a commit, the offset of the first record that came after its group began. */
+  const firstOffsets = new Map<number, number>();
+  for (const [{ at }, found] of await listOffsets(cluster, uncommitted, READ_UNCOMMITTED, limitsOfLeaders))
+    if (!(found instanceof ProtocolError) && found.offset >= 0) firstOffsets.set(at, found.offset);
+  const rows = positions.map(({ beganMs: _, ...position }, at) => {
     const partitionKey = `${position.topic}-${position.partition}`;
+    const start = starts.get(partitionKey) ?? 0;
     const end = ends.get(partitionKey) ?? null;
-    const lag =
-      end === null || (position.committed === null && !ofWholeTopics.has(position.group))
-        ? null
-        : Math.max(0, end - nextReadableOffset(position.committed, starts.get(partitionKey)));
-    return { ...position, end, lag };
+    // Nobody knows whether the group reads or skips the records from before it began, so their lag is unknown and not 0.
+    const from = position.committed ?? firstOffsets.get(at) ?? (start === end ? start : null);
+    const next = Math.max(from ?? start, start);
+    return { ...position, end, next, lag: end === null || from === null ? null : Math.max(0, end - next) };
   });
   // A lag may consist only of transaction markers and aborted records. So build a lookup of each lagging row's first unread record: the
   // result tells whether there is one, and its timestamp gives the lag in time. `atOffset` asks for the first record at or after an
   // offset; `timestamp` is then ignored.
-  const unread = rows.flatMap(({ topic, partition, committed, lag, ...row }) =>
+  const unread = rows.flatMap(({ topic, partition, next, lag, ...row }) =>
     lag !== null && lag > 0
       ? {
           topic: resolvedTopic(topics, topic),
           partition,
           timestamp: LATEST_TIMESTAMP,
-          atOffset: nextReadableOffset(committed, starts.get(`${topic}-${partition}`)),
+          atOffset: next,
           rowKey: keyOf({ ...row, topic, partition }),
         }
       : [],
@@ -160,15 +162,10 @@ async function withLag(
       else if (found.offset < 0) caughtUp.add(rowKey);
       else if (found.timestamp >= 0) agesMs.set(rowKey, Math.max(0, nowMs - found.timestamp));
   } else for (const { rowKey } of await findCaughtUp(cluster, unread, limitsOfLeaders)) caughtUp.add(rowKey);
-  return rows.map(({ owner, ...row }) => {
+  return rows.map(({ owner, next: _, ...row }) => {
     const lag = caughtUp.has(keyOf(row)) ? 0 : row.lag;
     return { ...row, lag, lagMs: lag === 0 ? 0 : (agesMs.get(keyOf(row)) ?? null), owner };
   });
-}
-
-/** The next offset that the group can read. That is the log start offset if the group has not committed, or its records are deleted. */
-function nextReadableOffset(committed: number | null, start = 0): number {
-  return Math.max(committed ?? start, start);
 }
 
 function keyOf({ group, topic, partition }: TopicPartition & { readonly group: string }): string {

@@ -94,7 +94,6 @@ test("lag is still reported for the other partitions if one has no leader", asyn
   expect(rows.map(({ partition, end, lag, owner }) => [partition, end, lag, owner?.clientId])).toEqual([
     [0, 3, 3, "billing-1"],
     [1, null, null, "billing-1"],
-    [2, 0, 0, undefined],
   ]);
 });
 

@@ -1,5 +1,4 @@
-// The cluster sees only what a group commits, so some lags have two explanations. Hiding them could hide a stuck consumer, so they stay,
-// and get a hint.
+// A lag in a topic that a group seems to have given up stays, because hiding it could hide a stuck consumer. It gets a hint.
 import type { GroupDescription, PartitionLag } from "./api.ts";
 
 /** A stopped group may have given up a topic for which it has not committed for this long before its last commit. */
@@ -19,18 +18,10 @@ export function withHints(
 ): PartitionLag[] {
   const givenUp = new Map(described.map((each) => [each.group, topicsGivenUp(each, commits.get(each.group) ?? [])]));
   return rows.map((row) => {
-    const { group, topic, committed, lag } = row;
-    if (lag === null || lag === 0) return row;
-    if (givenUp.get(group)?.has(topic))
-      return {
-        ...row,
-        hint: `The group may have stopped reading topic ${topic}. If so, "ottla group delete GROUP --topic ${topic}" ends that lag.`,
-      };
-    if (committed !== null) return row;
-    return {
-      ...row,
-      hint: `Where the group has never committed in topic ${topic}, the lag counts from the start of the log. A consumer with auto.offset.reset=latest skips those records, and that lag ends with its first commit there.`,
-    };
+    const { group, topic, lag } = row;
+    if (!lag || !givenUp.get(group)?.has(topic)) return row;
+    const hint = `The group may have stopped reading topic ${topic}. If so, "ottla group delete GROUP --topic ${topic}" ends that lag.`;
+    return { ...row, hint };
   });
 }
 

@@ -5,7 +5,8 @@ import { NO_OPERATIONS, throttleTimeMs } from "./shared.ts";
 
 /**
  * The calls of client.proto that Ottla's client may send inside a DescribeCluster request. They only read, and return the facts for the
- * cluster's verdict that Kafka's responses have no fields for, such as damaged records; a topic's clients; and who changed what.
+ * cluster's verdict that Kafka's responses have no fields for, such as damaged records; a topic's clients; a group's lag; and who
+ * changed what.
  */
 export const NATIVE_CALLS: ReadonlySet<string> = new Set([
   "describeBackup",
@@ -18,6 +19,7 @@ export const NATIVE_CALLS: ReadonlySet<string> = new Set([
   "describeTopicClients",
   "describeTransactions",
   "explainAccess",
+  "fetchOffsets",
 ]);
 
 /** See KIP-700. New in version 1: the request chooses whether brokers or controllers are listed. 2: can include fenced brokers. */
