@@ -10,14 +10,19 @@ import { freezable } from "./freezable.test.kit.ts";
 
 const DAY_MS = 86_400_000;
 const COMPACTED = { "cleanup.policy": "compact", "max.compaction.lag.ms": "1000" };
+const MISSED = [expect.stringMatching(/^Compaction has removed tombstones in offsets 1 to 1 of users-0/)];
 const SLOW = { tags: "slow" };
 
 /** Starts a node whose compacted topic `users` has a value for the key `ann`. */
 async function start(nodes: SimulatedNodes, bootstrap = "node-1:9093") {
   await nodes.start([1], [1]);
   const { clock } = nodes;
-  const errors: string[] = [];
-  const logger: Logger = { ...silentLogger, error: (_, text) => void errors.push(text) };
+  const told: string[] = [];
+  const logger: Logger = {
+    ...silentLogger,
+    warn: (_, text) => void (text.includes("tombstones") && told.push(text)),
+    error: (_, text) => void told.push(`error: ${text}`),
+  };
   const ottla = nodes.client(bootstrap, { logger });
   const others = ["visits", "out"].map((name) => ({ name, partitions: 1 }));
   await clock.run(ottla.admin().createTopics([{ name: "users", partitions: 1, configs: COMPACTED }, ...others]));
@@ -35,9 +40,7 @@ async function start(nodes: SimulatedNodes, bootstrap = "node-1:9093") {
     await compactAfter(0);
     await compactAfter(days);
   };
-  const readAll = async (
-    options: { group?: string; assign?: Assignable[]; count?: number; onlyLooks?: boolean } = {},
-  ): Promise<string[]> => {
+  const readAll = async (options: { group?: string; assign?: Assignable[]; count?: number } = {}): Promise<string[]> => {
     const found: string[] = [];
     const assign: Assignable[] = options.assign ?? ["users"];
     const consumer = ottla.consumer({ ...options, assign, until: "end" });
@@ -63,29 +66,28 @@ async function start(nodes: SimulatedNodes, bootstrap = "node-1:9093") {
     await clock.advance(10_000);
     return { app, gate };
   };
-  return { clock, ottla, errors, send, compactAfter, deleteAndWait, readAll, readFirst, startProgram };
+  return { clock, ottla, told, send, compactAfter, deleteAndWait, readAll, readFirst, startProgram };
 }
 
-test("a group that resumes before a removed tombstone logs one error, and reads on", SLOW, async () => {
+test("a group that resumes before a removed tombstone logs one warning, and reads on", SLOW, async () => {
   await using nodes = new SimulatedNodes();
-  const { errors, deleteAndWait, readAll } = await start(nodes);
+  const { told, deleteAndWait, readAll } = await start(nodes);
   await readAll({ group: "cache" });
   await deleteAndWait(8);
   expect(await readAll({ group: "cache" })).toContain("bob=Bob");
-  expect(errors).toEqual([expect.stringMatching(/^group "cache" may have missed tombstones in offsets 1 to 1 of users-0/)]);
+  expect(told).toEqual(MISSED);
 });
 
 test("new readers, and a group that has got its tombstone, log nothing", SLOW, async () => {
   await using nodes = new SimulatedNodes();
-  const { errors, compactAfter, deleteAndWait, readAll } = await start(nodes);
+  const { told, compactAfter, deleteAndWait, readAll } = await start(nodes);
   await readAll({ group: "cache" });
   await deleteAndWait(3);
   expect(await readAll({ group: "cache" })).toContain("ann=null");
   await compactAfter(0);
   expect(await readAll({ group: "new" })).not.toContain("ann=null");
-  await readAll({ assign: [{ topic: "users", offset: 1 }], count: 1, onlyLooks: true });
   await readAll({ group: "cache" });
-  expect(errors).toEqual([]);
+  expect(told).toEqual([]);
 });
 
 describe.each([
@@ -93,47 +95,46 @@ describe.each([
   ["Kafka's protocol", "node-1:9092"],
 ])("over %s", SLOW, (_, bootstrap) => {
   const USERS = { topic: "users", partition: 0 };
-  const MISSED = [expect.stringMatching(/may have missed tombstones in offsets 1 to 1 of users-0/)];
 
-  test("a group that was away for too long logs an error, and a new group does not", async () => {
+  test("a group that was away for too long logs a warning, and a new group does not", async () => {
     await using nodes = new SimulatedNodes();
-    const { errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    const { told, deleteAndWait, readAll } = await start(nodes, bootstrap);
     await readAll({ group: "cache" });
     await deleteAndWait(8);
     await readAll({ group: "new" });
     await readAll({ group: "cache" });
-    expect(errors).toEqual(MISSED);
+    expect(told).toEqual(MISSED);
   });
 
-  test("a program that assigns its stored offset logs an error", async () => {
+  test("a program that assigns its stored offset logs a warning", async () => {
     await using nodes = new SimulatedNodes();
-    const { errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    const { told, deleteAndWait, readAll } = await start(nodes, bootstrap);
     await deleteAndWait(2);
     await readAll({ assign: [{ ...USERS, offset: 1 }] });
-    expect(errors).toEqual(MISSED);
+    expect(told).toEqual(MISSED);
   });
 
-  test("a program that reads a number of records from its stored offset logs an error", async () => {
+  test("a program that reads a number of records from its stored offset logs a warning", async () => {
     await using nodes = new SimulatedNodes();
-    const { errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    const { told, deleteAndWait, readAll } = await start(nodes, bootstrap);
     await deleteAndWait(2);
     expect(await readAll({ assign: [{ ...USERS, offset: 1 }], count: 1 })).toEqual(["bob=Bob"]);
-    expect(errors).toEqual(MISSED);
+    expect(told).toEqual(MISSED);
   });
 
-  test("a program that stops at the first record after its stored offset logs an error", async () => {
+  test("a program that stops at the first record after its stored offset logs a warning", async () => {
     await using nodes = new SimulatedNodes();
-    const { clock, ottla, errors, deleteAndWait } = await start(nodes, bootstrap);
+    const { clock, ottla, told, deleteAndWait } = await start(nodes, bootstrap);
     await deleteAndWait(2);
     const consumer = ottla.consumer({ assign: [{ ...USERS, offset: 1 }] });
     await clock.run(consumer[Symbol.asyncIterator]().next());
     await clock.run(consumer.close());
-    expect(errors).toEqual(MISSED);
+    expect(told).toEqual(MISSED);
   });
 
-  test("a program that seeks to its stored offset logs an error, although the consumer has fetched from the beginning", async () => {
+  test("a program that seeks to its stored offset logs a warning, although the consumer has fetched from the beginning", async () => {
     await using nodes = new SimulatedNodes();
-    const { clock, ottla, errors, deleteAndWait } = await start(nodes, bootstrap);
+    const { clock, ottla, told, deleteAndWait } = await start(nodes, bootstrap);
     await deleteAndWait(2);
     const consumer = ottla.consumer({ assign: ["users"], offsetReset: "earliest" });
     await clock.run(consumer.assignment());
@@ -141,45 +142,54 @@ describe.each([
     await clock.run(consumer.seek(USERS, 1));
     void consumer.run({ eachRecord: () => {} });
     await clock.advance(10_000);
-    expect(errors).toEqual(MISSED);
+    expect(told).toEqual(MISSED);
   });
 
-  test("a member of a group that seeks to its stored offset logs an error", async () => {
+  test("a member of a group that seeks to its stored offset logs a warning", async () => {
     await using nodes = new SimulatedNodes();
-    const { clock, ottla, errors, deleteAndWait } = await start(nodes, bootstrap);
+    const { clock, ottla, told, deleteAndWait } = await start(nodes, bootstrap);
     await deleteAndWait(2);
     const consumer = ottla.consumer({ group: "cache", topics: ["users"], onAssigned: (_, member) => member.seek(USERS, 1) });
     void consumer.run({ eachRecord: () => {} });
     await clock.advance(20_000);
-    expect(errors).toEqual(MISSED);
+    expect(told).toEqual(MISSED);
   });
 
-  test("programs that look at some records, or read again what they have read, log nothing", async () => {
+  test("a program is told once, however often it seeks", async () => {
     await using nodes = new SimulatedNodes();
-    const { clock, ottla, errors, deleteAndWait, readAll } = await start(nodes, bootstrap);
+    const { clock, ottla, told, deleteAndWait } = await start(nodes, bootstrap);
     await deleteAndWait(2);
-    for (const offset of [0, "beginning", { timestamp: 1 }] as const) await readAll({ assign: [{ ...USERS, offset }] });
-    const lookUp = async (): Promise<string> => {
-      await using consumer = ottla.consumer({ assign: [{ ...USERS, offset: 1 }], onlyLooks: true });
-      for await (const { key } of consumer) return String(key);
-      return "";
-    };
-    expect(await clock.run(lookUp())).toBe("bob");
-    const readTwice = async (): Promise<number[]> => {
-      await using consumer = ottla.consumer({ assign: ["users"], until: "end" });
-      const first = await Array.fromAsync(consumer);
-      await consumer.seek(USERS, 1);
-      return [first.length, (await Array.fromAsync(consumer)).length];
-    };
-    expect(await clock.run(readTwice())).toEqual([1, 1]);
-    expect(errors).toEqual([]);
+    await using consumer = ottla.consumer({ assign: ["users"], until: "end" });
+    await clock.run(Array.fromAsync(consumer));
+    expect(told).toEqual([]);
+    for (let pass = 0; pass < 3; pass++) {
+      await clock.run(consumer.seek(USERS, 1));
+      expect(await clock.run(Array.fromAsync(consumer))).toHaveLength(1);
+    }
+    expect(told).toEqual(MISSED);
+  });
+
+  test("removed transaction markers, aborted tombstones and superseded ones are no missed tombstones", async () => {
+    await using nodes = new SimulatedNodes();
+    const { clock, ottla, told, send, compactAfter, readAll } = await start(nodes, bootstrap);
+    const producer = ottla.producer({ transactionalId: "writer" });
+    const aborted = producer.transaction(async (tx) => {
+      await tx.send("users", { key: "ann", value: null });
+      throw new Error("aborted");
+    });
+    await expect(clock.run(aborted)).rejects.toThrow("aborted");
+    await send("eve", null);
+    for (const key of ["eve", "joe"]) await clock.run(producer.transaction((tx) => tx.send("users", { key, value: "1" })));
+    for (const days of [0, 2, 2]) await compactAfter(days);
+    expect(await readAll({ assign: [{ ...USERS, offset: 1 }] })).toEqual(["eve=1", "joe=1", "bob=Bob"]);
+    expect(told).toEqual([]);
   });
 });
 
-test("a consumer whose offset is in a database logs an error, although its group has no offset any more", SLOW, async () => {
+test("a consumer whose offset is in a database logs a warning, although its group has no offset any more", SLOW, async () => {
   await using pglite = await PGlite.create();
   await using nodes = new SimulatedNodes();
-  const { clock, ottla, errors, deleteAndWait } = await start(nodes);
+  const { clock, ottla, told, deleteAndWait } = await start(nodes);
   const database = fromPGlite(pglite);
   await database.createTables();
   const catchUp = async (): Promise<void> => {
@@ -190,7 +200,7 @@ test("a consumer whose offset is in a database logs an error, although its group
   await clock.run(ottla.admin().deleteGroups(["cache"]));
   await deleteAndWait(2);
   await clock.run(catchUp());
-  expect(errors).toEqual([expect.stringMatching(/^group "cache" may have missed tombstones in offsets 1 to 1 of users-0/)]);
+  expect(told).toEqual(MISSED);
 });
 
 test(
@@ -224,18 +234,18 @@ test(
   },
 );
 
-test("a running consumer logs an error if a tombstone was written and removed while it stood still", SLOW, async () => {
+test("a running consumer logs a warning if a tombstone was written and removed while it stood still", SLOW, async () => {
   await using nodes = new SimulatedNodes();
-  const { errors, deleteAndWait, readFirst } = await start(nodes);
+  const { told, deleteAndWait, readFirst } = await start(nodes);
   const resume = await readFirst();
   await deleteAndWait(2);
   await resume();
-  expect(errors).toEqual([expect.stringMatching(/^this consumer may have missed tombstones/)]);
+  expect(told).toEqual([expect.stringMatching(/^Compaction has removed tombstones/)]);
 });
 
 test("a first pass logs nothing if a tombstone is removed whose value was gone before the pass began", SLOW, async () => {
   await using nodes = new SimulatedNodes();
-  const { errors, send, compactAfter, readFirst, readAll } = await start(nodes);
+  const { told, send, compactAfter, readFirst, readAll } = await start(nodes);
   // These values put the tombstone beyond what the consumer prefetches.
   for (let n = 0; n < 8; n++) await send(`key ${n}`, "x".repeat(500_000));
   await send("ann", null);
@@ -243,7 +253,7 @@ test("a first pass logs nothing if a tombstone is removed whose value was gone b
   const resume = await readFirst();
   await compactAfter(2);
   await resume();
-  expect([errors, (await readAll()).includes("ann=null")]).toEqual([[], false]);
+  expect([told, (await readAll()).includes("ann=null")]).toEqual([[], false]);
 });
 
 test("a global table that was cut off forgets a key whose tombstone it has missed", SLOW, async () => {

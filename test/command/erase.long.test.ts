@@ -83,7 +83,7 @@ test("after the steps of the manual, no file has the person's key or values", { 
   const scripts = [...SCRIPTS];
   const followNext = (): Promise<string> => shell(scripts.shift() ?? "false");
   const values = async (topic: string, client = ottla): Promise<string[]> =>
-    (await Array.fromAsync(client.consumer({ assign: [topic], until: "end", onlyLooks: true }))).map(({ value }) => String(value));
+    (await Array.fromAsync(client.consumer({ assign: [topic], until: "end" }))).map(({ value }) => String(value));
   const placesWith = async (text: string): Promise<string[]> =>
     [...new Set((await filesWith(text, root)).map((path) => /^(main\/)?[^/]+/.exec(path)?.[0] ?? path))].sort();
   const logs: string[] = [];

@@ -10,12 +10,14 @@ interface Line {
   readonly page?: { readonly next: string | null; readonly previous: string | null; readonly missedTombstones?: string };
 }
 interface Records {
-  Read(request: object): ClientReadableStream<{ records: { key: Buffer }[] }>;
+  Read(request: object): ClientReadableStream<object>;
   close(): void;
 }
 type Contract = { ottla: { v1: { Records: new (address: string, security: object) => Records } } };
 
 const EVENTS = { accept: "text/event-stream" };
+const MISSED = expect.stringMatching(/removed tombstones in offsets 2 to 4 of users-0.*from the beginning/) as string;
+const HEADER = "ottla-missed-tombstones";
 const KEYS = ["ann", "bob", "eve", "joe"];
 let shown: ShownNode;
 /** Where readers stopped after they had read `ann` and `bob`, before `ann` was deleted. */
@@ -33,10 +35,14 @@ async function linesOf(query: string): Promise<Line[]> {
 const keysOf = (lines: readonly Line[]): string[] => lines.flatMap(({ key }) => key ?? []);
 
 /** Reads records as events. The id resumes after the last one, without the limit. */
-async function readEvents(limit: number, id = ""): Promise<{ keys: string[]; id: string }> {
+async function readEvents(limit: number, id = ""): Promise<{ keys: string[]; id: string; isTold: boolean }> {
   const text = await (await get(`limit=${limit}`, { ...EVENTS, "last-event-id": id })).text();
   const events = [...text.matchAll(/^id: (.*),left:\d+\ndata: ({"topic".*)$/gm)];
-  return { keys: keysOf(events.map(([, , data = ""]) => JSON.parse(data) as Line)), id: events.at(-1)?.[1] ?? "" };
+  return {
+    keys: keysOf(events.map(([, , data = ""]) => JSON.parse(data) as Line)),
+    id: events.at(-1)?.[1] ?? "",
+    isTold: text.includes("event: missed-tombstones\n"),
+  };
 }
 
 beforeAll(async () => {
@@ -60,36 +66,36 @@ beforeAll(async () => {
 }, 30_000);
 afterAll(() => shown[Symbol.asyncDispose]());
 
-test("a read that continues before a removed tombstone is refused, however it names its place", async () => {
+test("a read that continues before a removed tombstone gets its records and a header, however it names its place", async () => {
   const responses = await Promise.all([
     get("from=2&limit=1"),
-    get("from=2&follow"),
+    get("from=2&limit=1&follow"),
     get("from=2&page=newer"),
     get(`page=newer&cursor=${before.cursor}`),
     get(`after=${before.eventId}`),
-    get("", { ...EVENTS, "last-event-id": before.eventId }),
+    get("limit=1", { ...EVENTS, "last-event-id": before.eventId }),
   ]);
   for (const response of responses) {
-    expect(response.status).toBe(410);
-    expect(await response.json()).toEqual({
-      error: "OFFSET_OUT_OF_RANGE",
-      message: expect.stringMatching(/offset 2 of users-0.*tombstones.*from the beginning.*only-looks/),
-    });
+    expect([response.status, response.headers.get(HEADER)]).toEqual([200, MISSED]);
+    expect(await response.text()).toContain('"key":"eve"');
   }
 });
 
-test("a reader that only looks gets the records, and a page has a hint", async () => {
-  expect(keysOf(await linesOf("from=2&limit=1&only-looks"))).toEqual(["eve"]);
-  const lines = await linesOf("from=2&limit=1&page=newer&only-looks");
-  expect(keysOf(lines)).toEqual(["eve"]);
-  expect(lines.at(-1)?.page?.missedTombstones).toMatch(/removed tombstones.*2 to 4 of users-0/);
+test("a reader of pages or events is told only once", async () => {
+  const first = (await linesOf(`page=newer&limit=1&cursor=${before.cursor}`)).at(-1)?.page;
+  const second = (await linesOf(`page=newer&limit=1&cursor=${first?.next}`)).at(-1)?.page;
+  expect([first?.missedTombstones, second?.missedTombstones]).toEqual([MISSED, undefined]);
+  const events = await readEvents(1, before.eventId);
+  expect(events).toMatchObject({ keys: ["eve"], isTold: true });
+  expect(await readEvents(1, events.id)).toMatchObject({ keys: ["joe"], isTold: false });
 });
 
-test("a reader that begins now passes the removed tombstone, in pages and in events", async () => {
+test("a reader that begins now is not told of the removed tombstone, in pages and in events", async () => {
   const [paged, streamed]: [string[], string[]] = [[], []];
   for (let [cursor, id] = ["o0", ""]; paged.length < 4;) {
     const lines = await linesOf(`page=newer&limit=1&cursor=${cursor}`);
     const events = await readEvents(1, id);
+    expect([lines.at(-1)?.page?.missedTombstones, events.isTold]).toEqual([undefined, false]);
     paged.push(...keysOf(lines));
     streamed.push(...events.keys);
     [cursor, id] = [lines.at(-1)?.page?.next ?? "", events.id];
@@ -98,24 +104,23 @@ test("a reader that begins now passes the removed tombstone, in pages and in eve
   expect(streamed).toEqual(paged);
 });
 
-test("reads that continue nothing, or continue after the removed tombstone, are answered", async () => {
-  for (const from of ["0", "-1000", "@1"]) expect(keysOf(await linesOf(`from=${from}&limit=1`))).toEqual(["bob"]);
-  expect(keysOf(await linesOf("from=5&limit=1"))).toEqual(["zoe"]);
+test("reads from the beginning, after the removed tombstone or backwards are not told", async () => {
+  for (const query of ["from=0", "from=beginning", "from=5", "from=3&page=older"]) {
+    const response = await get(`${query}&limit=1`);
+    expect([response.headers.get(HEADER), await response.text()]).toEqual([null, expect.not.stringContaining("missedTombstones")]);
+  }
   const older = await linesOf("from=3&page=older&limit=1");
   expect(keysOf(older)).toEqual(["eve"]);
   expect(keysOf(await linesOf(`page=newer&limit=1&cursor=${older.at(-1)?.page?.previous}`))).toEqual(["joe"]);
 });
 
-test("the gRPC call Read is refused too, unless it only looks", { tags: "slow" }, async () => {
+test("the gRPC call Read tells it in a message before the records", { tags: "slow" }, async () => {
   const proto = fileURLToPath(new URL("../../proto/ottla/v1/client.proto", import.meta.url));
   const contract = loadPackageDefinition(await load(proto)) as unknown as Contract;
   const service = new contract.ottla.v1.Records(shown.node.bootstrap[0] ?? "", credentials.createInsecure());
   using _ = { [Symbol.dispose]: () => service.close() };
-  const read = (more: object): Promise<string[]> =>
-    service
-      .Read({ topic: "users", from: "2", limit: 1, ...more })
-      .flatMap(({ records }: { records: { key: Buffer }[] }) => records.map(({ key }) => String(key)))
-      .toArray();
-  await expect(read({})).rejects.toThrow(/offset 2 of users-0.*tombstones.*only_looks/);
-  expect(await read({ onlyLooks: true })).toEqual(["eve"]);
+  expect(await service.Read({ topic: "users", from: "2", limit: 1 }).toArray()).toMatchObject([
+    { missedTombstones: MISSED },
+    { records: [{ key: Buffer.from("eve") }] },
+  ]);
 });

@@ -36,7 +36,13 @@ test("a read leaves out the partitions that have nothing for it, and still repor
   const consumer = vi.spyOn(ottla, "consumer");
   const plan = await planRead(ottla, { ...wanted, progress: true }, signal);
   const advanced = Promise.withResolvers<ReadProgress>();
-  await using batches = readBatches(ottla, plan, signal, (progress) => progress.searched > 0 && advanced.resolve(progress));
+  await using batches = readBatches(
+    ottla,
+    plan,
+    signal,
+    () => {},
+    (progress) => progress.searched > 0 && advanced.resolve(progress),
+  );
   await batches.next();
   await batches.next();
   expect(await advanced.promise).toMatchObject({ of: 3 });

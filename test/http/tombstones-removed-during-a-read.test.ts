@@ -1,9 +1,10 @@
 import { Ottla } from "@ottla/client";
 import { TestNode } from "@ottla/testbed";
 import { expect, test, vi } from "vitest";
-import { planRead, readBatches } from "../../packages/gateway/src/reading/reading.ts";
+import { copyRecords } from "../../packages/gateway/src/reading/copy-records.ts";
+import { planRead } from "../../packages/gateway/src/reading/reading.ts";
 
-test("a read fails if a tombstone that it needs is removed after the read was accepted", { tags: "slow" }, async () => {
+test("a read is told once if a tombstone ahead of it is removed after the read was accepted", { tags: "slow" }, async () => {
   await using node = await TestNode.start();
   await using ottla = new Ottla({ bootstrap: node.bootstrap });
   const { signal } = new AbortController();
@@ -19,9 +20,16 @@ test("a read fails if a tombstone that it needs is removed after the read was ac
     async () => {
       // New records make the log due for compaction.
       await producer.send("users", { key: "eve", value: "eve" });
-      await expect(planRead(ottla, wanted, signal)).rejects.toThrow("Cannot continue at offset 1");
+      expect((await planRead(ottla, wanted, signal)).missedTombstones).not.toBeNull();
     },
     { timeout: 20_000, interval: 100 },
   );
-  await expect(Array.fromAsync(readBatches(ottla, plan, signal))).rejects.toThrow("may have missed tombstones in offsets 1 to 2");
+  const written: string[] = [];
+  const write = (text: string | Uint8Array): Promise<void> => Promise.resolve(void written.push(Buffer.from(text).toString()));
+  const output = { isFull: false, write, chargeCpuTime: () => Promise.resolve() };
+  await copyRecords({ ottla, reading: plan, decoder: null, isEvents: false, output, signal, maxRecords: Infinity });
+  expect(written.map((line): unknown => JSON.parse(line))).toMatchObject([
+    { missedTombstones: expect.stringContaining("offsets 1 to 2 of users-0") },
+    { key: "bob" },
+  ]);
 });

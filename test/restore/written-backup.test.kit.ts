@@ -81,7 +81,9 @@ export async function writeBackup(
         open: [],
       };
     });
-    const manifest = put(pb.Manifest.encode({ log: { extents, endOffset, open: [], tombstonesRemovedTo: 0 }, replacement: undefined }));
+    const manifest = put(
+      pb.Manifest.encode({ log: { extents, endOffset, open: [], tombstonesRemovedTo: 0, deletionsRemovedTo: 0 }, replacement: undefined }),
+    );
     const upload = { version: 1, manifest, endOffset, stableOffset: endOffset, lastEpoch: SOURCE_EPOCH, sizeBytes: 0 };
     const cut = { topicId, partition: 0, leaderEpoch: SOURCE_EPOCH, startOffset: 0, endOffset, transactions: [], ...topic.cut };
     partitions.push({ cut, upload: extents.length === 0 ? undefined : upload, tiered });

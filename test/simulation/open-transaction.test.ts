@@ -4,12 +4,14 @@ import { expect, test } from "vitest";
 import { TestCluster } from "../../packages/simulator/src/cluster/cluster.test.kit.ts";
 
 /** Reads a topic until its end while a transaction is open for `openMs`.
- * @returns the values, and the errors that the client has logged, which are what the default logger shows */
-async function readDuringTransaction(kind: "assign" | "group", openMs: number): Promise<{ values: string[]; errors: string[] }> {
-  const [values, errors]: [string[], string[]] = [[], []];
+ * @returns the values, and what the client has logged about open transactions, each with its level */
+async function readDuringTransaction(kind: "assign" | "group", openMs: number): Promise<{ values: string[]; logged: string[] }> {
+  const [values, logged]: [string[], string[]] = [[], []];
   await using at = await TestCluster.start(1);
   await at.run(async () => {
-    const logger = { ...silentLogger, error: (_: object, message: string) => void errors.push(message) };
+    const log = (level: string) => (_: object, message: string) =>
+      void (message.includes("transaction") && logged.push(`${level}: ${message}`));
+    const logger = { ...silentLogger, info: log("info"), warn: log("warn"), error: log("error") };
     await using reader = new Ottla({ host: at.client, ...at.cluster.grpcAccess, logger });
     await reader.admin().createTopic({ name: "orders", partitions: 1 });
     await at.ottla.producer().send("orders", { value: "before" });
@@ -29,16 +31,16 @@ async function readDuringTransaction(kind: "assign" | "group", openMs: number): 
     });
     await reading;
   });
-  return { values, errors };
+  return { values, logged };
 }
 
 test.each(["assign", "group"] as const)('a consumer with %s and until: "end" says that it stops at an open transaction', async (kind) => {
   expect(await readDuringTransaction(kind, 20_000)).toEqual({
     values: ["before"],
-    errors: [expect.stringMatching(/open transaction.*orders\/0 from offset 1/)],
+    logged: [expect.stringMatching(/^info: .*open transaction.*orders\/0 from offset 1/)],
   });
 });
 
 test.each(["assign", "group"] as const)('a consumer with %s and until: "end" silently waits for a short transaction', async (kind) => {
-  expect(await readDuringTransaction(kind, 100)).toEqual({ values: ["before", "within", "after"], errors: [] });
+  expect(await readDuringTransaction(kind, 100)).toEqual({ values: ["before", "within", "after"], logged: [] });
 });

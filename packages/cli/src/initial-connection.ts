@@ -11,8 +11,8 @@ const CONNECT_SILENCE_MS = 5_000;
 /**
  * Connects a command to its first node. Until that succeeds, `logger` collects the error of each bootstrap address, and prints them once
  * all addresses have failed. Afterwards `logger` prints errors that no call reports, such as a failed final commit. It also reports, once,
- * that a consumer group waits for an open transaction (UNSTABLE_OFFSET_COMMIT), and that a broker cannot read records. The caller passes
- * `logger` to the Ottla client, and that client to `connect`.
+ * that a consumer group waits for an open transaction (UNSTABLE_OFFSET_COMMIT), that a broker cannot read records, and what a read
+ * misses. The caller passes `logger` to the Ottla client, and that client to `connect`.
  */
 export function initialConnection({ bootstrap, timeoutMs, context: { terminal, signal } }: ClusterOptions): {
   readonly logger: Logger;
@@ -34,6 +34,7 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
       storageErrorReported = true;
       terminal.error(`Waiting: ${error ?? message}\n`);
     }
+    if (code === "MISSED_TOMBSTONES") terminal.error(`Warning: ${message}\n`);
     if (!connecting || broker === undefined || error === undefined || failures.has(broker)) return;
     failures.set(broker, error);
     anyRetriable ||= retriable === true;
@@ -45,8 +46,11 @@ export function initialConnection({ bootstrap, timeoutMs, context: { terminal, s
     // Commands that keep running during an outage print their own message about it.
     if (!connecting && code !== "NO_BROKER_ANSWERS") terminal.error(`Warning: ${message}\n`);
   };
+  const info = ({ code }: { code?: string }, message: string): void => {
+    if (code === "OPEN_TRANSACTION") terminal.error(`${message}\n`);
+  };
   return {
-    logger: { ...silentLogger, warn, error },
+    logger: { ...silentLogger, info, warn, error },
     async connect(ottla) {
       await ottla.connect({ silenceMs, signal });
       connecting = false;

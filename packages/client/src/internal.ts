@@ -10,6 +10,7 @@ export { checkReplay, LAST_ORIGINAL_PREFIX, type LastOriginal, lastOriginalOf } 
 export { findTopicReaders, type TopicReaders } from "./admin/groups/topic-readers.ts";
 export { describeCompaction } from "./admin/topics/compaction.ts";
 export { byTopicAndPartition } from "./admin/topics/resolve.ts";
+export { checkTombstones, type CompactedPosition, missedTombstonesNotice } from "./consumer/fetch/missed-tombstones.ts";
 export { openTransactionNotice, waitForStableEnds } from "./consumer/partitions/stable-ends.ts";
 export { withoutOnlyForMark } from "./consumer/offsets/only-for-mark.ts";
 export type { UnreadBatch } from "./consumer/decode/unread-batch.ts";

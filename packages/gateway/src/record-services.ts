@@ -50,24 +50,28 @@ async function write(client: ConnectedClient, bytes: Uint8Array, session: Sessio
 }
 
 async function read({ ottla, owner }: ConnectedClient, bytes: Uint8Array, session: Session, signal: AbortSignal): Promise<void> {
-  const { topic, from, follow, partition, limit, onlyLooks } = pb.ReadRequest.decode(bytes);
+  const { topic, from, follow, partition, limit } = pb.ReadRequest.decode(bytes);
   const plan = await planRead(
     ottla,
-    { owner, topic, from: from || "beginning", follow, partition, onlyLooks, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
+    { owner, topic, from: from || "beginning", follow, partition, filter: { where: [] }, limit: limit === 0 ? Infinity : limit },
     signal,
   );
+  // A failure to send surfaces with the next records.
+  const tell = (missedTombstones: string): void => void session.send([encodeResponse({ missedTombstones })]).catch(() => {});
+  if (plan.missedTombstones !== null) tell(plan.missedTombstones);
   let remaining = plan.limit;
-  for await (const { records } of readBatches(ottla, plan, signal)) {
+  for await (const { records } of readBatches(ottla, plan, signal, tell)) {
     remaining -= records.length;
     // A batch can be large once decompressed.
-    for (const part of splitBySize(records, MAX_MESSAGE_BYTES, bytesOf)) await session.send([encodeRecords(part)]);
+    for (const part of splitBySize(records, MAX_MESSAGE_BYTES, bytesOf))
+      await session.send([encodeResponse({ records: part.map(toRecordMessage) })]);
   }
   const { openTransaction } = plan;
-  if (openTransaction !== null && remaining > 0) await session.send([pb.ReadResponse.encode({ records: [], openTransaction })]);
+  if (openTransaction !== null && remaining > 0) await session.send([encodeResponse({ openTransaction })]);
 }
 
-function encodeRecords(records: readonly RecordView[]): Uint8Array {
-  return pb.ReadResponse.encode({ records: records.map(toRecordMessage), openTransaction: "" });
+function encodeResponse(fields: Partial<pb.ReadResponse>): Uint8Array {
+  return pb.ReadResponse.encode({ records: [], openTransaction: "", missedTombstones: "", ...fields });
 }
 
 /** @throws ProtocolError MESSAGE_TOO_LARGE */

@@ -51,7 +51,14 @@ async function recordOffsets(
   options: { signal: AbortSignal; isolation: Isolation },
 ): Promise<Map<string, number[]>> {
   const assign = from.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
-  await using consumer = ottla.consumer({ assign, until: "end", expectsOpenTransactions: true, includesSentBack: true, ...options });
+  await using consumer = ottla.consumer({
+    assign,
+    until: "end",
+    expectsOpenTransactions: true,
+    expectsDeletedRecords: true,
+    includesSentBack: true,
+    ...options,
+  });
   const found = new Map<string, number[]>();
   for await (const { topic, partition, records } of consumer.batches()) {
     const key = `${topic}/${partition}`;

@@ -34,6 +34,7 @@ export async function offsetsAtTime(
     assign,
     until: "end",
     expectsOpenTransactions: true,
+    expectsDeletedRecords: true,
     includesSentBack: true,
     ...FETCH,
     ...options,

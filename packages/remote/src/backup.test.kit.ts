@@ -27,7 +27,7 @@ export class ModelTopic {
   readonly id: Uint8Array;
   start = 0;
   end = 0;
-  chain: pb.ExtentChain = { extents: [], endOffset: 0, open: [], tombstonesRemovedTo: 0 };
+  chain: pb.ExtentChain = { extents: [], endOffset: 0, open: [], tombstonesRemovedTo: 0, deletionsRemovedTo: 0 };
   replacement: pb.ExtentChain | undefined;
   upload: pb.RemoteUpload | undefined;
   /** The offsets of the records that a consumer with read_committed gets. */

@@ -48,6 +48,7 @@ export class ChainWriter {
   #endOffset: number;
   #open: pb.TransactionStart[];
   #tombstonesRemovedTo: number;
+  #deletionsRemovedTo: number | undefined;
 
   constructor(context: ChainContext, chain: pb.ExtentChain = emptyChain) {
     const { startOffset, objectBytes } = context;
@@ -57,6 +58,7 @@ export class ChainWriter {
     this.#endOffset = chain.endOffset;
     this.#open = chain.open;
     this.#tombstonesRemovedTo = chain.tombstonesRemovedTo;
+    this.#deletionsRemovedTo = chain.deletionsRemovedTo;
     if (chain === emptyChain || chain.endOffset < startOffset) this.clear();
   }
 
@@ -92,6 +94,7 @@ export class ChainWriter {
     this.#endOffset = this.#context.startOffset;
     this.#open = [];
     this.#tombstonesRemovedTo = this.#context.log.tombstonesRemovedTo;
+    this.#deletionsRemovedTo = this.#context.log.deletionsRemovedTo;
   }
 
   /** Removes the extents at the end whose records the leader's log does not have, as after an unclean election. */
@@ -215,7 +218,13 @@ export class ChainWriter {
         this.#extents.splice(at, extents.length, describePage(extents, level + 1, blob));
       }
     }
-    return { extents: this.#extents, endOffset: this.#endOffset, open: this.#open, tombstonesRemovedTo: this.#tombstonesRemovedTo };
+    return {
+      extents: this.#extents,
+      endOffset: this.#endOffset,
+      open: this.#open,
+      tombstonesRemovedTo: this.#tombstonesRemovedTo,
+      deletionsRemovedTo: this.#deletionsRemovedTo,
+    };
   }
 
   async #appendContentOf(page: pb.Extent): Promise<void> {

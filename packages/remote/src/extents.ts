@@ -5,7 +5,7 @@
 import { batches, isRecoveredMarker, pb } from "@ottla/protocol";
 import { type BlobReader, unlessLost } from "./blobs.ts";
 
-export const emptyChain: pb.ExtentChain = { extents: [], endOffset: 0, open: [], tombstonesRemovedTo: 0 };
+export const emptyChain: pb.ExtentChain = { extents: [], endOffset: 0, open: [], tombstonesRemovedTo: 0, deletionsRemovedTo: undefined };
 
 /** A manifest whose `log` is always there. */
 export interface Manifest {

@@ -6,6 +6,7 @@ export interface SourceLog {
   readonly startOffset: number;
   readonly endOffset: number;
   readonly tombstonesRemovedTo: number;
+  readonly deletionsRemovedTo: number;
   epochAt(offset: number): number | null;
   read(range: {
     from: number;

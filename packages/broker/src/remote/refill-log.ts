@@ -5,6 +5,7 @@ import {
   continuesLog,
   type DownloadedExtent,
   type Downloads,
+  emptyChain,
   extentsFrom,
   hasGivenUp,
   readManifest,
@@ -33,13 +34,13 @@ export async function refillLog(replica: Replica, remote: pb.RemoteLogRecord, so
   const { startOffset, tiered } = remote;
   const common = { log, producers, clock: environment.clock, from: startOffset };
   if (upload === undefined || startOffset >= upload.endOffset)
-    return await new ExtentAppender({ ...common, until: startOffset, tombstonesRemovedTo: 0 }).startAnew(startOffset);
+    return await new ExtentAppender({ ...common, until: startOffset, chain: emptyChain }).startAnew(startOffset);
 
   const { log: chain } = await readManifest(read, upload);
   const appender = new ExtentAppender({
     ...common,
     until: upload.endOffset,
-    tombstonesRemovedTo: chain.tombstonesRemovedTo,
+    chain,
     hasGivenUp: (range) => hasGivenUp(read, chain.extents, range),
   });
   // A tiered partition needs only a tail on disk: the records of its open transactions, and the last batch, whose leader epoch is used to

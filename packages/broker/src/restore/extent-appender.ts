@@ -11,8 +11,8 @@ export interface AppenderOptions {
   /** No batch that ends below `from`, or begins at `until` or later, is appended. */
   readonly from: number;
   readonly until: number;
-  /** Below this offset the extents lack tombstones and transaction markers. */
-  readonly tombstonesRemovedTo: number;
+  /** Which tombstones and transaction markers the extents lack. */
+  readonly chain: Pick<pb.ExtentChain, "tombstonesRemovedTo" | "deletionsRemovedTo">;
   /** Whether the extents lack some of these offsets. Only for a log that has batches from elsewhere. */
   readonly hasGivenUp?: (range: pb.OffsetRange) => Promise<boolean>;
 }
@@ -56,10 +56,11 @@ export class ExtentAppender {
 
   /** Empties the log, and begins it at `offset`. */
   async reset(offset: number): Promise<void> {
-    const { log, producers, clock, until } = this.#options;
-    const tombstonesRemovedTo = Math.min(this.#options.tombstonesRemovedTo, until);
+    const { log, producers, clock, until, chain } = this.#options;
+    const tombstonesRemovedTo = Math.min(chain.tombstonesRemovedTo, until);
+    const deletionsRemovedTo = Math.min(chain.deletionsRemovedTo ?? Infinity, tombstonesRemovedTo);
     if (log.startOffset === offset && log.endOffset === offset && log.tombstonesRemovedTo === tombstonesRemovedTo) return;
-    await producers.reloadAfter(clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));
+    await producers.reloadAfter(clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo, deletionsRemovedTo));
   }
 
   /** Like {@link reset}, for a log with a past. Its producer snapshots go too: they lack the batches that it skips. */

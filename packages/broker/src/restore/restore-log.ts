@@ -51,8 +51,7 @@ export class LogRestore {
     this.#wanted = wanted;
     this.#source = source;
     const { startOffset: from, cut, chain } = wanted;
-    const { tombstonesRemovedTo } = chain;
-    this.#appender = new ExtentAppender({ log, producers, clock: source.clock, from, until: cut.endOffset, tombstonesRemovedTo });
+    this.#appender = new ExtentAppender({ log, producers, clock: source.clock, from, until: cut.endOffset, chain });
   }
 
   /** Removes what an earlier attempt has left that cannot be continued. Its markers are written again, in a later epoch. */

@@ -110,7 +110,14 @@ const withoutNumber: Record<string, () => Promise<Rig>> = {
     const [leader, follower] = await secondTransaction();
     await endTransaction(leader, 2, false);
     const snapshot = { offset: 2, bytes: leader.partition.requireLeader().replica.producers.snapshotAt(2, 0) };
-    await follower.run(resetLog(follower.partition.requireLeader().replica, { offset: 2, tombstonesRemovedTo: 0 }, snapshot, following));
+    await follower.run(
+      resetLog(
+        follower.partition.requireLeader().replica,
+        { offset: 2, tombstonesRemovedTo: 0, deletionsRemovedTo: 0 },
+        snapshot,
+        following,
+      ),
+    );
     await replicate(leader, follower, 3);
     return follower;
   },

@@ -26,7 +26,7 @@ test("a read from an offset before a removed tombstone prints the records and a 
   expect(await consume("--from", "1", "--count", "1")).toEqual({
     code: 0,
     output: "bob\n",
-    errors: expect.stringMatching(/^Warning: .*missed tombstones in offsets 1 to 1 of users-0/),
+    errors: expect.stringMatching(/^Warning: Compaction has removed tombstones in offsets 1 to 1 of users-0.*\n$/),
   });
   expect(await consume("--from", "-1", "--count", "1")).toEqual({ code: 0, output: "bob\n", errors: "" });
 });

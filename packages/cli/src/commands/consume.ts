@@ -313,8 +313,6 @@ async function openConsumer(
       assign: [...assign, ...followedTopics],
       offsetReset: "earliest",
       includesSentBack: true,
-      // A script may have stored the offset.
-      onlyLooks: from?.kind !== "offset",
     }),
     isMember: false,
   };

@@ -85,7 +85,7 @@ async function readSample(ottla: Ottla, topic: string, part: "key" | "value", co
   }));
   const sample: Uint8Array[] = [];
   let bytes = 0;
-  await using consumer = ottla.consumer({ assign, until: "end", offsetReset: "earliest", onlyLooks: true, signal });
+  await using consumer = ottla.consumer({ assign, until: "end", offsetReset: "earliest", expectsDeletedRecords: true, signal });
   for await (const { records } of consumer.batches()) {
     for (const { [part]: data } of records) {
       if (data === null) continue;

@@ -2,6 +2,7 @@ import type { TopicPartition } from "../records.ts";
 import type { Topic } from "../topic/topic.ts";
 import type { Assignable, OnDecodeError } from "./api.ts";
 import type { Consumer } from "./consumer.ts";
+import type { CompactedPosition } from "./fetch/missed-tombstones.ts";
 import type { DropInMember, StreamMember } from "./group/seams.ts";
 
 /** How a consumer reads and commits. */
@@ -45,27 +46,23 @@ interface ReadOptions {
   readonly onDecodeError?: OnDecodeError;
   /** Stop after this many records, including those that cannot be decoded. */
   readonly count?: number;
-  /** The program keeps nothing from the records before the offset that it gives in `assign` or `seek`. So it is not told if compaction has
-   * removed tombstones after that offset. */
-  readonly onlyLooks?: boolean;
   /** Closes the consumer when it aborts, like `close`. */
   readonly signal?: AbortSignal;
   /** For a reader that has built state from the records: if the cluster has lost records that this consumer has read, reading fails with
    * OFFSET_OUT_OF_RANGE whatever `offsetReset` says.
    * @internal */
   readonly failsOnLostRecords?: boolean;
-  /** For a reader that continues state which it can rebuild: called if compaction may have removed tombstones that it has not read,
-   * below the offset `removedTo`. If this returns true, reading fails with OFFSET_OUT_OF_RANGE. Nothing is logged in either case.
+  /** For a reader that deals with missed tombstones itself: called for each fetch that continues before removed ones, in place of the log
+   * line. If it returns true, reading fails with OFFSET_OUT_OF_RANGE.
    * @internal */
-  readonly failsOnMissedTombstones?: (partition: TopicPartition, removedTo: number) => boolean;
-  /** For a reader that needs only what the log still has: a start offset whose record is deleted is not logged as an error.
+  readonly onMissedTombstones?: (position: CompactedPosition) => boolean;
+  /** For a reader that needs only what the log still has: it is not told of deleted records or removed tombstones.
    * @internal */
   readonly expectsDeletedRecords?: boolean;
   /** For a reader that deals with open transactions itself: `until: "end"` neither waits for them nor logs them.
    * @internal */
   readonly expectsOpenTransactions?: boolean;
   /** For a reader without a group that shows or copies the log: it also gets the dead letters that were sent back to a group.
-   * It is the default of `onlyLooks` too.
    * @internal */
   readonly includesSentBack?: boolean;
   /** @internal */

@@ -1,10 +1,10 @@
 import { MAX_DECOMPRESSED_BYTES } from "@ottla/protocol";
 import { OptionError } from "../errors.ts";
 import { enumOption, rejectUnknownOptions, describeValue, wholeNumberOption } from "../options.ts";
-import type { TopicPartition } from "../records.ts";
 import { checkedName, type Topic } from "../topic/topic.ts";
 import type { Assignable, OnDecodeError, SeekTarget } from "./api.ts";
 import { onDecodeErrorSetting } from "./deliver/bad-records.ts";
+import type { CompactedPosition } from "./fetch/missed-tombstones.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
 import { groupSettings, type GroupSettings } from "./group/settings.ts";
 
@@ -32,8 +32,7 @@ export interface ConsumerSettings {
   readonly membership: GroupSettings | null;
   readonly offsetReset: "earliest" | "latest" | "none";
   readonly failsOnLostRecords: boolean;
-  readonly failsOnMissedTombstones: ((partition: TopicPartition, removedTo: number) => boolean) | null;
-  readonly onlyLooks: boolean;
+  readonly onMissedTombstones: ((position: CompactedPosition) => boolean) | null;
   readonly expectsDeletedRecords: boolean;
   readonly expectsOpenTransactions: boolean;
   /** Records that are addressed to another group than this one are skipped. The empty name skips them all, and null skips none. */
@@ -61,7 +60,6 @@ export interface ConsumerSettings {
 const OPTIONS = [
   ...["assign", "topics", "group", "shareGroup", "offsetReset", "autoCommit", "autoCommitIntervalMs", "isolation", "maxWaitMs", "minBytes"],
   ...["maxBytes", "maxPartitionBytes", "prefetchBytes", "maxDecompressedBytes", "until", "count", "signal", "rack", "onDecodeError"],
-  "onlyLooks",
 ];
 const OPTIONS_OF_MEMBERS = [
   "instanceId",
@@ -95,7 +93,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   // The internal options are taken out, so that the error for an unknown option does not list them.
   const {
     failsOnLostRecords = false,
-    failsOnMissedTombstones = null,
+    onMissedTombstones = null,
     expectsDeletedRecords = false,
     expectsOpenTransactions = false,
     includesSentBack = false,
@@ -124,8 +122,7 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
     membership: isMember ? groupSettings(options) : null,
     offsetReset: enumOption("offsetReset", options.offsetReset, startsAtEarliest ? "earliest" : "latest", ["earliest", "latest", "none"]),
     failsOnLostRecords,
-    failsOnMissedTombstones,
-    onlyLooks: enumOption("onlyLooks", options.onlyLooks, includesSentBack, [true, false]),
+    onMissedTombstones,
     expectsDeletedRecords,
     expectsOpenTransactions,
     addressee: group ?? (includesSentBack ? null : ""),

@@ -24,7 +24,6 @@ export async function readTail(
     offsetReset: "earliest",
     until: "end",
     expectsOpenTransactions: true,
-    onlyLooks: true,
     isolation,
     signal,
   } as const;

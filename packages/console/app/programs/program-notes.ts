@@ -24,7 +24,7 @@ export class StatusRecords<T> {
   /** Fetches the new records of the topic and updates `latest`.
    * @throws Error when the node refuses the request */
   async read(): Promise<void> {
-    const response = await request(`${this.#path}?from=${this.#nextOffset}&only-looks&contains=${encodeURIComponent(this.#prefix)}`);
+    const response = await request(`${this.#path}?from=${this.#nextOffset}&contains=${encodeURIComponent(this.#prefix)}`);
     for (const line of (await textOf(response)).split("\n")) if (line !== "") this.#apply(JSON.parse(line) as NoteRecord<T>);
   }
 

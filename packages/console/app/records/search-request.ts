@@ -17,7 +17,7 @@ export interface SearchRequest {
 export function requestOf(topic: string, search: Search): SearchRequest {
   const { text, condition, problem } = termsOf(search.find);
   const start = startOf(search.from);
-  const parameters = { contains: text, where: condition, partition: search.partition, "sent-back": "true", "only-looks": "true" };
+  const parameters = { contains: text, where: condition, partition: search.partition, "sent-back": "true" };
   const partitionProblem = /^\d*$/.test(search.partition) ? null : "Type the number of one partition, or nothing for all of them.";
   return {
     path: `api/topics/${encodeURIComponent(topic)}/records`,

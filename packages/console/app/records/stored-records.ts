@@ -25,7 +25,7 @@ export async function storedRecords(records: readonly DisplayRecord[], signal?: 
   const wanted = new Set(records.map(placeOf));
   const found = new Map<string, DisplayRecord>();
   for (const { topic, partition, from, until } of ranges) {
-    const path = `api/topics/${encodeURIComponent(topic)}/records?partition=${partition}&from=${from}&until=${until}&sent-back&only-looks`;
+    const path = `api/topics/${encodeURIComponent(topic)}/records?partition=${partition}&from=${from}&until=${until}&sent-back`;
     const response = await request(path, { signal: AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...(signal ? [signal] : [])]) });
     for (const record of (await response.text()).split("\n").filter(Boolean).map(parseLine))
       if (wanted.has(placeOf(record))) found.set(placeOf(record), record);

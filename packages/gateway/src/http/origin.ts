@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { OPEN_TRANSACTION_HEADER } from "./streamed-response.ts";
+import { MISSED_TOMBSTONES_HEADER, OPEN_TRANSACTION_HEADER } from "./streamed-response.ts";
 
 /** The content types that a web page may send to any server without a preflight request (CORS). */
 const SIMPLE_CONTENT_TYPES = /^(application\/x-www-form-urlencoded|multipart\/form-data|text\/plain)\b/i;
@@ -41,7 +41,7 @@ export function crossOriginHeaders({ origin }: IncomingHttpHeaders, { permitted 
     "access-control-allow-origin": origin,
     "access-control-allow-methods": "GET, POST",
     "access-control-allow-headers": "authorization, content-encoding, content-type, last-event-id",
-    "access-control-expose-headers": OPEN_TRANSACTION_HEADER,
+    "access-control-expose-headers": `${OPEN_TRANSACTION_HEADER}, ${MISSED_TOMBSTONES_HEADER}`,
     "access-control-max-age": "600",
   };
 }

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { TLSSocket } from "node:tls";
 
 export const OPEN_TRANSACTION_HEADER = "ottla-open-transaction";
+export const MISSED_TOMBSTONES_HEADER = "ottla-missed-tombstones";
 
 export function acceptsEvents({ headers }: IncomingMessage): boolean {
   return headers.accept?.includes("text/event-stream") === true;
@@ -11,9 +12,15 @@ export function acceptsEvents({ headers }: IncomingMessage): boolean {
 /**
  * Sets the headers of a stream of events or JSON lines. They are sent with the first write: until then a failure can still get its own
  * status.
- * @param openTransaction why the read ends early; null if it does not. It is a header, because programs take every line for a record
+ * @param notices what the read leaves out. They are headers, because programs take every line for a record
  */
-export function prepareStream(request: IncomingMessage, response: ServerResponse, openTransaction: string | null): void {
+export function prepareStream(
+  request: IncomingMessage,
+  response: ServerResponse,
+  notices: Readonly<Record<"openTransaction" | "missedTombstones", string | null>>,
+): void {
+  const { openTransaction, missedTombstones } = notices;
+  if (missedTombstones !== null) response.setHeader(MISSED_TOMBSTONES_HEADER, missedTombstones);
   if (openTransaction !== null) response.setHeader(OPEN_TRANSACTION_HEADER, openTransaction);
   response.setHeader("content-type", acceptsEvents(request) ? "text/event-stream" : "application/x-ndjson");
   response.setHeader("cache-control", "no-store");

@@ -2,7 +2,7 @@ import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
 import { compileFilter, type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla/records";
 import { CHARGE_EVERY_MS, nextPiece, type ResponseOutput } from "../reading/copy-records.ts";
-import { tombstoneCheck } from "../reading/needed-tombstones.ts";
+import { reportMissedTombstones } from "../reading/needed-tombstones.ts";
 import { decodeBySchema, decodeInParts, ISOLATION, type Part, PREFETCH_BYTES, PROGRESS_EVERY_MS } from "../reading/reading.ts";
 import { withTopic, writeCursor } from "./cursor.ts";
 import { type Match, type OffsetRange, PageMerge, type ScannedPart } from "./merge.ts";
@@ -24,10 +24,19 @@ interface PageCopy {
   readonly signal: AbortSignal;
 }
 
+interface PageRead extends PageCopy {
+  readonly onMissedTombstones: (notice: string) => void;
+}
+
 /** Writes the records of a page as lines of JSON, each as soon as its place is certain, and then a line with the cursors. */
-export async function copyPage(copy: PageCopy): Promise<void> {
-  const { plan, decoder, output } = copy;
+export async function copyPage(request: PageCopy): Promise<void> {
+  const { plan, decoder, output } = request;
   const { direction, logs, previous } = plan;
+  let { missedTombstones } = plan;
+  const onMissedTombstones = (notice: string): void => {
+    if (direction === "newer") missedTombstones ??= notice;
+  };
+  const copy = { ...request, onMissedTombstones };
   const ranges = logs.map(({ partition, start, from, end }) => ({
     partition,
     ...(direction === "newer" ? { start: from, end } : { start, end: from }),
@@ -81,13 +90,13 @@ export async function copyPage(copy: PageCopy): Promise<void> {
     previous,
     warning: decoder?.registryProblem ?? undefined,
     openTransaction: plan.openTransaction ?? undefined,
-    missedTombstones: plan.missedTombstones ?? undefined,
+    missedTombstones: missedTombstones ?? undefined,
   };
   await output.write(`${JSON.stringify({ page })}\n`);
 }
 
 /** The lines of the matches, by their places. */
-async function readAgain(copy: PageCopy, matches: readonly Match[]): Promise<Map<string, Uint8Array[]>> {
+async function readAgain(copy: PageRead, matches: readonly Match[]): Promise<Map<string, Uint8Array[]>> {
   const wanted = new Set(matches.map(placeOf));
   const lines = new Map<string, Uint8Array[]>();
   for (let rest = matches.toSorted((one, other) => one.offset - other.offset); rest.length > 0;) {
@@ -105,7 +114,8 @@ async function readAgain(copy: PageCopy, matches: readonly Match[]): Promise<Map
 }
 
 /** Reads and decodes the records in the windows, at most one in each partition. No part is empty. */
-async function* readWindows({ ottla, plan, decoder, output, signal }: PageCopy, windows: readonly OffsetRange[]): AsyncGenerator<Part> {
+async function* readWindows(copy: PageRead, windows: readonly OffsetRange[]): AsyncGenerator<Part> {
+  const { ottla, plan, decoder, output, signal, onMissedTombstones } = copy;
   const { topic } = plan;
   const { bytesPerOffset, minBytes, maxBytes } = PARTITION_FETCH;
   const widest = windows.reduce((most, { start, end }) => Math.max(most, end - start), 0);
@@ -114,7 +124,7 @@ async function* readWindows({ ottla, plan, decoder, output, signal }: PageCopy, 
     until: "end",
     expectsOpenTransactions: true,
     includesSentBack: plan.includesSentBack,
-    ...tombstoneCheck(plan.requiresTombstones ? plan.neededTombstones : null),
+    onMissedTombstones: reportMissedTombstones(plan.neededTombstones, onMissedTombstones),
     offsetReset: "earliest",
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,

@@ -10,7 +10,7 @@ import {
   type RecordPart,
   UsageError,
 } from "@ottla/records";
-import { findNeededTombstones, missedTombstonesError, missedTombstonesHint, type NeededTombstones } from "../reading/needed-tombstones.ts";
+import { findMissedTombstones, type NeededTombstones } from "../reading/needed-tombstones.ts";
 import { ISOLATION, partitionsOf, type RecordSelection } from "../reading/reading.ts";
 import { checkTopic, neededTombstonesOf, parseCursor, withTopic, writeCursor } from "./cursor.ts";
 import type { Direction, OffsetRange } from "./merge.ts";
@@ -32,9 +32,7 @@ export interface PagePlan {
   readonly openTransaction: string | null;
   /** What the cursors carry. */
   readonly neededTombstones: NeededTombstones;
-  /** Whether the page fails if it lacks one of them. */
-  readonly requiresTombstones: boolean;
-  /** What to tell a reader that only looks if tombstones are gone; otherwise null. */
+  /** What to tell the reader if it continues before removed tombstones; otherwise null. */
   readonly missedTombstones: string | null;
   readonly filter: Filter;
   readonly decode: readonly RecordPart[];
@@ -79,12 +77,8 @@ export async function planPage(
   else offsets = await findStartOffsets(ottla, partitions, place, options, () => {});
   const logs = ranges.map((range, at) => ({ ...range, from: clamp(offsets[at] ?? 0, range) }));
   const boundaries = logs.map(({ partition, from }) => ({ topic, partition, offset: from }));
-  // A reader that goes backwards continues no state.
-  const continues = direction === "newer" && (place instanceof Map || place.kind === "offset");
-  const earlier = continues ? neededTombstonesOf(cursor ?? "") : null;
-  const { needed, missed } = await findNeededTombstones(ottla, boundaries, earlier, highWatermarks, signal);
-  const requiresTombstones = direction === "newer" && wanted.onlyLooks !== true;
-  if (missed !== null && requiresTombstones) throw missedTombstonesError(missed);
+  const needed = neededTombstonesOf(cursor ?? "");
+  const missedTombstones = await findMissedTombstones(ottla, boundaries, needed, highWatermarks, signal);
   const hasPrevious = logs.some(({ start, from, end }) => (direction === "newer" ? start < from : from < end));
   const previous = hasPrevious ? withTopic(writeCursor(boundaries, needed), described.id) : null;
   return {
@@ -96,8 +90,8 @@ export async function planPage(
     previous,
     openTransaction,
     neededTombstones: needed,
-    requiresTombstones,
-    missedTombstones: missed && missedTombstonesHint(missed),
+    // A reader that goes backwards does not continue anything.
+    missedTombstones: direction === "newer" ? missedTombstones : null,
     filter,
     decode,
     includesSentBack,

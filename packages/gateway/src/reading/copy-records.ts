@@ -1,7 +1,7 @@
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
 import type { Ottla } from "@ottla/client";
 import { type DecodedRecord, type RecordDecoder, recordJsonPieces } from "@ottla/records";
-import { EventPosition } from "./event-position.ts";
+import { EventPosition, missedTombstonesEvent } from "./event-position.ts";
 import { type ReadProgress, readBatches, type ReadPlan } from "./reading.ts";
 
 /** A response that has had no records for this long gets a heartbeat, so that no proxy closes its connection as idle. */
@@ -57,6 +57,15 @@ export async function copyRecords(options: CopyOptions): Promise<ReadPlan | null
   };
   const writeProgress = (progress: ReadProgress): void =>
     writeUnlessFull(isEvents ? `event: progress\ndata: ${JSON.stringify(progress)}\n\n` : `${JSON.stringify({ progress })}\n`);
+  let notices = "";
+  const writeNotices = (): void => {
+    if (notices !== "") void output.write(notices).catch(() => {});
+    notices = "";
+  };
+  const onMissedTombstones = (missedTombstones: string): void => {
+    notices += isEvents ? missedTombstonesEvent(missedTombstones) : `${JSON.stringify({ missedTombstones })}\n`;
+    if (!isWritingBatch) writeNotices();
+  };
   const writeHeartbeat = (): void => writeUnlessFull(isEvents ? position.positionEvent : LINE_HEARTBEAT);
   // Lines with a fixed end get none: no record may come after it, and the output would end with a blank line.
   const heartbeat = isEvents || reading.ends === null ? setInterval(writeHeartbeat, HEARTBEAT_MS) : undefined;
@@ -68,7 +77,8 @@ export async function copyRecords(options: CopyOptions): Promise<ReadPlan | null
   };
   let rest: ReadPlan | null = null;
   try {
-    for await (const { partition, records, count, nextOffset, workMs } of readBatches(ottla, reading, signal, writeProgress, decoder)) {
+    const batches = readBatches(ottla, reading, signal, onMissedTombstones, writeProgress, decoder);
+    for await (const { partition, records, count, nextOffset, workMs } of batches) {
       let batchMs = workMs;
       isWritingBatch = true;
       for (const texts = formatRecords(records, isEvents ? position : null); ;) {
@@ -81,6 +91,7 @@ export async function copyRecords(options: CopyOptions): Promise<ReadPlan | null
         heartbeat?.refresh();
       }
       isWritingBatch = false;
+      writeNotices();
       position.advance(partition, nextOffset);
       searched += count;
       matched += records.length;

@@ -13,7 +13,7 @@ interface StreamStart {
   readonly starts: readonly Pick<ConsumerRecord, "partition" | "offset">[];
   /** The most records that may follow; Infinity without a limit. */
   readonly limit: number;
-  readonly neededTombstones?: NeededTombstones | null;
+  readonly neededTombstones?: NeededTombstones;
 }
 
 /** A number that tells a topic from an earlier one of the same name: the first 32 bits of its random id.
@@ -110,6 +110,11 @@ function shortOffset(offset: number): string {
  */
 export function endEvent(openTransaction: string | null): string {
   return `event: end\nid: left:0\ndata: ${JSON.stringify({ openTransaction: openTransaction ?? undefined })}\n\n`;
+}
+
+/** Tells an EventSource that it has missed tombstones. The event's name keeps it from `onmessage`. */
+export function missedTombstonesEvent(missedTombstones: string): string {
+  return `event: missed-tombstones\ndata: ${JSON.stringify({ missedTombstones })}\n\n`;
 }
 
 /** Where an earlier request stopped. */

@@ -4,7 +4,7 @@ import { type Clock, delay } from "@ottla/host";
 import { type RecordPart, UsageError } from "@ottla/records";
 import type { ConnectedClient } from "../callers.ts";
 import { copyRecords, type ResponseOutput } from "./copy-records.ts";
-import { endEvent, EventPosition, parseResumePosition } from "./event-position.ts";
+import { endEvent, EventPosition, missedTombstonesEvent, parseResumePosition } from "./event-position.ts";
 import { copyPage } from "../paging/copy-page.ts";
 import { planPage } from "../paging/page-plan.ts";
 import { Parameters } from "../http/parameters.ts";
@@ -32,7 +32,6 @@ const parameterNames = [
   "decode",
   "as-stored",
   "sent-back",
-  "only-looks",
   "page",
   "cursor",
 ];
@@ -84,7 +83,6 @@ export async function readRecords(
     limit: resumed.left ?? given.integer("limit", 1) ?? Infinity,
     progress: given.flag("progress"),
     includesSentBack: given.flag("sent-back"),
-    onlyLooks: given.flag("only-looks"),
     resumed,
   };
   const output: ResponseOutput = {
@@ -108,14 +106,15 @@ export async function readRecords(
     );
   if (direction !== undefined) {
     const plan = await planPage(client.ottla, wanted, { direction, cursor }, signal);
-    prepareStream(request, response, plan.openTransaction);
+    prepareStream(request, response, plan);
     // Nothing tells beforehand how many records a page has to scan.
     if (ReadingThread.isAvailable || plan.decode.length > 0) await readInThread(plan);
     else await copyPage({ ottla: client.ottla, plan, decoder: null, output, signal });
     return void response.end();
   }
   const reading = await planRead(client.ottla, wanted, signal);
-  prepareStream(request, response, reading.openTransaction);
+  prepareStream(request, response, reading);
+  if (isEvents && reading.missedTombstones !== null) response.write(missedTombstonesEvent(reading.missedTombstones));
   // If the connection breaks before the first record, the browser resumes from here.
   if (isEvents) response.write(new EventPosition(reading).positionEvent);
   // The client learns at once that it is connected, however long the first record takes.

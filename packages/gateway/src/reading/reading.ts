@@ -15,7 +15,7 @@ import {
 } from "@ottla/records";
 import type { UnreadBatch } from "@ottla/client/internal";
 import { type ResumePosition, topicTagOf } from "./event-position.ts";
-import { findNeededTombstones, missedTombstonesError, type NeededTombstones, tombstoneCheck } from "./needed-tombstones.ts";
+import { findMissedTombstones, type NeededTombstones, reportMissedTombstones } from "./needed-tombstones.ts";
 import { holdBatches } from "./read-budget.ts";
 
 export const ISOLATION = "read_committed";
@@ -53,8 +53,6 @@ export interface RecordSelection {
   readonly progress?: boolean | undefined;
   /** Whether to return the dead letters that were sent back to a group too, and not only their originals. */
   readonly includesSentBack?: boolean | undefined;
-  /** Whether the reader keeps nothing from earlier records, so that it needs no tombstones. */
-  readonly onlyLooks?: boolean | undefined;
   /** Where an earlier request stopped. It overrides `from`. */
   readonly resumed?: ResumePosition;
 }
@@ -77,8 +75,9 @@ export interface ReadPlan {
   readonly decode: readonly RecordPart[];
   readonly returnsStored: boolean;
   readonly includesSentBack: boolean;
-  /** Null for a reader that only looks. */
-  readonly neededTombstones: NeededTombstones | null;
+  /** What to tell the reader if it continues before removed tombstones; otherwise null. */
+  readonly missedTombstones: string | null;
+  readonly neededTombstones: NeededTombstones;
   readonly limit: number;
   /** The offset range of each partition against which progress is measured; null if no progress was requested. */
   readonly progressRanges: readonly (Offset & { readonly end: number })[] | null;
@@ -132,11 +131,8 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
   // A resumed request has no offset for a partition that was added since the earlier request. It reads that one from 0, as the earlier
   // request would have.
   const starts = partitions.map((each, at) => ({ ...each, offset: resumedOffsets?.get(each.partition) ?? fromOffsets[at] ?? 0 }));
-  const continues = isResumed || fromPosition.kind === "offset";
-  const earlier = continues ? (resumed?.neededTombstones ?? new Map<number, number>()) : null;
-  const tombstones =
-    wanted.onlyLooks === true ? null : await findNeededTombstones(ottla, starts, earlier, found?.highWatermarks ?? [], signal);
-  if (tombstones?.missed) throw missedTombstonesError(tombstones.missed);
+  const neededTombstones = new Map(resumedOffsets === undefined ? [] : resumed?.neededTombstones);
+  const missedTombstones = await findMissedTombstones(ottla, starts, neededTombstones, found?.highWatermarks ?? [], signal);
   const ranges = starts.map((start) => ({ ...start, end: Math.max(start.offset, found?.ends.endOffsetOf(start) ?? 0) }));
   return {
     owner: wanted.owner,
@@ -149,7 +145,8 @@ export async function planRead(ottla: Ottla, wanted: RecordSelection, signal: Ab
     decode,
     returnsStored: wanted.returnsStored === true,
     includesSentBack,
-    neededTombstones: tombstones?.needed ?? null,
+    missedTombstones,
+    neededTombstones,
     limit,
     progressRanges: progress ? ranges : null,
   };
@@ -164,11 +161,13 @@ export function partitionsOf({ partitions }: TopicDescription, { topic, partitio
 }
 
 /** Reads the wanted records, batch by batch.
+ * @param onMissedTombstones called if compaction removes tombstones ahead of the reader while it reads
  * @param onProgress called when reading begins, then twice a second while it advances */
 export async function* readBatches(
   ottla: Ottla,
   plan: ReadPlan,
   signal: AbortSignal,
+  onMissedTombstones: (notice: string) => void,
   onProgress: (progress: ReadProgress) => void = () => {},
   decoder: RecordDecoder | null = null,
 ): AsyncGenerator<ReadBatch> {
@@ -189,7 +188,7 @@ export async function* readBatches(
     isolation: ISOLATION,
     prefetchBytes: PREFETCH_BYTES,
     includesSentBack,
-    ...tombstoneCheck(neededTombstones),
+    onMissedTombstones: reportMissedTombstones(neededTombstones, onMissedTombstones),
     signal,
     ...until,
   });

@@ -33,7 +33,7 @@ export interface CompactionRules {
    * Whether a tombstone or transaction marker at this offset is old enough to be removed. A true result already counts it as removed, so
    * the caller must remove it.
    */
-  tryRemoveTombstone(offset: number): boolean;
+  tryRemoveTombstone(offset: number, kind: "tombstone" | "marker"): boolean;
 }
 
 /** Removes the records of a batch that are superseded, aborted, without a key or below the log start, and its expired tombstones.
@@ -42,7 +42,7 @@ export async function compactBatch(batch: SourceBatch, rules: CompactionRules): 
   const { header, bytes } = batch;
   const { producers, codecs } = rules;
   // A transaction marker expires like a tombstone, unless it is its producer's last one.
-  if (header.isControl) return producers.isLast(header) || !rules.tryRemoveTombstone(header.baseOffset) ? bytes : null;
+  if (header.isControl) return producers.isLast(header) || !rules.tryRemoveTombstone(header.baseOffset, "marker") ? bytes : null;
   // The result if no record is kept: the batch is left out, except that a producer's last batch stays without its records.
   const emptied = (): Uint8Array | null =>
     producers.isLast(header) ? compactedBatch(bytes, { bytes: NO_RECORDS, codec: "none", count: 0, maxTimestamp: -1 }) : null;
@@ -112,7 +112,7 @@ function isKept({ offset, keyStart, keyLength, isTombstone }: RecordScanner, key
   // Remove the record if its key has a later one. The bitmap `superseded` answers that for a range of offsets; outside it, look up the
   // key's last offset.
   if (superseded.covers(offset) ? superseded.has(offset) : map.get(keys, keyStart, keyLength) > offset) return false;
-  return !isTombstone || !rules.tryRemoveTombstone(offset);
+  return !isTombstone || !rules.tryRemoveTombstone(offset, "tombstone");
 }
 
 function join(bytes: Uint8Array, { sizeBytes, runs }: KeptRecords): Uint8Array {

@@ -51,7 +51,18 @@ test("compaction removes a key's values first, and its tombstone once delete.ret
   expect(keyed.log.tombstonesRemovedTo).toBe(21);
   await keyed.check();
   await keyed.crash("none");
-  expect(keyed.log.tombstonesRemovedTo).toBe(21);
+  expect([keyed.log.tombstonesRemovedTo, keyed.log.deletionsRemovedTo]).toEqual([21, 21]);
+});
+
+test.each([
+  [0, 0],
+  [7, 7],
+  [undefined, 30],
+])("a copy of a log whose last removed tombstone ends at %s knows that offset as %i after a restart", async (given, known) => {
+  const keyed = await filled(0, 2);
+  await keyed.rig.run(keyed.log.resetTo(0, 30, given));
+  await keyed.crash("none");
+  expect([keyed.log.tombstonesRemovedTo, keyed.log.deletionsRemovedTo]).toEqual([30, known]);
 });
 
 test("with little memory a log is compacted a part at a time", async () => {

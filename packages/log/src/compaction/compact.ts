@@ -56,10 +56,12 @@ export class Compaction {
   readonly #maintenance: LogMaintenance;
   readonly #options: CompactionOptions;
   /**
-   * The offset after the last tombstone that this compaction has removed. It rises as soon as a tombstone is left out of a new segment,
+   * The offset after the last tombstone or marker that this compaction has removed. It rises as soon as one is left out of a new segment,
    * before that segment replaces the old ones.
    */
   #tombstonesRemovedTo = 0;
+  /** The same without the markers. Readers get it only with the new segment, because until then they still get the tombstones. */
+  #deletionsRemovedTo = 0;
   /** The offset up to which this run compacts the log, exclusive. The first pass determines it. */
   #until = 0;
   /**
@@ -127,10 +129,11 @@ export class Compaction {
       producers,
       codecs,
       pace,
-      tryRemoveTombstone: (offset) => {
+      tryRemoveTombstone: (offset, kind) => {
         if (offset >= expiredBelowOffset) this.#keptTombstones++;
         if (offset >= expiredBelowOffset || !this.#options.mayRemoveTombstone(offset)) return false;
         this.#tombstonesRemovedTo = Math.max(this.#tombstonesRemovedTo, offset + 1);
+        if (kind === "tombstone") this.#deletionsRemovedTo = Math.max(this.#deletionsRemovedTo, offset + 1);
         return true;
       },
     };
@@ -270,6 +273,7 @@ export class Compaction {
       () => ({
         ...core.compaction,
         tombstonesRemovedTo: Math.max(core.compaction.tombstonesRemovedTo, this.#tombstonesRemovedTo),
+        deletionsRemovedTo: Math.max(core.compaction.deletionsRemovedTo, this.#deletionsRemovedTo),
         // Unknown until this compaction has finished, which it may never do.
         tombstoneBytes: 0,
         // `sparseTo` is the offset below which a batch may have fewer records than offsets. That now includes the batches of the new

@@ -7,12 +7,18 @@ export interface Cleaning {
   readonly timeMs: number;
 }
 
-/** The compaction progress of a log, which is saved with the log's state. */
-export interface CompactionState {
-  /** The finished compactions, in order of offset and time. Records from the offset of the last one on were never compacted. */
-  readonly cleanings: readonly Cleaning[];
+/** What compaction has removed that a reader or replica which is behind would have needed. A copy of the log inherits it. */
+export interface RemovedTombstones {
   /** Below this offset tombstones and transaction markers may be missing. */
   readonly tombstonesRemovedTo: number;
+  /** The same without the markers, which delete no key: the offset after the last tombstone that was removed. */
+  readonly deletionsRemovedTo: number;
+}
+
+/** The compaction progress of a log, which is saved with the log's state. */
+export interface CompactionState extends RemovedTombstones {
+  /** The finished compactions, in order of offset and time. Records from the offset of the last one on were never compacted. */
+  readonly cleanings: readonly Cleaning[];
   /** An estimate of the space that the last compaction left to tombstones and transaction markers, which their expiry will free. */
   readonly tombstoneBytes: number;
   /** Below this offset a batch may differ from the one that was written: compaction has removed records, or it is a recovered marker. */
@@ -24,7 +30,14 @@ export interface CompactionState {
   readonly swap: { readonly base: number; readonly endOffset: number } | null;
 }
 
-export const neverCompacted: CompactionState = { cleanings: [], tombstonesRemovedTo: 0, tombstoneBytes: 0, sparseTo: 0, swap: null };
+export const neverCompacted: CompactionState = {
+  cleanings: [],
+  tombstonesRemovedTo: 0,
+  deletionsRemovedTo: 0,
+  tombstoneBytes: 0,
+  sparseTo: 0,
+  swap: null,
+};
 
 /** The maximum length of {@link CompactionState.cleanings}. */
 const MAX_CLEANINGS = 32;
@@ -70,6 +83,7 @@ export function truncateCompactionState(state: CompactionState, endOffset: numbe
     ...state,
     cleanings: kept,
     tombstonesRemovedTo: Math.min(state.tombstonesRemovedTo, endOffset),
+    deletionsRemovedTo: Math.min(state.deletionsRemovedTo, endOffset),
     sparseTo: Math.min(state.sparseTo, endOffset),
   };
 }

@@ -56,9 +56,11 @@ export function encodeState(name: string, state: LogState): Uint8Array {
   fields.u8(state.relaxedDurability ? 1 : 0);
   // The rest is optional, and a record ends with the last part that it needs.
   if (state.compaction !== neverCompacted || state.journalId !== 0) encodeCompaction(fields, state.compaction);
-  const { tombstoneBytes } = state.compaction;
-  if (state.journalId !== 0 || tombstoneBytes !== 0) fields.i64(state.journalId);
-  if (tombstoneBytes !== 0) fields.i64(tombstoneBytes);
+  const { tombstoneBytes, tombstonesRemovedTo, deletionsRemovedTo } = state.compaction;
+  const tail = [state.journalId, tombstoneBytes, deletionsRemovedTo];
+  const defaults = [0, 0, tombstonesRemovedTo];
+  const needed = tail.findLastIndex((value, at) => value !== defaults[at]) + 1;
+  for (const value of tail.slice(0, needed)) fields.i64(value);
   return fields.toBytes();
 }
 
@@ -78,7 +80,14 @@ function decodeCompaction(fields: FieldReader): CompactionState {
   const sparseTo = fields.i64();
   const swap = { base: fields.i64(), endOffset: fields.i64() };
   const cleanings = Array.from({ length: fields.count(CLEANING_BYTES) }, () => ({ offset: fields.i64(), timeMs: fields.i64() }));
-  return { cleanings, tombstonesRemovedTo, tombstoneBytes: 0, sparseTo, swap: swap.base < 0 ? null : swap };
+  return {
+    cleanings,
+    tombstonesRemovedTo,
+    deletionsRemovedTo: tombstonesRemovedTo,
+    tombstoneBytes: 0,
+    sparseTo,
+    swap: swap.base < 0 ? null : swap,
+  };
 }
 
 export function encodeRemoved(name: string): Uint8Array {
@@ -117,6 +126,7 @@ export function decodeState(record: Uint8Array): { name: string; state: LogState
   let compaction = fields.left > 0 ? decodeCompaction(fields) : neverCompacted;
   const journalId = fields.left > 0 ? fields.i64() : 0;
   if (fields.left > 0) compaction = { ...compaction, tombstoneBytes: fields.i64() };
+  if (fields.left > 0) compaction = { ...compaction, deletionsRemovedTo: fields.i64() };
   return { name, state: { startOffset, recoveryPoint: point, epochs, segments, damage, relaxedDurability, compaction, journalId } };
 }
 

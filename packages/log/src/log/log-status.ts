@@ -202,6 +202,11 @@ export class LogStatus {
     return Math.max(this.#core.compaction.tombstonesRemovedTo, this.#core.runningCompaction?.tombstonesRemovedTo ?? 0);
   }
 
+  /** The offset after the last tombstone that compaction has removed. Unlike {@link tombstonesRemovedTo}, it ignores markers. */
+  get deletionsRemovedTo(): number {
+    return this.#core.compaction.deletionsRemovedTo;
+  }
+
   /** Below this offset all records were compacted: only the last record of each key is left. */
   get compactedTo(): number {
     return compactedTo(this.#core.compaction);

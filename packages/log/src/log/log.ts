@@ -168,11 +168,11 @@ export class Log extends LogStatus {
   /**
    * Deletes all batches and starts an empty log at `offset`. The caller must not append until the promise resolves; the reset is durable
    * then.
-   * @param tombstonesRemovedTo the offset below which compaction has removed tombstones at the replica from which the records will be
-   *   copied
+   * @param tombstonesRemovedTo that of the replica from which the records will be copied
+   * @param deletionsRemovedTo that of the same replica. If it does not tell, any removed marker may have been a tombstone.
    */
-  resetTo(offset: number, tombstonesRemovedTo = 0): Promise<void> {
-    return this.#maintenance.resetTo(offset, tombstonesRemovedTo);
+  resetTo(offset: number, tombstonesRemovedTo = 0, deletionsRemovedTo = tombstonesRemovedTo): Promise<void> {
+    return this.#maintenance.resetTo(offset, { tombstonesRemovedTo, deletionsRemovedTo });
   }
 
   /**

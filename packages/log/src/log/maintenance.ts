@@ -1,5 +1,5 @@
 import { assert, ProtocolError } from "@ottla/protocol";
-import { type Cleaning, type CompactionState, withCleaning } from "../compaction/compaction-state.ts";
+import { type Cleaning, type CompactionState, type RemovedTombstones, withCleaning } from "../compaction/compaction-state.ts";
 import { findReplacement, replaceDamage, type Replacement } from "../compaction/replace-damage.ts";
 import { finishSwap, swapSegments } from "../compaction/swap.ts";
 import type { Mark } from "../directory/mark.ts";
@@ -42,11 +42,10 @@ export class LogMaintenance {
 
   /**
    * Deletes all batches and starts an empty log at `offset`.
-   * @param tombstonesRemovedTo the offset below which compaction has removed tombstones in the replica from which the records will be
-   *   copied
+   * @param removed what compaction has removed in the replica from which the records will be copied
    */
-  resetTo(offset: number, tombstonesRemovedTo: number): Promise<void> {
-    return this.#changeEnd(`reset log ${this.#core.name} to offset ${offset}`, (core) => () => reset(core, offset, tombstonesRemovedTo));
+  resetTo(offset: number, removed: RemovedTombstones): Promise<void> {
+    return this.#changeEnd(`reset log ${this.#core.name} to offset ${offset}`, (core) => () => reset(core, offset, removed));
   }
 
   /** Replaces the `former` segments by the compacted segment that was built from them.

@@ -330,14 +330,15 @@ class Recovery {
     // `tombstonesRemovedTo` is the offset below which tombstones may be missing. Without a reliable saved state, assume the worst: any
     // record that compaction has removed may have been a tombstone.
     if (this.#options.statesDamaged)
-      return sparseTo === 0 ? neverCompacted : { ...neverCompacted, tombstonesRemovedTo: sparseTo, sparseTo };
+      return sparseTo === 0 ? neverCompacted : { ...neverCompacted, tombstonesRemovedTo: sparseTo, deletionsRemovedTo: sparseTo, sparseTo };
     const saved = this.#state?.compaction ?? neverCompacted;
     const known =
       sparseTo > saved.sparseTo || saved.swap !== null ? { ...saved, sparseTo: Math.max(sparseTo, saved.sparseTo), swap: null } : saved;
     // Do not cut `tombstonesRemovedTo` to the log end. A replica that is still copying a compacted log has taken the value from that log,
     // so it also applies to records that are yet to be copied.
-    return this.#end.offset < saved.tombstonesRemovedTo
-      ? { ...truncateCompactionState(known, this.#end.offset), tombstonesRemovedTo: saved.tombstonesRemovedTo }
+    const { tombstonesRemovedTo, deletionsRemovedTo } = saved;
+    return this.#end.offset < tombstonesRemovedTo
+      ? { ...truncateCompactionState(known, this.#end.offset), tombstonesRemovedTo, deletionsRemovedTo }
       : truncateCompactionState(known, this.#end.offset);
   }
 }

@@ -210,7 +210,7 @@ class Sending {
       partition,
       offset: first === 0 ? ("beginning" as const) : first,
     }));
-    await using consumer = this.#ottla.consumer({ assign, until: "end", offsetReset: "earliest", onlyLooks: true, signal });
+    await using consumer = this.#ottla.consumer({ assign, until: "end", offsetReset: "earliest", signal });
     yield* consumer;
   }
 

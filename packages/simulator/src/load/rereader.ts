@@ -70,7 +70,6 @@ export class Rereader extends RestartingProgram<RereaderOptions> {
   ): Promise<number> {
     await using consumer = ottla.consumer({
       assign: [{ topic, partition, offset: from }],
-      onlyLooks: true,
       offsetReset: "earliest",
       until: "end",
       ...limits,

@@ -158,7 +158,7 @@ export class RemoteLoad {
       for (let waitedMs = 0; waitedMs < remote.intervalMs && requests.put === putsBefore; waitedMs += 50) await delay(clock, 50);
       const beganMs = clock.monotonicMs();
       const { offset } = await producer.send(place.topic, { value: "local", partition: 0 });
-      await using consumer = ottla.consumer({ assign: [{ ...place, offset }], isolation: "read_uncommitted", count: 1, onlyLooks: true });
+      await using consumer = ottla.consumer({ assign: [{ ...place, offset }], isolation: "read_uncommitted", count: 1 });
       for await (const _ of consumer);
       const ms = clock.monotonicMs() - beganMs;
       this.timings.push({ target: "L14 a send and its read while the object store is silent", limitMs, ms });

@@ -217,7 +217,7 @@ export class Positions<Tx> {
     if (target !== partition.position || partition.failure !== null) {
       const level = this.#aligned.has(partition) ? "warn" : "info";
       client.cluster.logger[level]({ group, from: partition.position }, `${label} continues at offset ${target}, which ${table} has`);
-      await source.partitions.seek([{ partition, target }], { isStored: !this.#aligned.has(partition) });
+      await source.partitions.seek([{ partition, target }]);
     }
     this.#aligned.set(partition, { generation: partition.generation, firstOffset: row.firstOffset, nextOffset });
   }

@@ -92,12 +92,7 @@ async function lastReceiptWithin(
   const { host, requestTimeoutMs } = ottla.context.cluster;
   const { signal, cancel, onProgress } = stallDeadline(host.clock, requestTimeoutMs, `Reading "${topic}"`, parent);
   try {
-    await using consumer = ottla.consumer({
-      assign: [{ topic, partition: 0, offset: from }],
-      offsetReset: "earliest",
-      onlyLooks: true,
-      signal,
-    });
+    await using consumer = ottla.consumer({ assign: [{ topic, partition: 0, offset: from }], offsetReset: "earliest", signal });
     let last: string | null = null;
     for await (const { offset, key, value } of consumer) {
       if (offset >= until) return last;

@@ -67,7 +67,7 @@ export class GlobalTables {
           assign,
           offsetReset: "earliest",
           failsOnLostRecords: true,
-          failsOnMissedTombstones: () => true,
+          onMissedTombstones: () => true,
           ...this.#limits,
         });
         return await applyAll(this.values, table, consumer, this.#codecs);

@@ -39,7 +39,7 @@ export async function restore(options: {
       until: "end",
       expectsOpenTransactions: true,
       failsOnLostRecords: true,
-      failsOnMissedTombstones: () => copy.onTombstonesRemoved(),
+      onMissedTombstones: () => copy.onTombstonesRemoved(),
       expectsDeletedRecords: true,
       signal,
     });

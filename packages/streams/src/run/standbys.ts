@@ -150,7 +150,7 @@ export class Standbys implements AsyncDisposable {
     const reader = ottla.consumer({
       assign,
       failsOnLostRecords: true,
-      failsOnMissedTombstones: (source) => bySource.get(partitionName(source))?.onTombstonesRemoved() === true,
+      onMissedTombstones: (source) => bySource.get(partitionName(source))?.onTombstonesRemoved() === true,
       expectsDeletedRecords: true,
     });
     this.#reader = reader;

@@ -52,7 +52,7 @@ export async function truncateLog(
  */
 export async function resetLog(
   replica: Replica,
-  { offset, tombstonesRemovedTo }: Pick<pb.AttachedPartition, "offset" | "tombstonesRemovedTo">,
+  { offset, tombstonesRemovedTo, deletionsRemovedTo }: Pick<pb.AttachedPartition, "offset" | "tombstonesRemovedTo" | "deletionsRemovedTo">,
   snapshot: ProducerSnapshotAt | null,
   { leader }: Following,
 ): Promise<void> {
@@ -61,7 +61,7 @@ export async function resetLog(
   // The snapshot is saved first. If the power fails before the reset, the snapshot is above the log end and is removed at the next start;
   // after the reset it is valid.
   if (snapshot !== null && snapshot.offset === offset) await producers.installSnapshot(offset, snapshot.bytes);
-  await producers.reloadAfter(environment.clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo));
+  await producers.reloadAfter(environment.clock.wallMs(), () => log.resetTo(offset, tombstonesRemovedTo, deletionsRemovedTo));
   replica.clampHighWatermark();
   environment.logger.info(
     { partition: name, leader, fromEnd, offset },

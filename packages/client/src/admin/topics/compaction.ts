@@ -2,18 +2,10 @@ import { ProtocolError } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { requestFromLeaders } from "../../connection/leader-requests.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
+import type { Compaction } from "../../consumer/fetch/missed-tombstones.ts";
 import type { TopicPartition } from "../../records.ts";
 import { LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { resolvedTopic, withTopics } from "./resolve.ts";
-
-/** How far a log is compacted. */
-export interface Compaction {
-  readonly logStartOffset: number;
-  /** The first offset that was never compacted. */
-  readonly compactedTo: number;
-  /** Below this offset, tombstones and transaction markers may be missing. */
-  readonly tombstonesRemovedTo: number;
-}
 
 /**
  * Asks the leaders how far some partitions of one topic are compacted. Only the answer to a fetch says that, so this fetches at the ends of

@@ -7,7 +7,6 @@ import type { TopicCodecs } from "../../topic/topic-codecs.ts";
 import type { SeekTarget } from "../api.ts";
 import type { Commits } from "../offsets/commits.ts";
 import { resolveSeekTargets } from "../partitions/locate.ts";
-import { offsetOfTarget } from "../fetch/missed-tombstones.ts";
 import { Partition } from "../partitions/partition.ts";
 import type { ConsumerSettings, Assignment } from "../settings.ts";
 import { findReadEnds } from "../partitions/stable-ends.ts";
@@ -133,7 +132,6 @@ async function setStarts(
   const targets = partitionsToStart.map(({ partition, start }) => {
     const target = start ?? (partition.committed < 0 ? undefined : partition.committed);
     if (target === undefined && settings.offsetReset === "none") throw noStartError(partition, settings);
-    partition.givenStartOffset = offsetOfTarget(start);
     return { partition, target: target ?? fallback };
   });
   // A target is "beginning", "end", a timestamp or an offset.

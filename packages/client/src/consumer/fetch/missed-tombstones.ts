@@ -1,76 +1,80 @@
-import type { Logger } from "@ottla/runtime";
+// A reader that continues before a tombstone which compaction has removed may keep a deleted key. Only the reader knows whether it keeps
+// anything, so every such reader is told, once, and reads on.
+import { errorLogger, type Logger } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";
 import { ConsumeError } from "../../errors.ts";
-import type { SeekTarget } from "../api.ts";
+import type { TopicPartitionOffset } from "../../records.ts";
 import type { Partition } from "../partitions/partition.ts";
 import type { ConsumerSettings } from "../settings.ts";
 
-type TombstoneSettings = Pick<ConsumerSettings, "group" | "expectsDeletedRecords" | "failsOnMissedTombstones" | "onlyLooks">;
+const NAMED_PARTITIONS_MAX = 3;
 
-/** @returns -1 for a target that a program cannot have stored as its progress, such as a time */
-export function offsetOfTarget(target: SeekTarget | null): number {
-  if (typeof target === "number") return target;
-  return target !== null && typeof target === "object" && "offset" in target ? target.offset : -1;
+/** How far a log is compacted. */
+export type Compaction = Pick<pb.FetchedPartition, "logStartOffset" | "compactedTo" | "tombstonesRemovedTo">;
+
+/** A reader's position, and the log that it reads there. */
+export interface CompactedPosition extends TopicPartitionOffset {
+  readonly log: Compaction;
 }
 
-/** The offset up to which the reader has got records of the partition, across seeks; -1 if it has got none. */
-export function readUntilOf({ offsets, readUntilLastSeek }: Partition): number {
-  return Math.max(readUntilLastSeek, offsets.lastDelivered < 0 ? -1 : offsets.position);
+/**
+ * Decides whether a reader has missed tombstones.
+ * @param neededFrom what the previous check of this reader returned; null for its first check, at which the log's start is a fresh start
+ * @returns `neededFrom`: removed tombstones below this offset are no news to the reader
+ */
+export function checkTombstones({ offset, log }: CompactedPosition, neededFrom: number | null): { isMissed: boolean; neededFrom: number } {
+  // A reader that begins now never sees the values that compaction has removed, so it does not need their tombstones. Using the same
+  // offset after a miss keeps a running compaction, which removes tombstones bit by bit, from causing one report after another.
+  const compactedTo = Math.max(log.tombstonesRemovedTo, log.compactedTo);
+  if (offset === 0 || (neededFrom === null && offset <= log.logStartOffset)) return { isMissed: false, neededFrom: compactedTo };
+  const isMissed = log.tombstonesRemovedTo > Math.max(offset, neededFrom ?? 0);
+  return { isMissed, neededFrom: isMissed ? compactedTo : (neededFrom ?? 0) };
 }
 
-/** Reports that compaction has removed tombstones which the reader has not got, and whose keys it may still have. */
+/** What every interface tells a reader that has missed tombstones at these positions. */
+export function missedTombstonesNotice(missed: readonly CompactedPosition[]): string {
+  const named = missed
+    .slice(0, NAMED_PARTITIONS_MAX)
+    .map(({ topic, partition, offset, log }) => `offsets ${offset} to ${log.tombstonesRemovedTo - 1} of ${topic}-${partition}`);
+  const others = missed.length > named.length ? `, and ${missed.length - named.length} more` : "";
+  return `Compaction has removed tombstones in ${named.join(", ")}${others}. State that was built from earlier records may keep deleted keys: rebuild it from the beginning of the topic. Raise delete.retention.ms to allow longer pauses`;
+}
+
+type TombstoneSettings = Pick<ConsumerSettings, "group" | "expectsDeletedRecords" | "onMissedTombstones">;
+
+/** Applies {@link checkTombstones} to the fetches of a consumer. */
 export class MissedTombstones {
   readonly #settings: TombstoneSettings;
   readonly #logger: Logger;
+  /** By topic id and partition, the offset below which the reader was told. It outlasts seeks and rebalances. */
+  toldTo = new Map<string, number>();
 
   constructor(settings: TombstoneSettings, logger: Logger) {
     this.#settings = settings;
     this.#logger = logger;
   }
 
-  /** Call this before the partition moves.
-   * @param isStored whether the target is known to be the reader's stored progress, whatever it was delivered before */
-  onSeek(partition: Partition, target: SeekTarget, isStored: boolean): void {
-    const offset = offsetOfTarget(target);
-    const readUntil = isStored ? -1 : readUntilOf(partition);
-    partition.readUntilLastSeek = readUntil;
-    if (offset >= 0 && offset <= readUntil) {
-      // The reader repeats records, and still needs the tombstones that it has not reached.
-      partition.needsTombstonesFrom = Math.max(partition.needsTombstonesFrom ?? 0, readUntil);
-      return;
-    }
-    partition.needsTombstonesFrom = null;
-    // A reader that jumps ahead after it has read records skips the rest on purpose.
-    partition.givenStartOffset = readUntil < 0 ? offset : -1;
-  }
-
   /** Call this before the records of the answer are buffered.
-   * @returns the error with which the partition fails in place of a report, for a reader that rebuilds its state */
-  onFetched(partition: Partition, { tombstonesRemovedTo, compactedTo, logStartOffset }: pb.FetchedPartition): ConsumeError | null {
-    const { group, expectsDeletedRecords, failsOnMissedTombstones, onlyLooks } = this.#settings;
-    const { fetchOffset: from, label } = partition;
-    // A reader that begins now never sees the values that compaction has removed, so it does not need their tombstones.
-    const notNeededNow = Math.max(tombstonesRemovedTo, compactedTo);
-    const mayBeStoredOffset = from === partition.givenStartOffset && from > logStartOffset && !onlyLooks;
-    const resumes = from === partition.committed || mayBeStoredOffset || failsOnMissedTombstones !== null;
-    if (from === 0) partition.needsTombstonesFrom = notNeededNow;
-    partition.needsTombstonesFrom ??= resumes ? from : notNeededNow;
-    if (tombstonesRemovedTo <= Math.max(from, partition.needsTombstonesFrom)) return null;
-
-    const place = { topic: partition.topic.name, partition: partition.partition };
-    const reader = group === null ? "this consumer" : `group "${group}"`;
-    // The broker counts removed transaction markers too, and a stored offset does not tell when the reading began.
-    const what = `${reader} may have missed tombstones in offsets ${from} to ${tombstonesRemovedTo - 1} of ${label}, because compaction has removed tombstones or transaction markers there`;
-    if (failsOnMissedTombstones !== null)
-      return failsOnMissedTombstones(place, tombstonesRemovedTo)
-        ? new ConsumeError("OFFSET_OUT_OF_RANGE", place.topic, place.partition, what)
+   * @returns the error with which the partition fails, for a reader that rebuilds its state */
+  onFetched(partition: Partition, log: Compaction): ConsumeError | null {
+    const { group, expectsDeletedRecords, onMissedTombstones } = this.#settings;
+    const position = { topic: partition.topic.name, partition: partition.partition, offset: partition.fetchOffset, log };
+    // Stored progress may lie exactly at the log's start, if retention has deleted what was read.
+    const isStored = position.offset === partition.committed || onMissedTombstones !== null;
+    const { isMissed, neededFrom } = checkTombstones(position, partition.needsTombstonesFrom ?? (isStored ? 0 : null));
+    if (isMissed && onMissedTombstones !== null)
+      return onMissedTombstones(position)
+        ? new ConsumeError("OFFSET_OUT_OF_RANGE", position.topic, position.partition, missedTombstonesNotice([position]))
         : null;
-    // A running compaction raises `tombstonesRemovedTo` bit by bit, which must not repeat the message for each fetch.
-    partition.needsTombstonesFrom = notNeededNow;
-    // A client without a logger reports only errors.
-    this.#logger[expectsDeletedRecords ? "debug" : "error"](
-      { ...place, from, to: tombstonesRemovedTo },
-      `${what}; continuing. State that was built from earlier records may keep deleted keys: discard it and read the topic from the beginning (for a stream application, run "ottla streams reset"). Nothing is wrong if there is no such state, or if the reading began at the beginning less than delete.retention.ms ago, and was only interrupted. Raise that setting to allow longer pauses`,
+    partition.needsTombstonesFrom = neededFrom;
+    if (!isMissed || expectsDeletedRecords) return null;
+    const key = `${partition.topic.id}/${partition.partition}`;
+    if (log.tombstonesRemovedTo <= (this.toldTo.get(key) ?? 0)) return null;
+    this.toldTo.set(key, neededFrom);
+    // The default logger shows only errors, as process warnings.
+    this.#logger[this.#logger === errorLogger ? "error" : "warn"](
+      { group, topic: position.topic, partition: position.partition, code: "MISSED_TOMBSTONES" },
+      missedTombstonesNotice([position]),
     );
     return null;
   }

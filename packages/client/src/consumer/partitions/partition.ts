@@ -73,12 +73,8 @@ export class Partition {
   readonly fetchState = new FetchState();
   /** Only for a topic without an id, from the first fetch after a seek. */
   logIdentity: LogIdentity | null = null;
-  /** The reader has no value that a tombstone below this offset deletes; null until the first fetch after the application's seek. */
+  /** Removed tombstones below this offset are no news to the reader; null until the first fetch after the application's seek. */
   needsTombstonesFrom: number | null = null;
-  /** The offset that the application named, in `assign` or a seek, before it had got a record; -1 if none. It may have stored that offset. */
-  givenStartOffset = -1;
-  /** How far the reader had got before its last seek or rewind; -1 if it had got no record. */
-  readUntilLastSeek = -1;
   /** Whether the reader is still processing records. */
   readonly processing = new ProcessingState();
   /**

@@ -11,7 +11,7 @@ import { DroppedRecords } from "../offsets/dropped-records.ts";
 import { Fetcher } from "../fetch/fetcher.ts";
 import { resolveSeekTargets, resetOffset, type PartitionTarget } from "./locate.ts";
 import type { LogChange } from "../fetch/log-identity.ts";
-import { MissedTombstones, readUntilOf } from "../fetch/missed-tombstones.ts";
+import { MissedTombstones } from "../fetch/missed-tombstones.ts";
 import type { Cursor, Partition } from "./partition.ts";
 import { ReadyPartitions } from "../deliver/ready-partitions.ts";
 import { type ConsumerSettings, offsetResetOf } from "../settings.ts";
@@ -104,6 +104,7 @@ export class Partitions {
   continueFrom(previous: Partitions, partitions: readonly Partition[]): void {
     this.#predecessors = new Map(partitions.map((partition) => [partition.label, partition]));
     this.#allPaused = previous.#allPaused;
+    this.#missedTombstones.toldTo = previous.#missedTombstones.toldTo;
     for (const [label, paused] of previous.#pausedByLabel) this.#pausedByLabel.set(label, paused);
     for (const label of previous.#removedLabels) this.#removedLabels.add(label);
     this.#ready.decodesLazily = previous.#ready.decodesLazily;
@@ -114,13 +115,12 @@ export class Partitions {
     return this.#predecessors !== null;
   }
 
-  /** Gives the partition the end offset and the progress of its predecessor, which it returns only once. */
+  /** Gives the partition the end offset of its predecessor, which it returns only once. */
   #inherit(partition: Partition): Partition | undefined {
     const predecessor = this.#predecessors?.get(partition.label);
     this.#predecessors?.delete(partition.label);
     if (predecessor?.topic.id !== partition.topic.id) return undefined;
     partition.endOffset = predecessor.endOffset;
-    partition.readUntilLastSeek = readUntilOf(predecessor);
     return predecessor;
   }
 
@@ -278,7 +278,6 @@ export class Partitions {
 
   /** Delivers the records of the partition again from `offset` on, because the reader did not process them. */
   rewind(partition: Partition, offset: number): void {
-    partition.readUntilLastSeek = readUntilOf(partition);
     this.#fetcher.onBufferFreed(partition.rewind(offset));
   }
 
@@ -321,12 +320,11 @@ export class Partitions {
   }
 
   /** Discards the fetched records of the partitions, and continues at the targets.
-   * @param options.isStored the targets are the reader's stored progress, and it has used none of the records delivered so far
    * @throws ConsumeError */
-  async seek(targets: readonly PartitionTarget[], { isStored = false }: { readonly isStored?: boolean } = {}): Promise<void> {
-    for (const { partition, target } of targets) {
+  async seek(targets: readonly PartitionTarget[]): Promise<void> {
+    for (const { partition } of targets) {
       this.#inherit(partition);
-      this.#missedTombstones.onSeek(partition, target, isStored);
+      partition.needsTombstonesFrom = null;
       this.#fetcher.onBufferFreed(partition.clearPosition());
     }
     await this.moveToTargets(targets);

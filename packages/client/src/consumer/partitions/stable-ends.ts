@@ -1,6 +1,6 @@
 // A read_committed reader cannot get past an open transaction, not even to the acknowledged records of other producers. A read that ends
 // therefore waits a moment for such transactions, and says so if one stays open.
-import { type Clock, delay } from "@ottla/runtime";
+import { type Clock, delay, errorLogger } from "@ottla/runtime";
 import type { TopicPartitionOffset } from "../../records.ts";
 import { LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import type { AssignmentOptions } from "../assign/assignment.ts";
@@ -59,7 +59,8 @@ export async function findReadEnds(
   const notice = openTransactionNotice(
     heldBack.map(({ source, offset }) => ({ topic: source.topic.name, partition: source.partition, offset })),
   );
-  // The default logger shows only errors.
-  if (notice !== null) cluster.logger.error({ group: settings.group, code: "OPEN_TRANSACTION" }, notice);
+  // An open transaction is no fault. But the default logger shows only errors, as process warnings, and the reader must learn of the gap.
+  const level = cluster.logger === errorLogger ? "error" : "info";
+  if (notice !== null) cluster.logger[level]({ group: settings.group, code: "OPEN_TRANSACTION" }, notice);
   return new Map(ends.map(({ source, offset }) => [source, offset]));
 }

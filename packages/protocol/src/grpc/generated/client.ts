@@ -167,11 +167,9 @@ export interface ReadRequest {
   partition: number | undefined;
   /** Stops after so many; 0: no limit. */
   limit: number;
-  /** A read from an offset fails if compaction has removed tombstones after that offset. Set this if you keep nothing from earlier records. */
-  onlyLooks: boolean;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType<ReadRequest>({
-  empty: () => ({ topic: "", from: "", follow: false, partition: undefined, limit: 0, onlyLooks: false }),
+  empty: () => ({ topic: "", from: "", follow: false, partition: undefined, limit: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ReadRequest");
@@ -191,16 +189,12 @@ export const ReadRequest: MessageType<ReadRequest> = messageType<ReadRequest>({
         case 40:
           m.limit = r.uint64("ReadRequest.limit");
           break;
-        case 48:
-          m.onlyLooks = r.bool("ReadRequest.onlyLooks");
-          break;
         default:
           r.skip(tag, "ReadRequest");
       }
     }
   },
   write: (w, m) => {
-    if (m.onlyLooks) w.bool(m.onlyLooks).tag(48);
     if (m.limit !== 0) w.uint64(m.limit, "ReadRequest.limit").tag(40);
     if (m.partition !== undefined) w.uint32(m.partition, "ReadRequest.partition").tag(32);
     if (m.follow) w.bool(m.follow).tag(24);
@@ -213,9 +207,11 @@ export interface ReadResponse {
   records: RecordMessage[];
   /** Set in the last message of a read that an open transaction has ended early. It says which records were not read. */
   openTransaction: string;
+  /** Set in a message without records if the read continues before tombstones that compaction has removed. It names the offsets. */
+  missedTombstones: string;
 }
 export const ReadResponse: MessageType<ReadResponse> = messageType<ReadResponse>({
-  empty: () => ({ records: [], openTransaction: "" }),
+  empty: () => ({ records: [], openTransaction: "", missedTombstones: "" }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ReadResponse");
@@ -226,12 +222,16 @@ export const ReadResponse: MessageType<ReadResponse> = messageType<ReadResponse>
         case 18:
           m.openTransaction = r.string("ReadResponse.openTransaction");
           break;
+        case 26:
+          m.missedTombstones = r.string("ReadResponse.missedTombstones");
+          break;
         default:
           r.skip(tag, "ReadResponse");
       }
     }
   },
   write: (w, m) => {
+    if (m.missedTombstones !== "") w.string(m.missedTombstones).tag(26);
     if (m.openTransaction !== "") w.string(m.openTransaction).tag(18);
     w.messages(m.records, RecordMessage, 10, "ReadResponse.records");
   },
@@ -774,7 +774,7 @@ export interface FetchedPartition {
   /** The broker in the client's rack to read from instead, because it has an in-sync replica. Then there are no records. */
   preferredReplica: number | undefined;
   errorDetails?: ErrorDetails | undefined;
-  /** Compaction may have removed tombstones below this offset. It is 0 if none is missing. Removed transaction markers raise it too. */
+  /** The offset after the last tombstone that compaction has removed; 0 if none is missing. Transaction markers do not count. */
   tombstonesRemovedTo: number;
   /** The values that the tombstones below this offset delete are gone, so a reader that begins now does not need those tombstones. */
   compactedTo: number;

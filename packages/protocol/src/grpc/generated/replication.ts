@@ -353,11 +353,13 @@ export interface AttachedPartition {
   outOfSync: boolean;
   /** With start_anew: the value of the leader's log, which from now on is that of the follower's. */
   tombstonesRemovedTo: number;
+  /** The same without transaction markers. If it is absent, it equals tombstones_removed_to. */
+  deletionsRemovedTo: number | undefined;
   /** The follower may send ReplicationRepairRequest. */
   answersRepairs: boolean;
 }
 export const AttachedPartition: MessageType<AttachedPartition> = messageType<AttachedPartition>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, offset: 0, startAnew: false, highWatermark: 0, logStartOffset: 0, outOfSync: false, tombstonesRemovedTo: 0, answersRepairs: false }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, leaderEpoch: 0, offset: 0, startAnew: false, highWatermark: 0, logStartOffset: 0, outOfSync: false, tombstonesRemovedTo: 0, deletionsRemovedTo: undefined, answersRepairs: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("AttachedPartition");
@@ -389,6 +391,9 @@ export const AttachedPartition: MessageType<AttachedPartition> = messageType<Att
         case 72:
           m.tombstonesRemovedTo = r.uint64("AttachedPartition.tombstonesRemovedTo");
           break;
+        case 168:
+          m.deletionsRemovedTo = r.uint64("AttachedPartition.deletionsRemovedTo");
+          break;
         case 160:
           m.answersRepairs = r.bool("AttachedPartition.answersRepairs");
           break;
@@ -398,6 +403,7 @@ export const AttachedPartition: MessageType<AttachedPartition> = messageType<Att
     }
   },
   write: (w, m) => {
+    if (m.deletionsRemovedTo !== undefined) w.uint64(m.deletionsRemovedTo, "AttachedPartition.deletionsRemovedTo").tag(168);
     if (m.answersRepairs) w.bool(m.answersRepairs).tag(160);
     if (m.tombstonesRemovedTo !== 0) w.uint64(m.tombstonesRemovedTo, "AttachedPartition.tombstonesRemovedTo").tag(72);
     if (m.outOfSync) w.bool(m.outOfSync).tag(64);

@@ -40,9 +40,11 @@ export interface ExtentChain {
   open: TransactionStart[];
   /** Below this offset compaction had removed tombstones from the log when the chain began. */
   tombstonesRemovedTo: number;
+  /** The same without transaction markers. If it is absent, it equals tombstones_removed_to. */
+  deletionsRemovedTo: number | undefined;
 }
 export const ExtentChain: MessageType<ExtentChain> = messageType<ExtentChain>({
-  empty: () => ({ extents: [], endOffset: 0, open: [], tombstonesRemovedTo: 0 }),
+  empty: () => ({ extents: [], endOffset: 0, open: [], tombstonesRemovedTo: 0, deletionsRemovedTo: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ExtentChain");
@@ -59,12 +61,16 @@ export const ExtentChain: MessageType<ExtentChain> = messageType<ExtentChain>({
         case 32:
           m.tombstonesRemovedTo = r.uint64("ExtentChain.tombstonesRemovedTo");
           break;
+        case 40:
+          m.deletionsRemovedTo = r.uint64("ExtentChain.deletionsRemovedTo");
+          break;
         default:
           r.skip(tag, "ExtentChain");
       }
     }
   },
   write: (w, m) => {
+    if (m.deletionsRemovedTo !== undefined) w.uint64(m.deletionsRemovedTo, "ExtentChain.deletionsRemovedTo").tag(40);
     if (m.tombstonesRemovedTo !== 0) w.uint64(m.tombstonesRemovedTo, "ExtentChain.tombstonesRemovedTo").tag(32);
     w.messages(m.open, TransactionStart, 26, "ExtentChain.open");
     if (m.endOffset !== 0) w.uint64(m.endOffset, "ExtentChain.endOffset").tag(16);
