@@ -8,7 +8,7 @@ import type { Clock } from "@ottla/runtime";
 /** Headers that proxies add to the requests that they forward. */
 export const FORWARDING_HEADERS = ["forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip", "via"];
 /** The proxies that add no forwarding header by default. */
-const PROXY_NAME = /^(nginx|openresty|haproxy)/;
+const PROXY_NAME = /^(nginx|openresty|haproxy)(-debug|-?[\d.]+)?$/;
 /** How long the name of a process is remembered. It changes when the process executes another program, or its id is reused. */
 const NAMES_MAX_AGE_MS = 10_000;
 /** The inode of a socket that no process holds. */
@@ -37,10 +37,12 @@ export class LocalProxies {
     const proxies = process.platform === "linux" ? this.#runningProxies() : [];
     const [first] = proxies;
     if (first === undefined) return null;
-    const peer = await findSocket(socket);
-    if (peer !== undefined) for (const [pid, name] of proxies) if (await hasSocket(pid, peer)) return name;
+    const peer = await findSocket(socket, "self");
+    if (peer !== undefined)
+      for (const { pid, name, uid } of await workersOf(proxies)) if (uid === peer.uid && (await hasSocket(pid, socket, peer))) return name;
     // A proxy closes its socket as soon as its own client does, and then nothing tells who has sent the request.
-    return peer?.inode === CLOSED_INODE || !socket.readable ? first[1] : null;
+    const after = socket.readable ? peer : await findSocket(socket, "self");
+    return after?.inode === CLOSED_INODE || (after === undefined && !socket.readable) ? first[1] : null;
   }
 
   /** Reads synchronously, because these files are in memory and the thread pool belongs to the logs. */
@@ -62,25 +64,35 @@ interface PeerSocket {
   readonly inode: string;
 }
 
-/** The socket at the other end of a loopback connection. */
-async function findSocket({ remotePort: fromPort = 0, localPort: toPort = 0 }: Socket): Promise<PeerSocket | undefined> {
+/** Leaves out the masters, which only start the other processes. They run as root, and say nothing about root's own requests. */
+async function workersOf(
+  proxies: readonly [pid: string, name: string][],
+): Promise<{ pid: string; name: string; uid: string | undefined }[]> {
+  const processes = await Promise.all(
+    proxies.map(async ([pid, name]) => {
+      const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => "");
+      return { pid, name, uid: /^Uid:\s+\d+\s+(\d+)/m.exec(status)?.[1], parent: /^PPid:\s+(\d+)/m.exec(status)?.[1] };
+    }),
+  );
+  return processes.filter(({ pid }) => !processes.some(({ parent }) => parent === pid));
+}
+
+/** The socket at the other end of a loopback connection, if it is in the network namespace of this process. */
+async function findSocket({ remotePort: fromPort = 0, localPort: toPort = 0 }: Socket, pid: string): Promise<PeerSocket | undefined> {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
   // The columns are: slot, local address, remote address, four more, uid, timeout, inode.
   const row = new RegExp(`^ *\\d+: \\w+:${hex(fromPort)} \\w+:${hex(toPort)}(?: +\\S+){4} +(\\d+) +\\S+ +(\\d+)`, "m");
-  for (const table of ["/proc/net/tcp", "/proc/net/tcp6"]) {
+  for (const table of [`/proc/${pid}/net/tcp`, `/proc/${pid}/net/tcp6`]) {
     const [, uid, inode] = row.exec(await readFile(table, "utf8").catch(() => "")) ?? [];
     if (uid !== undefined && inode !== undefined) return { uid, inode };
   }
   return undefined;
 }
 
-/** The sockets of another user's process cannot be listed. Then every socket of that user counts as the proxy's. */
-async function hasSocket(pid: string, { uid, inode }: PeerSocket): Promise<boolean> {
-  const read = (file: string): Promise<string> => readFile(`/proc/${pid}/${file}`, "utf8").catch(() => "");
-  if (/^Uid:\s+\d+\s+(\d+)/m.exec(await read("status"))?.[1] !== uid) return false;
+/** The sockets of another user's process cannot be listed. Then each socket of that user counts, if the proxy shares its network. */
+async function hasSocket(pid: string, socket: Socket, { inode }: PeerSocket): Promise<boolean> {
   const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => null);
-  // The master process of nginx runs as root and forwards nothing, so it says nothing about root's own requests.
-  if (descriptors === null) return !(await read("cmdline")).includes("master process");
+  if (descriptors === null) return (await findSocket(socket, pid)) !== undefined;
   for (const each of descriptors) if ((await readlink(`/proc/${pid}/fd/${each}`).catch(() => "")) === `socket:[${inode}]`) return true;
   return false;
 }
