@@ -100,3 +100,19 @@ test("adding partitions to a compacted topic is rejected once it has a record, u
   await run(admin.createPartitions("plans", 3, { force: true }));
   expect((await run(admin.describeTopics(["plans"])))[0]?.partitions).toHaveLength(3);
 });
+
+test.each([
+  [{ "cleanup.policy": "compact,delete" }, true],
+  [{ "cleanup.policy": "compact,delete", "retention.ms": "3600000" }, true],
+  [{ "cleanup.policy": "compact,delete", "retention.ms": "-1" }, false],
+  [{ "cleanup.policy": "compact,delete", "retention.ms": "9223372036854775807" }, false],
+  [{ "cleanup.policy": "compact", "retention.ms": "3600000" }, false],
+])("whether Kafka's tools can add partitions to a topic with %o depends on whether its stale values expire", async (configs, expire) => {
+  await run(ottla.admin().createTopic({ name: "sessions", partitions: 1, configs }));
+  await run(ottla.producer().send("sessions", { key: "ann", value: "open" }));
+  const overKafka = connect("node:9092");
+  const adding = run(overKafka.admin().createPartitions("sessions", 3));
+  if (expire) await adding;
+  else await expect(adding).rejects.toThrow("ottla topic alter sessions --partitions 3 --force");
+  await run(overKafka.close());
+});

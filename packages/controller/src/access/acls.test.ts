@@ -136,10 +136,10 @@ test("filters find rules as in Kafka", () => {
 test("an ACL change that would leave nobody able to change ACLs is rejected unless it is forced", () => {
   const decisions = running({ authorizerClassName: "acl" });
   create(decisions, [administrator, rule()]);
-  const refused = { errorCode: errors.POLICY_VIOLATION.code, errorMessage: expect.stringContaining("with --force") };
-  expect(remove(decisions, {})).toMatchObject({ ...refused, acls: [] });
+  const refused = (command: RegExp): object => ({ errorCode: errors.POLICY_VIOLATION.code, errorMessage: expect.stringMatching(command) });
+  expect(remove(decisions, {})).toMatchObject({ ...refused(/ottla acl remove allow \w+ alter cluster --force$/), acls: [] });
   const lockout = rule({ resourceType: cluster, resource: "kafka-cluster", principal: "User:*", operation: ALL_OPERATIONS, deny: true });
-  expect(create(decisions, [lockout])[0]).toMatchObject(refused);
+  expect(create(decisions, [lockout])[0]).toMatchObject(refused(/ottla acl deny \S+ all cluster --force$/));
   expect(
     create(decisions, [
       { ...lockout, principal: "User:bob" },

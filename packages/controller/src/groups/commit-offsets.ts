@@ -2,6 +2,7 @@ import type { Topic } from "@ottla/metadata";
 import {
   DATABASE_MARK,
   databaseOffsetsAdvice,
+  ottlaCommand,
   NO_OFFSET,
   ONLY_FOR,
   pb,
@@ -147,7 +148,12 @@ class Commit {
     const { group, copy, transaction } = this.#call;
     const stored = this.#context.entry.state.offsets.get(group, uuidFromBytes(topicId), partition);
     if (copy || transaction || stored === undefined) return;
-    const refusal = (advice: string): ProtocolError => new ProtocolError("POLICY_VIOLATION", `Cannot reset the offset. ${advice}`);
+    const refusal = (advice: string): ProtocolError => {
+      const to = offset === NO_OFFSET ? ["--to-latest"] : ["--to-offset", String(offset)];
+      const flags = ["--topic", `${this.#topicOf(topicId).name}:${partition}`, ...to, "--execute", "--force"];
+      const forced = ottlaCommand("group reset-offsets", [group], flags);
+      return new ProtocolError("POLICY_VIOLATION", `Cannot reset the offset. ${advice}. To reset it anyway, run: ${forced}`);
+    };
     if (stored.metadata.startsWith(`${DATABASE_MARK} `)) throw refusal(databaseOffsetsAdvice(group, [this.#topicOf(topicId).name]));
     if (offset < stored.offset && streamStateOf(stored.metadata) === "results") throw refusal(streamRewindAdvice(group));
   }

@@ -1,6 +1,6 @@
 import { ottlaCommand, type pb, type ProtocolError } from "@ottla/protocol";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
-import { isMirror } from "../../partition/mirror.ts";
+import { hasRetention, isMirror } from "../../partition/mirror.ts";
 import { effectiveSettings } from "../../partition/settings.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -23,7 +23,9 @@ export async function addedPartitionsError(
   const settings = effectiveSettings(config, image, topic);
   // A mirror must have the partitions of its source.
   if (isMirror(settings)) return null;
-  const howToForce = `use the option force, which Kafka's protocol lacks: ${ottlaCommand("topic alter", [name], ["--partitions", String(total), "--force"])}`;
+  const howToForce = `use the option force, which Kafka's protocol lacks, or run: ${ottlaCommand("topic alter", [name], ["--partitions", String(total), "--force"])}`;
   const error = await orderedJobsError(components, context, topic, howToForce);
-  return error ?? (isCompacted(settings) ? await compactedKeysError(components, context, topic, howToForce) : null);
+  // Kafka's tools write Long.MAX_VALUE for "never".
+  const staleValuesExpire = hasRetention(settings) && settings.retentionMs >= 0 && settings.retentionMs < Number.MAX_SAFE_INTEGER;
+  return error ?? (isCompacted(settings) && !staleValuesExpire ? await compactedKeysError(components, context, topic, howToForce) : null);
 }

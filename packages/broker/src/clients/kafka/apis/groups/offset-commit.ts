@@ -1,6 +1,6 @@
 import { splitBySize } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
-import { type ErrorName, kafka, NO_OFFSET, type pb } from "@ottla/protocol";
+import { type ErrorName, errors, kafka, NO_OFFSET, type pb } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { commitAuthorizationError, type CommitOffsetsRequest } from "../../../../operations/groups/group-offsets.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
@@ -74,7 +74,7 @@ export const EARLIEST = -2;
 /** Commits the offsets of a request, inside or outside of a transaction.
  * @returns the result of each partition */
 export async function commitTopics<T extends TopicToCommit>(
-  { operations, components, metrics }: KafkaComponents,
+  { operations, components, metrics, clientWarnings }: KafkaComponents,
   context: RequestContext,
   requested: readonly T[],
   { api, version, check, ...commit }: Commit,
@@ -112,6 +112,10 @@ export async function commitTopics<T extends TopicToCommit>(
       const { offsets } = await operations.call("commitOffsets", context, { ...commit, offsets: chunk.map(({ offset }) => offset) });
       // Each `answer` is the same object as in `topics`, so this fills in the response. -1 is UNKNOWN_SERVER_ERROR.
       chunk.forEach(({ answer }, at) => (answer.errorCode = code(itemError(offsets[at]?.errorCode ?? -1))));
+      // The response has no field for the reason, which names the command that gets through.
+      const rejected = offsets.find(({ errorCode }) => errorCode === errors.POLICY_VIOLATION.code);
+      if (rejected !== undefined)
+        clientWarnings.warn("rejected commit", { peer: context.peer, group: commit.group }, rejected.errorMessage);
     } catch (error) {
       const errorCode = code(groupErrorName(error));
       for (const { answer } of chunk) answer.errorCode = errorCode;
