@@ -160,7 +160,7 @@ export class Side {
   }
 }
 
-/** Kafka 4.2 and Redpanda have values for "never delete" that Ottla does not accept. This replaces them with Ottla's equivalents. */
+/** Kafka 4.2 and Redpanda have values for "never delete" that not every target accepts. This replaces them with equivalents. */
 function translateForever(settings: Map<string, string>): void {
   if (Number(settings.get("delete.retention.ms")) < 0) settings.set("delete.retention.ms", String(Number.MAX_SAFE_INTEGER));
   if (/^(?:none)?$/.test(settings.get("cleanup.policy") ?? "delete"))

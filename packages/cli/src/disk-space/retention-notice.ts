@@ -71,8 +71,13 @@ function exceptionFor({ topic, connectionFlags }: Target, settings: TopicSetting
   const freesNothing = "This retention frees no disk space";
   if (isMirror(settings)) return [`${freesNothing}: ${topic} is a mirror, which deletes only what its source has deleted.`];
   if (!hasCleanupPolicy(settings, "delete")) {
-    const alter = ottlaCommand("topic alter", [topic], ["--set", "cleanup.policy=compact,delete", ...connectionFlags]);
-    return [`${freesNothing}: ${topic} has cleanup.policy=compact. To let retention delete even the last record of a key: ${alter}`];
+    const alter = (policy: string): string =>
+      ottlaCommand("topic alter", [topic], ["--set", `cleanup.policy=${policy}`, ...connectionFlags]);
+    return hasCleanupPolicy(settings, "compact")
+      ? [
+          `${freesNothing}: ${topic} has cleanup.policy=compact. To let retention delete even the last record of a key: ${alter("compact,delete")}`,
+        ]
+      : [`${freesNothing}: ${topic} has an empty cleanup.policy. To let retention delete records: ${alter("delete")}`];
   }
   const lowersTotal = lowered.some((name) => retentionNames.includes(name));
   if (!isTiered(settings))

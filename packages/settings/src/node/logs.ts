@@ -13,8 +13,7 @@ export const maxBatchBytes = 64 * MiB;
 const cleanupPolicies = ["delete", "compact"];
 
 function checkCleanupPolicy(items: readonly string[]): void {
-  const areKnownAndDistinct = items.every((item, at) => cleanupPolicies.includes(item) && items.indexOf(item) === at);
-  if (items.length === 0 || !areKnownAndDistinct) throw new InvalidValue("must be delete, compact, or compact,delete");
+  if (!items.every((item) => cleanupPolicies.includes(item))) throw new InvalidValue("must be delete, compact, both, or empty");
 }
 
 /** The settings for new topics and for the logs of partitions. Each key is a setting's name in camel case: `logRollMs` is log.roll.ms.
@@ -117,9 +116,9 @@ export const logSettings = {
   }),
   logCleanupPolicy: list({
     default: ["delete"],
-    allowed: "delete, compact, or compact,delete",
+    allowed: "delete, compact, compact,delete, or empty",
     check: checkCleanupPolicy,
-    doc: "What happens to old records. delete: whole segments are deleted by age and size, as the retention settings say. compact: the last record of each key is kept.",
+    doc: "What happens to old records. delete: whole segments are deleted by age and size, as the retention settings say. compact: the last record of each key is kept. Empty: all records are kept.",
   }),
   logCleanerMinCleanableRatio: double({
     default: 0.5,

@@ -2,6 +2,7 @@ import type { Log } from "@ottla/log";
 import { ProtocolError } from "@ottla/protocol";
 import type { Leader } from "../leader/leader.ts";
 import { logNotWritable } from "../errors.ts";
+import { isCompacted } from "./compaction.ts";
 import { isMirror } from "../mirror.ts";
 
 /**
@@ -34,7 +35,7 @@ export async function deleteUpTo(log: Log, offset: number): Promise<void> {
 export async function deleteRecords(leader: Leader, before: number, timeoutMs: number, requireLeading: () => void): Promise<number> {
   const { replica, deletions } = leader;
   const { log, producers, name, highWatermark, environment, settings } = replica;
-  if (!settings.cleanupPolicy.includes("delete") && !isMirror(settings))
+  if (isCompacted(settings) && !settings.cleanupPolicy.includes("delete") && !isMirror(settings))
     throw new ProtocolError(
       "POLICY_VIOLATION",
       `Cannot delete records of ${name} by offset: its topic keeps the last record of each key (cleanup.policy=compact). Write a record without a value to delete a key, or set cleanup.policy=compact,delete`,
