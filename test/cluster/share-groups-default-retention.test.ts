@@ -1,7 +1,7 @@
 import { Ottla, type OutgoingRecord } from "@ottla/client";
 import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 
 const DAY_MS = 86_400_000;
 const CHECK_MS = 2_000;
@@ -12,13 +12,13 @@ let ottla: Ottla;
 
 const run = <T>(promise: Promise<T>): Promise<T> => host.clock.run(promise);
 
-function startNode(settings: Record<string, number> = {}): Promise<Node> {
+function startNode(settings: Record<string, number | string> = {}): Promise<Node> {
   const config = { "data.dir": "/data", "grpc.listeners": "node:9093", "http.listeners": "", "log.retention.check.interval.ms": CHECK_MS };
   return run(Node.start({ host, config: { ...config, ...settings }, logger: silentLogger }));
 }
 
 /** Starts a node with the topic "jobs", in which each job gets a segment of its own. */
-async function start(settings: Record<string, number> = {}, configs: Record<string, string> = {}): Promise<void> {
+async function start(settings: Record<string, number | string> = {}, configs: Record<string, string> = {}): Promise<void> {
   host = memoryHost({ seed: 1, hostName: "node" });
   node = await startNode(settings);
   ottla = new Ottla({ bootstrap: "node:9093", host: memoryHost({ seed: 2, beside: host, hostName: "program" }), logger: false });
@@ -160,22 +160,64 @@ test("a job that is delayed by a month is kept, and its group needs no attention
   expect(await status()).toEqual(held("delayed-jobs", "Healthy"));
 });
 
-test.each(["none", "gzip"] as const)(
-  "a job that is due after the default retention is rejected until a share group has subscribed (compression %s)",
-  async (compression) => {
+describe("in a topic without a share group", () => {
+  const NO_GROUP = { headline: "Healthy", shareGroupHolds: [{ group: "", topic: "jobs", reason: "delayed-jobs" }] };
+
+  test.each(["none", "gzip"] as const)(
+    "a delayed job outlasts the default retention and a restart, and the first worker gets it (compression %s)",
+    async (compression) => {
+      await start();
+      await sendOld();
+      const nowMs = host.clock.wallMs();
+      const job = { value: "x".repeat(1_000), timestamp: nowMs - 8 * DAY_MS, deliverAt: nowMs + 60_000 };
+      await run(ottla.producer({ compression }).send("jobs", job));
+      expect(await startAfterCheck()).toBe(1);
+      await run(node.close());
+      node = await startNode();
+      expect(await startAfterCheck()).toBe(1);
+      expect(await status()).toEqual(NO_GROUP);
+      await host.clock.advance(60_000);
+      expect(await workAndStop()).toEqual([1]);
+      expect(await startAfterCheck()).toBe(2);
+      expect(await status()).toEqual({ headline: "Healthy" });
+    },
+  );
+
+  test("a delayed job expires once it has been due for the default retention time", async () => {
     await start();
-    const producer = ottla.producer({ compression });
-    const job = { value: "x".repeat(1_000), deliverAt: host.clock.wallMs() + 30 * DAY_MS };
-    await expect(run(producer.send("jobs", job))).rejects.toMatchObject({
-      error: "INVALID_TIMESTAMP",
-      message: expect.stringContaining("Start a worker first"),
-    });
-    await subscribe("earliest");
-    const large = { value: "x".repeat(300_000) };
-    const sent = await run(producer.sendAll("jobs", [job, large, large, large, large]));
-    expect(sent.map(({ offset }) => offset)).toEqual([0, 1, 2, 3, 4]);
-  },
-);
+    const expiresIn = (ms: number): number => host.clock.wallMs() - 7 * DAY_MS + ms;
+    await sendOld({ deliverAt: expiresIn(20_000) });
+    await sendOld();
+    await sendOld({ deliverAt: expiresIn(40_000) });
+    expect(await startAfterCheck()).toBe(0);
+    await host.clock.advance(20_000);
+    expect(await startAfterCheck()).toBe(2);
+    await host.clock.advance(20_000);
+    expect(await startAfterCheck()).toBe(3);
+    expect(await status()).toEqual({ headline: "Healthy" });
+  });
+
+  test("a delayed job is kept if it is only in the object store", async () => {
+    await start({ "remote.storage.url": "memory://store" }, { "remote.storage.enable": "true", "local.retention.bytes": "0" });
+    await sendOld({ deliverAt: host.clock.wallMs() + 14 * DAY_MS });
+    await sendOld();
+    await host.clock.advance(120_000);
+    await run(node.close());
+    node = await startNode({ "remote.storage.url": "memory://store" });
+    await host.clock.advance(30_000);
+    expect(await startAfterCheck()).toBe(0);
+    expect(await status()).toEqual(NO_GROUP);
+  });
+});
+
+test("an empty cleanup.policy keeps all records until somebody deletes them", async () => {
+  await start({}, { "cleanup.policy": "", "retention.ms": "1000", "retention.bytes": "1" });
+  await sendOld();
+  await sendOld();
+  expect(await startAfterCheck()).toBe(0);
+  await run(ottla.admin().deleteRecords([{ topic: "jobs", partition: 0, before: 1 }]));
+  expect(await startAfterCheck()).toBe(1);
+});
 
 test("the status tells a group whose workers are behind from one whose workers have moved to another topic", async () => {
   await start();

@@ -103,6 +103,16 @@ test("time that passes does not make a share group forget what it has done", asy
   expect(second.done).toEqual(["bob"]);
 });
 
+test("passTime keeps a delayed job for which no worker has started, until it has been due for the default retention time", async () => {
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
+  await ottla.producer().send("emails", { value: "reminder", deliverAt: Date.now() + 14 * 86_400_000 });
+  const kept = async (): Promise<number> => (await Array.fromAsync(ottla.consumer({ assign: ["emails"], until: "end" }))).length;
+  await cluster.passTime("15d");
+  expect(await kept()).toBe(1);
+  await cluster.passTime("7d");
+  expect(await kept()).toBe(0);
+});
+
 test("an injected error response reaches a share group worker", async () => {
   await cluster.answer("ShareGroupHeartbeat", "GROUP_AUTHORIZATION_FAILED");
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap });

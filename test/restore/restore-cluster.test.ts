@@ -227,7 +227,7 @@ describe("a cluster that is restored from a secured one", () => {
 });
 
 describe.each([undefined, "memory://new"])("records past their retention, with the new store %s,", (remoteStorageUrl) => {
-  test("are kept until the operator sets the retention again", async () => {
+  test("are kept for an hour, and then the topic's own retention continues", async () => {
     await using at = new Machines();
     const configs = { "retention.ms": "60000", "retention.bytes": "1000000" };
     await writeBackup(at.stores, [
@@ -243,17 +243,13 @@ describe.each([undefined, "memory://new"])("records past their retention, with t
     await at.clock.advance(400_000);
     expect([await at.read("plain"), await at.read("tiered")]).toEqual([ORDERS, ORDERS]);
     expect(warnings).toEqual([
-      expect.stringMatching(/plain .* now has retention.ms=-1\. .*: ottla topic alter plain --set retention.ms=60000$/),
-      expect.stringMatching(/ottla topic alter tiered --set retention.ms=60000$/),
+      expect.stringMatching(/^Topic plain has .* paused until .*: ottla topic alter plain --set retention.ms=-1$/),
+      expect.stringMatching(/^Topic tiered has /),
     ]);
-    await at.clock.run(
-      at
-        .client()
-        .admin()
-        .alterConfigs([{ resource: { topic: "plain" }, set: configs }]),
-    );
-    await at.clock.advance(400_000);
-    expect(await at.read("plain")).toEqual([]);
+    const holdsOf = async (): Promise<unknown> => (await at.clock.run(at.client().admin().describeHealth())).shareGroupHolds;
+    expect(await holdsOf()).toEqual(expect.arrayContaining(["plain", "tiered"].map((topic) => ({ group: "", topic, reason: "paused" }))));
+    await at.clock.advance(3_600_000);
+    expect([await at.read("plain"), await at.read("tiered"), await holdsOf()]).toEqual([[], [], undefined]);
   });
 });
 
@@ -267,8 +263,8 @@ test("records past the default retention or beyond retention.bytes are kept too"
   await at.clock.advance(400_000);
   expect([await at.read("orders"), await at.read("large")]).toEqual([ORDERS, LARGE]);
   expect(warnings).toEqual([
-    expect.stringMatching(/ottla topic alter large --set retention.bytes=1$/),
-    expect.stringMatching(/ottla topic alter orders --delete retention.ms$/),
+    expect.stringMatching(/ottla topic alter large --set retention.bytes=-1$/),
+    expect.stringMatching(/ottla topic alter orders --set retention.ms=-1$/),
   ]);
 });
 

@@ -83,11 +83,20 @@ describe("a record goes to onError once, and the others have their results once,
   });
 
   test.each(["CreateTime", "LogAppendTime"])("if it is a job that is due after the retention of a topic with %s", async (type) => {
-    await using rig = await running(orders().to("out"), { in: { "retention.ms": "-1" }, out: { "message.timestamp.type": type } });
+    await using rig = await running(orders().to("out"), {
+      in: { "retention.ms": "-1" },
+      out: { "message.timestamp.type": type, "retention.ms": "604800000" },
+    });
     const job = (key: string, days: number) => ({ ...order(key, { bytes: 1 }), deliverAt: rig.clock.wallMs() + days * 24 * HOUR_MS });
     await rig.process([job("a", 6), job("b", 8), job("c", 6)]);
     expect([await rig.keys("out"), await rig.keys("failed")]).toEqual([["a", "c"], ["b"]]);
     expect(rig.app.status.state).toBe("running");
+  });
+
+  test("but the default retention takes a job with any delay", async () => {
+    await using rig = await running(orders().to("out"));
+    await rig.process([{ ...order("a", { bytes: 1 }), deliverAt: rig.clock.wallMs() + 14 * 24 * HOUR_MS }]);
+    expect(await rig.keys("out")).toEqual(["a"]);
   });
 
   test("and its other results and its changes of the state are undone", async () => {

@@ -138,6 +138,8 @@ export class Broker implements AsyncDisposable {
     });
     this.#retentionHolds = new RetentionHolds({
       clock,
+      codecs,
+      partition: (topicId, index) => this.#partitions.get(topicId, index),
       logger,
       controllerLink: () => this.#membership.controllerLink,
       partitions: () => this.#partitions.all(),

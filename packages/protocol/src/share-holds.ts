@@ -1,18 +1,19 @@
-// The words with which the command, the console and the log name a share group that keeps a topic beyond the default retention.
+// The words with which the command, the console and the log say what keeps a topic beyond its retention.
 import { ottlaCommand } from "./shell.ts";
 
-/** Why a share group keeps a topic beyond the default retention, the most pressing first. */
-export const shareHoldReasons = ["no-workers", "other-topics", "behind", "delayed-jobs"] as const;
+/** Why a topic is kept beyond its retention, the most pressing first. */
+export const shareHoldReasons = ["no-workers", "other-topics", "behind", "paused", "delayed-jobs"] as const;
 
 export interface ShareHold {
+  /** Empty if no share group is the cause. */
   readonly group: string;
   readonly topic: string;
   readonly reason: (typeof shareHoldReasons)[number];
 }
 
-/** Delayed jobs are old by design. */
+/** Delayed jobs are old by design, and a pause ends by itself. */
 export function holdNeedsAttention({ reason }: Pick<ShareHold, "reason">): boolean {
-  return reason !== "delayed-jobs";
+  return reason !== "delayed-jobs" && reason !== "paused";
 }
 
 /** Keeps the most pressing hold of each group and topic, and sorts the most pressing first. */
@@ -45,8 +46,18 @@ export function describeHold({ group, topic, reason }: ShareHold, flags: readonl
         text: `${keeps}: its workers have not finished jobs that are older than that. To see what is left:`,
         command: ottlaCommand("group describe", [group], flags),
       };
+    case "paused":
+      return {
+        text: `The retention of topic ${topic} is paused until the time in its setting retention.paused.until.ms, which a restore sets. Then its expired records are deleted. To end the pause now:`,
+        command: ottlaCommand("topic alter", [topic], ["--delete", "retention.paused.until.ms", ...flags]),
+      };
     case "delayed-jobs":
-      return { text: `${keeps} for its delayed jobs.`, command: null };
+      return group === ""
+        ? {
+            text: `Topic ${topic} is kept beyond the default retention for delayed jobs, and no worker has subscribed to it.`,
+            command: null,
+          }
+        : { text: `${keeps} for its delayed jobs.`, command: null };
   }
 }
 

@@ -45,6 +45,6 @@ export { shownSetting } from "./shown-setting.ts";
 export type { ConfigSources } from "./sources.ts";
 export { testConfig } from "./test-config.ts";
 export { checkTopicName, isInternalTopic, METADATA_TOPIC } from "./topic-name.ts";
-export type { TopicSettings } from "./topic-settings.ts";
+export { restorePauseMs, type TopicSettings } from "./topic-settings.ts";
 export { checkTopicConfig, initialClusterSettings, mergeTopicSettings, topicSettings } from "./topic.ts";
 export { splitList } from "./setting-types.ts";

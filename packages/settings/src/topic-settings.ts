@@ -45,6 +45,12 @@ export const topicSettingTable = {
     minMeans: "no limit",
     doc: "The oldest segments of a partition are deleted while its log is larger than this, in bytes.",
   }),
+  retentionPausedUntilMs: long({
+    default: -1,
+    min: -1,
+    minMeans: "no pause",
+    doc: "Until this time, in milliseconds since 1970, retention.ms and retention.bytes delete nothing. `ottla restore` sets it. Not in Kafka.",
+  }),
   remoteStorageEnable: bool({
     default: false,
     doc: "Whether the topic is tiered: the brokers keep only what local.retention.ms and local.retention.bytes say, and read older records from the object store. Needs remote.storage.url. Not for compacted topics.",
@@ -178,6 +184,7 @@ export function inheritedSettings(config: NodeConfig): TopicSettings {
     hasDefaultRetention: config.hasDefaultRetention,
     hasDefaultDeleteRetention: config.hasDefaultDeleteRetention,
     retentionBytes: config.logRetentionBytes,
+    retentionPausedUntilMs: topicSettingTable.retentionPausedUntilMs.default,
     remoteStorageEnable: topicSettingTable.remoteStorageEnable.default,
     localRetentionMs: config.logLocalRetentionMs,
     localRetentionBytes: config.logLocalRetentionBytes,
@@ -208,4 +215,10 @@ export function inheritedSettings(config: NodeConfig): TopicSettings {
     leaderReplicationThrottledReplicas: topicSettingTable.leaderReplicationThrottledReplicas.default,
     followerReplicationThrottledReplicas: topicSettingTable.followerReplicationThrottledReplicas.default,
   };
+}
+
+/** How long a restore pauses a topic's retention. A topic that keeps little may outgrow its disk within a day. */
+export function restorePauseMs({ retentionMs, retentionBytes }: Pick<TopicSettings, "retentionMs" | "retentionBytes">): number {
+  const [hourMs, dayMs] = [3_600_000, 86_400_000];
+  return retentionBytes < 0 && retentionMs >= dayMs ? dayMs : hourMs;
 }

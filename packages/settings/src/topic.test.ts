@@ -31,6 +31,7 @@ test("a topic uses the settings of its node unless it has its own", () => {
   expect(settings).toEqual({
     hasDefaultRetention: false,
     hasDefaultDeleteRetention: true,
+    retentionPausedUntilMs: -1,
     cleanupPolicy: ["delete"],
     remoteStorageEnable: false,
     localRetentionMs: -2,
@@ -129,9 +130,7 @@ describe("topic settings are checked before they are stored", () => {
     ["segment.ms", "0", "from 1 to"],
     ["min.insync.replicas", "0", "except 0"],
     ["message.timestamp.type", "Whenever", "must be one of CreateTime, LogAppendTime"],
-    ["cleanup.policy", "compacted", "must be delete, compact, or compact,delete"],
-    ["cleanup.policy", "compact,compact", "must be delete, compact, or compact,delete"],
-    ["cleanup.policy", "", "must be delete, compact, or compact,delete"],
+    ["cleanup.policy", "compacted", "must be delete, compact, both, or empty"],
     ["compression.type", "none", "must be one of producer, uncompressed, gzip, snappy, lz4, zstd"],
     ["min.cleanable.dirty.ratio", "1.01", "a number from 0 to 1"],
     ["local.retention.ms", "-3", "from -2 (as retention.ms)"],

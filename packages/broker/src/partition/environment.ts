@@ -39,13 +39,11 @@ export interface PartitionEnvironment {
 /** Keeps the default retention from deleting what a share group has not finished. */
 export interface ShareGroupHolds {
   /**
-   * The offset from which retention.ms must keep the records: Infinity if no share group needs any or somebody has set the retention, and 0
-   * if the controllers do not answer. Never rejects.
+   * The offset from which retention.ms must keep the records: Infinity if no job needs that or somebody has set the retention, and 0 if
+   * that cannot be found out now. Never rejects.
    * @param expiredTo the offset up to which retention is about to delete
    */
   heldFrom(leader: Leader, expiredTo: number): Promise<number>;
-  /** Updates `Leader.hasShareGroupUntilMs`. Never rejects.
-   * @returns false if it is unknown whether the partition has a share group */
   confirmGroup(leader: Leader): Promise<boolean>;
 }
 

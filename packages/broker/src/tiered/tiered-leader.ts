@@ -114,6 +114,7 @@ export class TieredLeader {
     const { log, remoteLog, settings, startOffset, environment } = this.#leader.replica;
     const upload = remoteLog?.upload;
     if (upload === undefined || upload.endOffset <= startOffset || !hasRetention(settings)) return false;
+    if (nowMs < settings.retentionPausedUntilMs) return false;
     const limits = { ms: settings.retentionMs, bytes: upload.sizeBytes > settings.retentionBytes ? settings.retentionBytes : -1 };
     if ((limits.ms < 0 && limits.bytes < 0) || !continuesLog(upload, log)) return false;
     const { read } = this.#components.cache;

@@ -130,6 +130,10 @@ test(
       code: 1,
       errors: expect.stringMatching(/that topic exists; choose another name with --as$/m),
     });
+
+    expect((await restore("orders", "orders")).output).toMatch(/retention\.paused\.until\.ms=\d+ .* deletes expired records from/);
+    const paused = { "retention.ms": "3600000", "retention.paused.until.ms": expect.stringMatching(/^\d{13}$/) };
+    expect(await ownConfigs("orders")).toEqual({ ...configs, ...paused });
   },
 );
 

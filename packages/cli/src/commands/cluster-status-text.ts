@@ -78,9 +78,7 @@ function demotionNotices({ cluster }: ClusterView): string[] {
 
 function shareGroupNotices({ shareGroupHolds: holds = [] }: ClusterSummary, connectionFlags: readonly string[]): string[] {
   const lines = holds.slice(0, LISTED_MAX).map((hold) => `${holdLine(hold, connectionFlags)}\n`);
-  return holds.length > LISTED_MAX
-    ? [...lines, "More share groups keep topics beyond the default retention: add --json to list them\n"]
-    : lines;
+  return holds.length > LISTED_MAX ? [...lines, "More topics are kept beyond their retention: add --json to list them\n"] : lines;
 }
 
 function unreplicatedNotices(

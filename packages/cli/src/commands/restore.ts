@@ -19,8 +19,8 @@ const SHARED_OPTIONS: readonly string[] = ["--from", "--until", "--point", "--ac
 
 const restoreTopicHelp = `
 With --topic, the committed records of one topic are copied into a new topic of a running cluster, from the newest restore point that has
-it, so also if it was deleted since. Partitions, order, keys, values, headers and timestamps stay; offsets begin at 0. The new topic keeps
-its records until you set a retention. If the copy is interrupted, the same command continues it.
+it, so also if it was deleted since. Partitions, order, keys, values, headers and timestamps stay; offsets begin at 0. Under another name,
+the new topic keeps its records until you set a retention. If the copy is interrupted, the same command continues it.
   ottla restore --from s3://backups/shop --topic orders --as orders-restored
   ottla restore --from s3://backups/shop --topic orders --as orders-at-2 --until 2026-03-01T02:00Z`;
 

@@ -22,10 +22,11 @@ import { type Checkpoint, Checkpoints, type Origin } from "./checkpoints.ts";
 import { copyPartition, ForeignRecordsError } from "./copy-partition.ts";
 import { type Chunk, recordChunks } from "./record-chunks.ts";
 import type { BackupSource } from "../backup/source.ts";
-import { type ChangedConfig, isOn, topicConfigs } from "./topic-configs.ts";
+import { type ChangedConfig, isOn, PAUSED_UNTIL, retentionPause, topicConfigs } from "./topic-configs.ts";
 
 /** Each may hold a decompressed batch of 64 MiB. */
 const CONCURRENT_PARTITIONS = 4;
+const TIERED = { "remote.storage.enable": "true", "cleanup.policy": "delete" };
 
 export interface TopicRestore {
   readonly ottla: Ottla;
@@ -82,8 +83,10 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
   const [existing] = exists ? await admin.describeTopics([as], { signal }) : [];
   const replicationFactor =
     existing?.partitions[0]?.replicas.length ?? Math.min(brokers.length, topic.partitions[0]?.replicationFactor ?? 1);
-  const canTier = isOn(topic.configs, "remote.storage.enable") && (await acceptsTiering(admin, as, exists, signal));
-  const configs = topicConfigs(topic.configs, { name: as, replicationFactor, canTier });
+  const accepts = (wanted: Record<string, string>): Promise<boolean> => acceptsConfigs(admin, as, exists, wanted, signal);
+  const canTier = isOn(topic.configs, "remote.storage.enable") && (await accepts(TIERED));
+  const keepsRetention = as === topic.name && (await accepts({ [PAUSED_UNTIL]: "-1" }));
+  const configs = topicConfigs(topic.configs, { name: as, replicationFactor, canTier, keepsRetention });
   if (!exists) {
     // Without the signal: a topic that has no checkpoint cannot be resumed.
     await admin.createTopic({ name: as, partitions: topic.partitions.length, replicationFactor, configs: configs.whileCopying });
@@ -110,7 +113,8 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
     context.terminal.error(`The topic ${as} is incomplete; ${advice}\n`);
     throw error;
   }
-  await admin.alterConfigs([{ resource: { topic: as }, set: configs.afterwards }]);
+  const pause = keepsRetention ? retentionPause(topic.configs, nodeHost().clock.wallMs()) : null;
+  await admin.alterConfigs([{ resource: { topic: as }, set: { ...configs.afterwards, ...(pause && { [pause.name]: pause.value }) } }]);
   await checkpoints.remove();
   const partitions = topic.partitions.length;
   return {
@@ -121,7 +125,7 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
     partitions,
     replicationFactor,
     records,
-    changedConfigs: configs.changed,
+    changedConfigs: pause === null ? configs.changed : [pause, ...configs.changed],
     earlierTopicMs,
     missing,
   };
@@ -156,8 +160,13 @@ function isSamePoint(one: PointName, other: PointName): boolean {
   return one.barrier === other.barrier && one.timeMs === other.timeMs;
 }
 
-async function acceptsTiering(admin: Admin, name: string, exists: boolean, signal: AbortSignal): Promise<boolean> {
-  const configs = { "remote.storage.enable": "true", "cleanup.policy": "delete" };
+async function acceptsConfigs(
+  admin: Admin,
+  name: string,
+  exists: boolean,
+  configs: Record<string, string>,
+  signal: AbortSignal,
+): Promise<boolean> {
   try {
     if (exists) await admin.alterConfigs([{ resource: { topic: name }, set: configs }], { validateOnly: true, signal });
     else await admin.createTopic({ name, partitions: 1, replicationFactor: 1, configs }, { validateOnly: true, signal });

@@ -1,15 +1,21 @@
 // The settings of a topic that is restored under a new name.
 import { mirrorSettings } from "@ottla/protocol";
+import { restorePauseMs } from "@ottla/settings";
+import { isoTime } from "../output/size.ts";
 
 /** What the topic needs so that it accepts every record as it is, and loses none, while it is filled. */
 const WHILE_COPYING: Readonly<Record<string, string>> = {
   "cleanup.policy": "delete",
+  "retention.ms": "-1",
+  "retention.bytes": "-1",
   "compression.type": "producer",
   "max.message.bytes": String(16 * 1024 * 1024),
   "message.timestamp.type": "CreateTime",
   "message.timestamp.before.max.ms": String(Number.MAX_SAFE_INTEGER),
   "message.timestamp.after.max.ms": String(Number.MAX_SAFE_INTEGER),
 };
+
+export const PAUSED_UNTIL = "retention.paused.until.ms";
 
 /** A setting that stays different from that of the backed-up topic. */
 export interface ChangedConfig {
@@ -31,10 +37,15 @@ export interface Destination {
   readonly name: string;
   readonly replicationFactor: number;
   readonly canTier: boolean;
+  /** Whether the topic takes the place of the original, and so keeps its retention after a pause. */
+  readonly keepsRetention: boolean;
 }
 
 /** @param own the settings of the backed-up topic */
-export function topicConfigs(own: ReadonlyMap<string, string>, { name: topic, replicationFactor, canTier }: Destination): TopicConfigs {
+export function topicConfigs(
+  own: ReadonlyMap<string, string>,
+  { name: topic, replicationFactor, canTier, keepsRetention }: Destination,
+): TopicConfigs {
   const configs = new Map(own);
   const changed: ChangedConfig[] = [];
   const change = (name: string, value: string | null, reason: string): void => {
@@ -44,8 +55,11 @@ export function topicConfigs(own: ReadonlyMap<string, string>, { name: topic, re
     else configs.set(name, value);
     changed.push({ name, was, value, reason });
   };
-  change("retention.ms", "-1", "records keep their timestamps, so old ones would be deleted at once");
-  change("retention.bytes", "-1", "no restored record is deleted until you say so");
+  configs.delete(PAUSED_UNTIL);
+  if (!keepsRetention) {
+    change("retention.ms", "-1", "records keep their timestamps, so old ones would be deleted at once");
+    change("retention.bytes", "-1", "no restored record is deleted until you say so");
+  }
   for (const part of ["key", "value"]) {
     const name = `confluent.${part}.schema.validation`;
     if (isOn(own, name)) change(name, null, `it would need the subject ${topic}-${part}`);
@@ -60,6 +74,13 @@ export function topicConfigs(own: ReadonlyMap<string, string>, { name: topic, re
     afterwards: Object.fromEntries(Object.keys(WHILE_COPYING).map((name) => [name, configs.get(name) ?? null])),
     changed,
   };
+}
+
+/** The setting that keeps a topic with these settings from deleting restored records immediately. */
+export function retentionPause(own: ReadonlyMap<string, string>, nowMs: number): ChangedConfig {
+  const limits = { retentionMs: Number(own.get("retention.ms") ?? Infinity), retentionBytes: Number(own.get("retention.bytes") ?? -1) };
+  const untilMs = Math.floor(nowMs) + restorePauseMs(limits);
+  return { name: PAUSED_UNTIL, was: null, value: String(untilMs), reason: `retention deletes expired records from ${isoTime(untilMs)} on` };
 }
 
 export function isOn(configs: ReadonlyMap<string, string>, name: string): boolean {

@@ -17,7 +17,7 @@ export interface OutgoingRecord<V = string | Uint8Array, K = string | Uint8Array
   readonly partition?: number;
   /**
    * When share groups deliver the record, as a Date or in milliseconds since the Unix epoch. At once by default. Other consumers get it at
-   * once in any case. A time beyond the topic's `retention.ms` is rejected with INVALID_TIMESTAMP. Stored as the header `ottla-deliver-at`.
+   * once in any case. A time beyond a `retention.ms` that is set fails with INVALID_TIMESTAMP. Stored as the header `ottla-deliver-at`.
    */
   readonly deliverAt?: number | Date;
   /** Milliseconds since the Unix epoch; now by default; -1 for a record without a timestamp, to copy one exactly. */

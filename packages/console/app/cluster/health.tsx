@@ -64,7 +64,7 @@ export function Health({ health, freshness, sight, records }: HealthProps): JSX.
             </li>
           );
         })}
-        {holds.length > HOLDS_NAMED ? <li>More share groups keep topics beyond the default retention</li> : null}
+        {holds.length > HOLDS_NAMED ? <li>More topics are kept beyond their retention</li> : null}
         {unreplicatedTopics.slice(0, TOPICS_NAMED).map((topic) => {
           const { text, command } = describeUnreplicated(topic);
           return (

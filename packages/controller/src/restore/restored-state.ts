@@ -135,24 +135,31 @@ export class RestoredState {
   }
 
   /**
-   * Turns off the limits by which a topic would delete restored records at the first start. Somebody who restores an old point often wants
-   * exactly those records, and only the operator can tell.
-   * @param limits names of topic settings
+   * Keeps a topic from deleting restored records at the first start. Somebody who restores an old point may want exactly those records.
+   * @param limits names of the topic settings that the records exceed
    */
-  liftRetention(name: string, limits: readonly string[]): void {
+  pauseRetention(name: string, limits: readonly string[], pauseMs: number): void {
     const topic = this.#entry.state.topics.byName(name);
     assert(topic !== undefined, `the restored state lacks the topic ${name}`);
-    const undo = limits.flatMap((limit) => {
-      const was = topic.configs.get(limit);
-      return was === undefined ? ["--delete", limit] : ["--set", `${limit}=${was}`];
+    const untilMs = Math.floor(this.#host.clock.wallMs()) + pauseMs;
+    this.#entry.write({
+      case: "config",
+      value: {
+        resourceType: pb.ResourceType.RESOURCE_TOPIC,
+        resource: topic.id,
+        name: "retention.paused.until.ms",
+        value: String(untilMs),
+      },
     });
-    for (const limit of limits)
-      this.#entry.write({
-        case: "config",
-        value: { resourceType: pb.ResourceType.RESOURCE_TOPIC, resource: topic.id, name: limit, value: "-1" },
-      });
+    const keep = ottlaCommand(
+      "topic alter",
+      [name],
+      limits.flatMap((limit) => ["--set", `${limit}=-1`]),
+    );
+    // oxlint-disable-next-line no-restricted-globals -- it only formats a time
+    const until = new Date(untilMs).toISOString();
     this.warnings.push(
-      `Retention would delete restored records of ${name} at once, so the topic now has ${limits.map((limit) => `${limit}=-1`).join(" and ")}. When it may delete them, run: ${ottlaCommand("topic alter", [name], undo)}`,
+      `Topic ${name} has restored records that are past its retention, which is paused until ${until} and then deletes them. To keep them, run before that: ${keep}`,
     );
   }
 

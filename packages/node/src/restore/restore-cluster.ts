@@ -17,7 +17,7 @@ import {
   sharedStoreWarnings,
   writeClaim,
 } from "@ottla/remote";
-import { loadNodeConfig, memoryLimitOf, type NodeConfig } from "@ottla/settings";
+import { loadNodeConfig, memoryLimitOf, type NodeConfig, restorePauseMs } from "@ottla/settings";
 import { CONTROLLER, lockDirectory, LOG } from "../data-directory.ts";
 import { writeMetaProperties } from "../meta-properties.ts";
 import { checkNewStore, copyObjects, objectsOf, skipCopied } from "./new-store.ts";
@@ -258,7 +258,7 @@ class Restore {
     };
     // A store that cannot be written should fail before hours of downloads.
     if (store !== null) await writeClaim(store, { clusterId, storeId }, signal);
-    const exceeded = new Map<string, Set<string>>();
+    const exceeded = new Map<string, { limits: Set<string>; pauseMs: number }>();
     const identity = await restoreLogs({
       host,
       config,
@@ -274,13 +274,15 @@ class Restore {
         advance("totalBytes", missingBytes + lengthOf([...objects.values()].flat()));
       },
       onWritten: (bytes) => advance("doneBytes", bytes),
-      onLogRestored: ({ topic }, limits) => {
-        for (const limit of limits) getOrCreate(exceeded, topic, () => new Set()).add(limit);
+      onLogRestored: ({ topic, settings }, limits) => {
+        for (const limit of limits)
+          getOrCreate(exceeded, topic, () => ({ limits: new Set<string>(), pauseMs: restorePauseMs(settings) })).limits.add(limit);
         advance("donePartitions", 1);
       },
     });
     if (store !== null) storedBytes += await copyObjects(source, store, objects, signal, (blobs) => advance("doneBytes", lengthOf(blobs)));
-    for (const topic of [...exceeded.keys()].toSorted()) state.liftRetention(topic, [...(exceeded.get(topic) ?? [])].toSorted());
+    for (const [topic, { limits, pauseMs }] of [...exceeded].toSorted(([one], [other]) => (one < other ? -1 : 1)))
+      state.pauseRetention(topic, [...limits].toSorted(), pauseMs);
     const directory = join(dataDir, CONTROLLER);
     await state.install({ directory, clusterId, from: source.url, logs: identity, store: store && { storeId, storedBytes } });
     await markIfSecured(host.disk, dataDir, point);

@@ -9,7 +9,7 @@ const REFRESH_MS = 5_000;
 const READ_SILENCE_MS = 10_000;
 /** The default of `message.timestamp.after.max.ms`. */
 const DEFAULT_AFTER_MS = 3_600_000;
-/** The default of `retention.ms`. */
+/** The guess for a `retention.ms` that cannot be read. */
 const DEFAULT_RETENTION_MS = 604_800_000;
 
 /**
@@ -114,7 +114,9 @@ export class RecordLimits implements AsyncDisposable {
   async #configsOf(topic: string, options: CallOptions): Promise<ReadonlyMap<string, string | null> | null> {
     try {
       const [described] = await this.#admin.describeConfigs([{ topic }], options);
-      return new Map(described?.configs.map(({ name, value }) => [name, value]));
+      // The default retention keeps delayed jobs, so it is no limit.
+      const limiting = described?.configs.filter(({ name, source }) => name !== "retention.ms" || source !== "default");
+      return new Map(limiting?.map(({ name, value }) => [name, value]));
     } catch (error) {
       if (error instanceof ProtocolError && error.error === "TOPIC_AUTHORIZATION_FAILED") return null;
       throw error;

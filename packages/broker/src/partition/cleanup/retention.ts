@@ -110,6 +110,7 @@ export class Retention {
 export async function deleteExpiredSegments(leader: Leader, nowMs: number, isLeading: () => boolean): Promise<number> {
   const { replica, deletions } = leader;
   const { log, producers, environment } = replica;
+  if (nowMs < replica.settings.retentionPausedUntilMs) return 0;
   const expiredTo = log.startAfterRetention(nowMs, replica.highWatermark);
   if (expiredTo <= log.startOffset) return 0;
   const heldFrom = await environment.shareHolds.heldFrom(leader, expiredTo);

@@ -7,10 +7,9 @@ interface BatchTimes {
   readonly latestDeliverAtMs: number;
 }
 
-/** Rejects a job that is due after the default retention. If the partition turns out to have a share group, the job is appended after all. */
 export class NeedsShareGroupError extends ProtocolError {}
 
-/** Rejects a batch with a delayed job that retention may delete before it is due.
+/** Rejects a batch with a delayed job that retention may delete before it is due. The default retention keeps such jobs.
  * @param appendTimeMs the timestamp that the broker gives the batch; -1 if it keeps its own
  * @throws ProtocolError INVALID_TIMESTAMP */
 export function checkDeliveryTime(
@@ -19,17 +18,11 @@ export function checkDeliveryTime(
   { cleanupPolicy, retentionMs, hasDefaultRetention }: Pick<TopicSettings, "cleanupPolicy" | "retentionMs" | "hasDefaultRetention">,
   nowMs: number,
 ): void {
-  if (dueMs <= nowMs || retentionMs < 0 || !cleanupPolicy.includes("delete")) return;
+  if (dueMs <= nowMs || hasDefaultRetention || retentionMs < 0 || !cleanupPolicy.includes("delete")) return;
   // Records without a timestamp expire by the time at which they were written.
   const retainedSinceMs = appendTimeMs === -1 && latest >= 0 ? latest : nowMs;
   if (dueMs < retainedSinceMs + retentionMs) return;
   const action = `Cannot append a job that is due at ${dueMs}, ${Math.ceil(dueMs - retainedSinceMs)} ms after its timestamp`;
-  if (hasDefaultRetention)
-    throw new NeedsShareGroupError(
-      "INVALID_TIMESTAMP",
-      `${action}: the topic has no share group yet, so the default retention would delete the job after ${retentionMs} ms. Start a worker first, or set retention.ms of the topic to -1`,
-      { notAppended: true },
-    );
   throw new ProtocolError(
     "INVALID_TIMESTAMP",
     `${action}: retention.ms of the topic is ${retentionMs}, so it would be deleted first. Raise retention.ms well above the longest delay, or set it to -1`,

@@ -33,7 +33,7 @@ import type { ReportedLog, RemoteReplica } from "./remote-replica.ts";
 import type { Replica } from "../replica.ts";
 import type { AppendedBatch, ProduceOptions } from "../environment.ts";
 import { checkTimestamps } from "./timestamps.ts";
-import { isMirror, readOnlyMirrorError, requireImportable } from "../mirror.ts";
+import { hasRetention, isMirror, readOnlyMirrorError, requireImportable } from "../mirror.ts";
 
 /** Warnings about expired records are at least this far apart. */
 const WARN_EVERY_MS = 60_000;
@@ -73,7 +73,8 @@ export class Leader {
   hasProposedTiering = false;
   /** Whether this leader has appended anything but transaction markers, which any later leader would write again. */
   hasTakenRecords = false;
-  /** Until this monotonic time, the partition counts as having a share group, for which the default retention keeps delayed jobs. */
+  /** Whether this leader may have appended a delayed job. If not, retention need not search the records from {@link startOffset} on. */
+  mayHaveTakenDelayedJobs = false;
   hasShareGroupUntilMs = -Infinity;
   /** The appended batches that wait for their acknowledgement. */
   readonly #acknowledgements: Acknowledgements;
@@ -226,8 +227,7 @@ export class Leader {
       checkTimestamps(batch, times, settings, nowMs);
       this.#warnIfExpired(times.latest, nowMs);
     }
-    if (times.latestDeliverAtMs > 0 && !(settings.hasDefaultRetention && environment.clock.monotonicMs() < this.hasShareGroupUntilMs))
-      checkDeliveryTime(times, appendTimeMs, settings, nowMs);
+    checkDeliveryTime(times, appendTimeMs, settings, nowMs);
     this.#requireSpace();
     if (acks === -1 && this.#hasTooFewInSync)
       throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
@@ -244,6 +244,7 @@ export class Leader {
     else correctMaxTimestamp(batch, times.latest);
     const { baseOffset, lastOffset } = log.append(batch, this.epoch);
     this.hasTakenRecords = true;
+    if (times.latestDeliverAtMs > 0) this.mayHaveTakenDelayedJobs = true;
     producers.record(header, baseOffset, nowMs, appendTimeMs, this.epoch);
     metrics.recordAppend(header.recordCount, batch.length);
     if (header.codec !== "none" && checked === null) metrics.uncheckedBatches++;
@@ -268,6 +269,7 @@ export class Leader {
       for (const { header, bytes } of batches) {
         log.append(bytes, this.epoch);
         this.hasTakenRecords = true;
+        this.mayHaveTakenDelayedJobs = true;
         producers.record(header, header.baseOffset, nowMs, -1, this.epoch);
         metrics.recordAppend(header.recordCount, bytes.length);
         appendedBytes += bytes.length;
@@ -443,7 +445,7 @@ export class Leader {
   #warnIfExpired(latest: number, nowMs: number): void {
     const { retentionMs } = this.replica.settings;
     // Records without a timestamp expire by the time at which they were written.
-    if (latest < 0) return;
+    if (latest < 0 || !hasRetention(this.replica.settings)) return;
     if (retentionMs < 0 || latest >= nowMs - retentionMs || nowMs - this.#warnedExpiredMs < WARN_EVERY_MS) return;
     this.#warnedExpiredMs = nowMs;
     this.replica.environment.logger.warn(

@@ -1,8 +1,9 @@
-import { ManualClock, silentLogger } from "@ottla/host";
+import { ManualClock, memoryHost, silentLogger } from "@ottla/host";
 import { pb, ProtocolError, UUID_BYTES, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import type { ControllerLink } from "../../membership/link.ts";
 import type { Leader } from "../../partition/leader/leader.ts";
+import type { Partition } from "../../partition/partition.ts";
 import { RetentionHolds } from "./retention-holds.ts";
 
 const [JOBS, EVENTS] = [new Uint8Array(UUID_BYTES).fill(1), new Uint8Array(UUID_BYTES).fill(2)];
@@ -24,15 +25,19 @@ function broker() {
     if (reply === undefined) throw new ProtocolError("UNSUPPORTED_VERSION", `Unknown command ${kind}`);
     return reply;
   };
+  let leader: Leader;
   const holds = new RetentionHolds({
     clock,
     logger: silentLogger,
     controllerLink: () => ({ command, contact: { throwIfLost() {} } }) as unknown as ControllerLink,
     partitions: () => [],
+    codecs: memoryHost({ seed: 1 }).codecs,
+    partition: () => ({ leader, startOffset: 0 }) as Partition,
   });
   const mayDelete = async (topicId: Uint8Array, index = 0): Promise<boolean> => {
     const replica = { topicId: uuidFromBytes(topicId), index, settings: { hasDefaultRetention: true, retentionMs: 1 } };
-    return (await holds.heldFrom({ replica } as unknown as Leader, 1)) > 0;
+    leader = { replica, startOffset: 0 } as unknown as Leader;
+    return (await holds.heldFrom(leader, 1)) > 0;
   };
   return { clock, controllers, mayDelete };
 }

@@ -1,25 +1,23 @@
 import { setMaxListeners } from "node:events";
-import { type Clock, type Logger, messageOf } from "@ottla/host";
+import { type Logger, messageOf } from "@ottla/host";
 import { type BoundUsage, usageOfFixed } from "@ottla/metadata";
-import { distinctHolds, holdLine, holdNeedsAttention, type pb, ProtocolError, type ShareHold, uuidToBytes } from "@ottla/protocol";
+import { distinctHolds, holdLine, holdNeedsAttention, type pb, type ShareHold, uuidToBytes } from "@ottla/protocol";
 import { ClientWarnings } from "../../client-warnings.ts";
 import type { ControllerLink } from "../../membership/link.ts";
 import type { ShareGroupHolds } from "../../partition/environment.ts";
 import type { Leader } from "../../partition/leader/leader.ts";
 import type { Partition } from "../../partition/partition.ts";
+import { DelayedJobs, type SearchComponents } from "./delayed-jobs.ts";
 import { ShareTopics } from "./share-topics.ts";
 import { survivingEnd } from "../progress/starting-point.ts";
 
 const TIMEOUT_MS = 5_000;
 const WARN_EVERY_MS = 600_000;
-/** For this long, a leader accepts delayed jobs without asking again whether the partition still has a share group. */
-const TRUST_GROUP_MS = 10_000;
 /** Limits on the holds that are remembered for one partition, and that are reported for the broker. */
 const HOLDS_PER_PARTITION_MAX = 10;
 const HOLDS_MAX = 100;
 
-interface HoldComponents {
-  readonly clock: Clock;
+interface HoldComponents extends SearchComponents {
   readonly logger: Logger;
   controllerLink(): Pick<ControllerLink, "command" | "contact">;
   partitions(): readonly Partition[];
@@ -34,14 +32,15 @@ interface Held {
 }
 
 /**
- * Keeps the default retention from deleting what a share group has not finished. The controllers are asked before each deletion,
- * because a leader knows only the groups that have recently fetched from it.
+ * Keeps the default retention from deleting what a share group has not finished, and the delayed jobs that wait for a first group. The
+ * controllers are asked before each deletion, because a leader knows only the groups that have recently fetched from it.
  */
 export class RetentionHolds implements ShareGroupHolds {
   readonly #components: HoldComponents;
   readonly #warnings: ClientWarnings;
   readonly #held = new WeakMap<Leader, Held>();
   readonly #topics: ShareTopics;
+  readonly #delayedJobs: DelayedJobs;
   readonly #closed = new AbortController();
 
   constructor(components: HoldComponents) {
@@ -50,6 +49,7 @@ export class RetentionHolds implements ShareGroupHolds {
     this.#components = components;
     this.#warnings = new ClientWarnings(components.clock, components.logger, WARN_EVERY_MS);
     this.#topics = new ShareTopics(components.clock, () => components.controllerLink(), this.#closed.signal);
+    this.#delayedJobs = new DelayedJobs(components, this.#closed.signal);
   }
 
   /** Refreshes the list of topics with share groups, so that a retention check uses no list from before it began. */
@@ -61,15 +61,16 @@ export class RetentionHolds implements ShareGroupHolds {
     const { settings, topicId, topicName: topic, name } = leader.replica;
     if (!settings.hasDefaultRetention) return Infinity;
     let backlogs: pb.ShareBacklog[];
+    let from: number;
     try {
       backlogs = (await this.#topics.has(topicId)) ? await this.#read(leader) : [];
+      from = backlogs.length > 0 ? Infinity : await this.#delayedJobs.firstKept(leader, expiredTo);
     } catch (error) {
-      const text = `The default retention deletes nothing of ${name} until the controllers tell which records share groups have finished: ${messageOf(error)}`;
+      const text = `The default retention deletes nothing of ${name} until it is known which of its records are unfinished jobs: ${messageOf(error)}`;
       if (!this.#closed.signal.aborted) this.#warnings.warn("read", { partition: name }, text);
       return 0;
     }
-    let from = Infinity;
-    const holds: ShareHold[] = [];
+    const holds: ShareHold[] = from < expiredTo ? [{ group: "", topic, reason: "delayed-jobs" }] : [];
     for (const { progress, startOffset, firstOverdueOffset, hasMembers, hasSubscribers } of backlogs) {
       if (progress === undefined) continue;
       // After an unclean election, new records may have offsets that the group has stored as finished.
@@ -86,18 +87,7 @@ export class RetentionHolds implements ShareGroupHolds {
     return from;
   }
 
-  async confirmGroup(leader: Leader): Promise<boolean> {
-    let hasGroup: boolean;
-    try {
-      hasGroup = (await this.#read(leader)).length > 0;
-    } catch (error) {
-      // Keep the last result, so that producers can work while the controllers are down. No group can be deleted during that time.
-      hasGroup = leader.hasShareGroupUntilMs > -Infinity;
-      if (!hasGroup && !(error instanceof ProtocolError && error.error === "UNSUPPORTED_VERSION")) return false;
-    }
-    leader.hasShareGroupUntilMs = hasGroup ? this.#components.clock.monotonicMs() + TRUST_GROUP_MS : -Infinity;
-    return true;
-  }
+  readonly confirmGroup = (): Promise<boolean> => Promise.resolve(true);
 
   /** What share groups kept of a partition at the last check; undefined if nothing, or if this broker does not lead it. */
   of({ leader, settings, startOffset }: Partition): Held | undefined {
@@ -106,9 +96,14 @@ export class RetentionHolds implements ShareGroupHolds {
     return applies && held !== undefined && startOffset < held.expiredTo ? held : undefined;
   }
 
-  /** The groups that keep partitions which this broker leads, the most pressing first. */
+  /** What keeps partitions that this broker leads beyond their retention, the most pressing first. */
   all(): ShareHold[] {
-    return distinctHolds(this.#components.partitions().flatMap((partition) => this.of(partition)?.holds ?? [])).slice(0, HOLDS_MAX);
+    const nowMs = this.#components.clock.wallMs();
+    const holds = this.#components.partitions().flatMap((partition): readonly ShareHold[] => {
+      const isPaused = partition.leader !== null && nowMs < partition.settings.retentionPausedUntilMs;
+      return isPaused ? [{ group: "", topic: partition.topicName, reason: "paused" }] : (this.of(partition)?.holds ?? []);
+    });
+    return distinctHolds(holds).slice(0, HOLDS_MAX);
   }
 
   /** How many partitions are held for overdue jobs, for the metric and the warning of the limit `held_retention`. */

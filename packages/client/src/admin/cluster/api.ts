@@ -63,15 +63,16 @@ export interface LogDirDescription {
   readonly partitions: readonly LogDirPartition[];
 }
 
-/** A share group whose unfinished jobs keep a topic beyond the default retention. */
+/** What keeps a topic beyond its retention: usually the unfinished jobs of a share group. */
 export interface ShareGroupHold {
+  /** Empty for `paused`, and for delayed jobs in a topic that has no share group. */
   readonly group: string;
   readonly topic: string;
   /**
-   * The group has no workers, its workers read only other topics, or they are behind. With `delayed-jobs` nothing is overdue, and the group
-   * needs no attention.
+   * The group has no workers, its workers read only other topics, or they are behind. The other two need no attention: with `delayed-jobs`
+   * nothing is overdue, and `paused` ends at the topic's `retention.paused.until.ms`, which a restore sets.
    */
-  readonly reason: "no-workers" | "other-topics" | "behind" | "delayed-jobs";
+  readonly reason: "no-workers" | "other-topics" | "behind" | "paused" | "delayed-jobs";
 }
 
 /** Something that grows, and has reached 80 % of its limit or more. */

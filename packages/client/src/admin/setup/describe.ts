@@ -41,9 +41,11 @@ export async function describeSetup(admin: Admin, cluster: Cluster, { registry, 
   return { cluster: id, topics, ...(users.length > 0 && { users: Object.fromEntries(users) }), ...(quotas.length > 0 && { quotas }) };
 }
 
-/** Mirrors and moves of replicas keep their progress in settings, which nobody has chosen. */
+/** Mirrors, restores and moves of replicas keep their progress in settings, which nobody has chosen. */
 function ownSettings(entries: readonly ConfigEntry[] = []): Record<string, string> {
-  const own = entries.filter(({ name, source }) => source === "topic" && !isMirrorSetting(name) && !name.endsWith(".throttled.replicas"));
+  const isProgress = (name: string): boolean =>
+    isMirrorSetting(name) || name === "retention.paused.until.ms" || name.endsWith(".throttled.replicas");
+  const own = entries.filter(({ name, source }) => source === "topic" && !isProgress(name));
   return Object.fromEntries(
     sortedBy(own, ({ name }) => name).flatMap(({ name, value }) => (value === null ? [] : [[name, readableValue(name, value)]])),
   );
