@@ -69,3 +69,8 @@ test.each([
 ])("a node with a JWKS URL and only %j does not start, because it needs an issuer and an audience", (flags, missing) => {
   expect(() => load({ "sasl.oauthbearer.jwks.endpoint.url": "https://login.example/keys", ...flags })).toThrow(missing);
 });
+
+test("a scope can take the place of the audience, which the tokens of some providers lack", () => {
+  const expected = { "sasl.oauthbearer.expected.issuer": "https://login.example", "sasl.oauthbearer.expected.scope": "ottla/use" };
+  expect(() => load({ "sasl.oauthbearer.jwks.endpoint.url": "https://login.example/keys", ...expected })).not.toThrow();
+});

@@ -19,10 +19,10 @@ export function checkSasl(config: NodeConfig, problem: (key: NodeKey, text: stri
   const required = "is required with sasl.oauthbearer.jwks.endpoint.url, because a provider signs the tokens of";
   if (config.saslOauthbearerExpectedIssuer === "")
     problem("saslOauthbearerExpectedIssuer", `${required} other tenants with the same keys; set it to the claim "iss" of your tokens`);
-  if (config.saslOauthbearerExpectedAudience.length === 0)
+  if (config.saslOauthbearerExpectedAudience.length === 0 && config.saslOauthbearerExpectedScope.length === 0)
     problem(
       "saslOauthbearerExpectedAudience",
-      `${required} other applications with the same keys; set it to the claim "aud" of the tokens for this cluster`,
+      `${required} other applications with the same keys; set it to the claim "aud" of the tokens for this cluster, or if they have none, set sasl.oauthbearer.expected.scope to a scope that only they have`,
     );
 }
 

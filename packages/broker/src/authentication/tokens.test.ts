@@ -100,6 +100,14 @@ test("tokens are checked against the configured subject claim, issuer, audience 
     await expect(tokens.check(await tokenOf(host, { ...claims, ...changed }))).rejects.toThrow(reason);
 });
 
+test("with a scope in place of an audience, only tokens that have the scope and name no audience are accepted", async () => {
+  const { host, tokens } = await rigOf({ saslOauthbearerExpectedAudience: [], saslOauthbearerExpectedScope: ["ottla/use"] });
+  const check = async (claims: Record<string, unknown>): Promise<unknown> => await tokens.check(await tokenOf(host, claims));
+  expect(await check({ aud: undefined, scope: "ottla/use" })).toMatchObject({ principal: "User:alice" });
+  await expect(check({ aud: undefined, scope: "web/use" })).rejects.toThrow('lacks the scope "ottla/use"');
+  await expect(check({ aud: "web", scope: "ottla/use" })).rejects.toThrow("sasl.oauthbearer.expected.audience");
+});
+
 test("a rotated signing key is fetched immediately, but unknown key ids do not each cause a JWKS request", async () => {
   const rig = await rigOf();
   const { host, tokens } = rig;

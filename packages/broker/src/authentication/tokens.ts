@@ -44,6 +44,9 @@ export class TokenVerifier {
         "it sends a token, but tokens are not enabled; set sasl.oauthbearer.jwks.endpoint.url to the URL of the keys that verify them",
       );
     const claims = await this.#verify(token);
+    // A scope stands in for the audience only in tokens that name none. Any other token is meant for another application.
+    if (claims.aud !== undefined && this.#config.saslOauthbearerExpectedAudience.length === 0)
+      throw refusal(`its token is refused for the claim "aud": ${advice["aud"]}`);
     this.#checkScopes(claims);
     const name = claims[nameClaim];
     if (typeof name !== "string")
@@ -62,7 +65,7 @@ export class TokenVerifier {
         // oxlint-disable-next-line no-restricted-globals -- the time is that of the host's clock, and jose takes it as a Date
         currentDate: new Date(this.#clock.wallMs()),
         issuer,
-        audience: [...audience],
+        ...(audience.length > 0 && { audience: [...audience] }),
       });
     } catch (error) {
       if (error instanceof errors.JWTExpired) throw refusal(`its token has expired; ${advice["exp"]}`);

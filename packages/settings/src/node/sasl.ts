@@ -66,7 +66,7 @@ export const saslSettings = {
   saslOauthbearerExpectedAudience: list({
     default: [],
     defaultText: "(none)",
-    doc: "Tokens must be issued for one of these audiences (aud). Required with sasl.oauthbearer.jwks.endpoint.url.",
+    doc: "Tokens must be issued for one of these audiences (aud). Required with sasl.oauthbearer.jwks.endpoint.url, unless the tokens name no audience and sasl.oauthbearer.expected.scope is set.",
   }),
   saslOauthbearerExpectedScope: list({
     default: [],
