@@ -47,7 +47,10 @@ async function proxyOfOwnConnection({ halfCloses = false } = {}): Promise<string
   await once(server, "listening");
   const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
   const [socket] = (await once(server, "connection")) as [Socket];
-  if (halfCloses) await Promise.all([client.end(), once(socket.resume(), "end")]);
+  if (halfCloses) {
+    client.end();
+    await once(socket.resume(), "end");
+  }
   const name = await new LocalProxies(nodeHost().clock).nameAt(socket);
   socket.destroy();
   client.destroy();

@@ -32,7 +32,7 @@ export async function retentionNotice(
   const endsHold = limits.includes("retention.ms") && (await isHeldByShareGroup(ottla, target.topic, signal));
   if (endsHold && !force)
     throw new Error(
-      `Cannot set retention.ms of ${target.topic}: the default retention keeps its unfinished jobs beyond seven days, and any retention.ms that is set deletes jobs whether they are finished or not. ${ottlaCommand("cluster status", [], target.connectionFlags)} names their share group. To keep the jobs, leave retention.ms unset until they are finished. To give them up, add --force; with --validate-only as well, the command only shows what it would delete`,
+      `Cannot set retention.ms of ${target.topic}: the default retention keeps its unfinished jobs beyond seven days, and any retention.ms that is set deletes jobs whether they are finished or not. ${ottlaCommand("cluster status", [], target.connectionFlags)} says what they wait for. To keep the jobs, leave retention.ms unset until they are finished. To give them up, add --force; with --validate-only as well, the command only shows what it would delete`,
     );
   const lowered = limits.filter(
     (name) => Number(current.get(name)) < 0 || Number(changes[name]) <= Number(current.get(name)) || (endsHold && name === "retention.ms"),
