@@ -30,6 +30,9 @@ tests:
       # The members of this group never commit.
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="live-view"}', values: 600x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 31536000x400 }
+      # This certificate is valid for a day.
+      - { series: 'ottla_certificate_start_timestamp_seconds{instance="a:9094",listener="http"}', values: 0x400 }
+      - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="http"}', values: 86400x400 }
       - { series: 'ottla_schedule_overdue_seconds{instance="a:9094",schedule="billing"}', values: 45x400 }
       - { series: 'ottla_tiered_overdue_partitions{instance="a:9094"}', values: 0x400 }
       - { series: 'ottla_backup_lag_seconds{instance="a:9094"}', values: 65x400 }
@@ -65,6 +68,7 @@ tests:
       - { series: 'ottla_controller_last_possible_loss_timestamp_seconds{instance="a:9094"}', values: 3000x400 }
       - { series: 'kafka_consumergroup_group_max_lag_seconds{instance="a:9094",group="billing"}', values: 600x400 }
       - { series: 'kafka_consumergroup_current_offset_sum{instance="b:9094",consumergroup="billing",topic="orders"}', values: 0x400 }
+      - { series: 'ottla_certificate_start_timestamp_seconds{instance="a:9094",listener="grpc"}', values: -518400x400 }
       - { series: 'ottla_certificate_end_timestamp_seconds{instance="a:9094",listener="grpc"}', values: 91800x400 }
       - { series: 'ottla_share_group_removed_records_total{instance="a:9094",group="senders",topic="emails"}', values: _x300 3x100 }
       - { series: 'ottla_share_group_dropped_records_total{instance="a:9094",group="senders",topic="emails"}', values: 0x300 1x100 }

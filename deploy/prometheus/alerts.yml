@@ -264,8 +264,12 @@ groups:
         annotations:
           summary: "The mirror at {{ $labels.instance }} is down or cannot copy everything; see `ottla mirror status`"
 
+      # The second line leaves out a short-lived certificate until the last quarter of its validity period.
       - alert: OttlaCertificateEnds
-        expr: min by (instance) (ottla_certificate_end_timestamp_seconds) - time() < 14 * 86400
+        expr: >-
+          min by (instance) (ottla_certificate_end_timestamp_seconds
+          unless ottla_certificate_end_timestamp_seconds - time() > (ottla_certificate_end_timestamp_seconds - ottla_certificate_start_timestamp_seconds) / 4)
+          - time() < 14 * 86400
         keep_firing_for: 2m
         labels: { severity: warning }
         annotations:

@@ -47,7 +47,9 @@ test("a renewed file is taken over, and one that cannot be used is not", async (
 });
 
 test("a certificate that ends within 30 days is warned of once a day, until it is renewed", async () => {
-  const { clock, certificates, log, renew } = await open(31);
+  const { clock, certificates, log, renew } = await open(365);
+  clock.timeline.wallOffsetMs += 334 * 24 * HOUR_MS;
+  await clock.advance(60_000);
   expect(log).toEqual([]);
   const later = async (hours: number): Promise<void> => {
     clock.timeline.wallOffsetMs += hours * HOUR_MS;
@@ -56,9 +58,21 @@ test("a certificate that ends within 30 days is warned of once a day, until it i
   for (const hours of [25, 1, 25, 1]) await later(hours);
   expect(log).toHaveLength(2);
   expect(log[0]).toMatch(/^The certificate of the listener grpc expires on \d{4}-\d\d-\d\d; renew its file \(no restart is needed\)$/);
-  await renew(365);
+  await renew(730);
   for (const hours of [0, 50]) await later(hours);
   expect(log).toHaveLength(3);
+  certificates.close();
+});
+
+test("a certificate that is valid for a week is neither warned of nor reported to the verdict before its last quarter", async () => {
+  const { clock, certificates, log } = await open(6);
+  const after = async (days: number): Promise<[number, number | null]> => {
+    clock.timeline.wallOffsetMs += days * 24 * HOUR_MS;
+    await clock.advance(60_000);
+    return [log.length, certificates.earliestExpiryMs];
+  };
+  expect(await after(4)).toEqual([0, null]);
+  expect(await after(1)).toEqual([1, certificates.of("grpc")?.certificate.endsMs]);
   certificates.close();
 });
 

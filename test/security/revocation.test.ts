@@ -170,6 +170,7 @@ test("a list that ends soon is warned of, and one that lacks an authority is not
   await later(0);
   expect(certificates.of("grpc")?.keys.crls).toHaveLength(2);
   expect(certificates.samples().map(({ name, values }) => [name, values.length])).toEqual([
+    ["ottla_certificate_start_timestamp_seconds", 4],
     ["ottla_certificate_end_timestamp_seconds", 4],
     ["ottla_revocation_list_end_timestamp_seconds", 4],
   ]);

@@ -37,7 +37,7 @@ metadata:
 spec:
   secretName: ottla-nodes
   duration: 2160h
-  # Nodes warn of a certificate that ends within 30 days.
+  # Nodes warn of this certificate in the last quarter of its duration.
   renewBefore: 1080h
   privateKey:
     algorithm: ECDSA

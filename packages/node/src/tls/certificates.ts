@@ -19,10 +19,10 @@ const DAY_MS = 86_400_000;
 /** A warning is logged once a day for a certificate that expires within this time. */
 const WARN_BEFORE_EXPIRY_MS = 30 * DAY_MS;
 /**
- * Revocation lists (CRLs) are often valid for only a few days, so a list is not warned of until at most this fraction of its validity
- * period is left.
+ * Revocation lists (CRLs), and certificates that are renewed automatically, are often valid for only a few days. So neither is warned of
+ * until at most this fraction of its validity period is left.
  */
-const CRL_WARN_FRACTION = 1 / 4;
+const WARN_FRACTION = 1 / 4;
 
 /** The certificates of a node: reloads renewed files, and warns before a certificate expires. */
 export class Certificates {
@@ -88,21 +88,32 @@ export class Certificates {
     for (const keystore of new Set(this.#keystores.values())) this.#warnOfRefusals(keystore);
   }
 
-  /** The earliest expiry of the certificates, in milliseconds since the Unix epoch; null without certificates. */
+  /**
+   * The earliest expiry of the certificates, in milliseconds since the Unix epoch; null if there is none. A short-lived certificate counts
+   * only once it is warned of, because the cluster's verdict knows only this time and not the validity period.
+   */
   get earliestExpiryMs(): number | null {
-    const ends = [...this.#keystores.values()].map(({ certificate }) => certificate.endsMs);
+    const ends = [...this.#keystores.values()].flatMap(({ certificate: { beginsMs, endsMs } }) => {
+      const periodMs = warningPeriodMs(beginsMs, endsMs);
+      return periodMs < WARN_BEFORE_EXPIRY_MS && this.#clock.wallMs() < endsMs - periodMs ? [] : endsMs;
+    });
     return ends.length === 0 ? null : Math.min(...ends);
   }
 
   /** The Prometheus metrics of certificates and revocation lists. */
   samples(): Metric[] {
     return [
-      ...this.#expiryGauge(
+      ...this.#timeGauge(
+        "ottla_certificate_start_timestamp_seconds",
+        "When the certificate of a listener became valid, since the Unix epoch, in seconds.",
+        ({ certificate }) => certificate.beginsMs,
+      ),
+      ...this.#timeGauge(
         "ottla_certificate_end_timestamp_seconds",
         "When the certificate of a listener expires, since the Unix epoch, in seconds.",
         ({ certificate }) => certificate.endsMs,
       ),
-      ...this.#expiryGauge(
+      ...this.#timeGauge(
         "ottla_revocation_list_end_timestamp_seconds",
         "When the first list of revoked certificates (ssl.crl.location) of a listener expires, since the Unix epoch, in seconds.",
         ({ revocations }) => Math.min(...(revocations?.lists ?? []).map((list) => list.endsMs)),
@@ -115,12 +126,12 @@ export class Certificates {
     this.#timer?.cancel();
   }
 
-  /** Builds a gauge with an expiry time for each listener.
-   * @param endsMs returns Infinity for a listener that has nothing that expires
-   * @returns an empty list if no listener has an expiry time */
-  #expiryGauge(name: string, help: string, endsMs: (keystore: Keystore) => number): Metric[] {
+  /** Builds a gauge with a time for each listener.
+   * @param timeMs returns Infinity for a listener that has no such time
+   * @returns an empty list if no listener has one */
+  #timeGauge(name: string, help: string, timeMs: (keystore: Keystore) => number): Metric[] {
     const values = [...this.#keystores]
-      .map(([listener, keystore]) => ({ labels: { listener }, value: endsMs(keystore) / 1000 }))
+      .map(([listener, keystore]) => ({ labels: { listener }, value: timeMs(keystore) / 1000 }))
       .filter(({ value }) => value !== Infinity);
     return values.length === 0 ? [] : [{ type: "gauge", name, help, values }];
   }
@@ -163,8 +174,8 @@ export class Certificates {
   #warnOfExpiry(): void {
     const nowMs = this.#clock.wallMs();
     for (const [listener, keystore] of this.#keystores) {
-      const { subject, endsMs, endsOn } = keystore.certificate;
-      if (this.#takeDailyWarning(keystore, endsMs - WARN_BEFORE_EXPIRY_MS)) {
+      const { subject, beginsMs, endsMs, endsOn } = keystore.certificate;
+      if (this.#takeDailyWarning(keystore, endsMs - warningPeriodMs(beginsMs, endsMs))) {
         const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so clients refuse it` : `expires on ${endsOn}`;
         this.#logger.warn(
           { listener, subject },
@@ -173,7 +184,7 @@ export class Certificates {
       }
       for (const list of keystore.revocations?.lists ?? []) {
         const { authority, beganMs, endsMs, endsOn } = list;
-        if (!this.#takeDailyWarning(list, endsMs - Math.min(WARN_BEFORE_EXPIRY_MS, (endsMs - beganMs) * CRL_WARN_FRACTION))) continue;
+        if (!this.#takeDailyWarning(list, endsMs - warningPeriodMs(beganMs, endsMs))) continue;
         const expiry = endsMs <= nowMs ? `expired on ${endsOn}, so every certificate of this authority is refused` : `expires on ${endsOn}`;
         this.#logger.warn(
           { listener, authority },
@@ -193,4 +204,9 @@ export class Certificates {
     this.#warnedMs.set(about, nowMs);
     return true;
   }
+}
+
+/** For how long before its expiry a certificate or a revocation list is warned of. */
+function warningPeriodMs(beginsMs: number, endsMs: number): number {
+  return Math.min(WARN_BEFORE_EXPIRY_MS, (endsMs - beginsMs) * WARN_FRACTION);
 }
