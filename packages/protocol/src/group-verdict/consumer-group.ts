@@ -49,6 +49,8 @@ function judgeLag(facts: GroupFacts, time: DurationText): GroupVerdict {
   if (sum(unassigned) >= lag / 2)
     return bad("Not assigned", `No member reads ${listed(unassigned)}. The group may no longer subscribe to the topic.`);
   if (behind.every(isYoung)) return good("Keeping up", `No record has waited for longer than ${time(PATIENCE_MS)}.`);
+  if (lags.every(({ committed }) => committed === null))
+    return unknown("No offsets", `The group has committed nothing. Its members do not commit, or have not finished a record.${oldest}`);
   const stuck = whyStuck(facts, behind, time);
   if (stuck !== null) return stuck;
   const trend = judgeTrend(facts, lag, "Records", time);
