@@ -141,10 +141,26 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     expect(await textsOf(root.admin(), { users: { ops: {}, "*": { acls: [denial] } } })).toHaveLength(4);
   });
 
-  test("can be compared by a user who may not apply it", async () => {
+  test("can be compared without a warning by a user who may not apply it", async () => {
     await using viewer = clientOf("viewer");
-    expect(await textsOf(viewer.admin(), { topics: ["wish"] })).toEqual(['Create topic "wish"']);
+    await admin.createTopic({ name: "compared", partitions: 1 });
+    const plan = await viewer.admin().planSetup({
+      topics: ["wish", { name: "compared", partitions: 2, configs: { "retention.ms": "30d" } }],
+      users: { eve: { read: ["wish"] } },
+    });
+    expect([plan.changes.map(({ kind }) => kind).join(), plan.warnings]).toEqual(["topic,setting,partitions,grant", []]);
     await expect(viewer.admin().apply({ topics: ["wish"] })).rejects.toMatchObject({ reason: "refused" });
+  });
+
+  test("adds partitions to a topic without records without a confirmation", async () => {
+    await admin.apply({ topics: [{ name: "unused", partitions: 1 }] });
+    const { changes } = await admin.apply({ topics: [{ name: "unused", partitions: 2 }] });
+    expect(changes).toMatchObject([{ kind: "partitions", risk: null }]);
+  });
+
+  test("may list the same topic twice, as it does when the lists of two services are joined", async () => {
+    const typed = topic("joined-typed", string());
+    expect(await textsOf(admin, { topics: ["joined", typed, "joined", typed] })).toHaveLength(2);
   });
 
   test("gives a topic its own value where the default is the same, so that a new default does not reach it", async () => {

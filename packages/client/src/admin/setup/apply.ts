@@ -21,8 +21,7 @@ type Client = SetupClient & { readonly admin: Admin; readonly cluster: Cluster }
 /** Implements `Admin.planSetup`. */
 export async function planSetup(client: Client, setup: Setup, options: SetupOptions): Promise<SetupPlan> {
   rejectUnknownOptions("planSetup", options, OPTIONS);
-  const { plan, denied } = await retryRaces(client, options, () => compare(client, setup, options));
-  return { ...plan, warnings: [...plan.warnings, ...denied] };
+  return (await retryRaces(client, options, () => compare(client, setup, options))).plan;
 }
 
 /** Implements `Admin.apply`. */
@@ -51,7 +50,7 @@ async function compare(
   { registry, ...call }: SetupOptions,
 ): Promise<Planning & { readonly plan: SetupPlan }> {
   checkShape(setup);
-  const topics = (setup.topics ?? []).map((topic) => (typeof topic === "string" ? { name: topic } : topic));
+  const topics = [...new Set(setup.topics)].map((topic) => (typeof topic === "string" ? { name: topic } : topic));
   const names = topics.map(({ name }) => `topic "${name}"`);
   rejectRepeated("topics", names);
   const id = await clusterIdOf(client.cluster, call);

@@ -143,17 +143,29 @@ async function planPartitions(planning: Planning, { name, id, partitions }: Topi
       `Topic "${name}" has ${partitions.length} partitions, and cannot go down to ${total} without being deleted. Correct the set-up, or use a new topic`,
     );
   if (total <= partitions.length) return;
-  let risk = `With more partitions, keys of topic ${name} move to other partitions, so their new records may be read before their older ones.`;
+  const risks = (await isEmpty(planning, name, partitions))
+    ? []
+    : [`With more partitions, keys of topic ${name} move to other partitions, so their new records may be read before their older ones.`];
   let force = false;
   const add = (validateOnly: boolean): Promise<void> =>
     admin.createPartitions(name, total, { ...call, validateOnly, force, ifTopicId: id });
   // Ottla objects if the topic is compacted or has ordered jobs. The confirmation then covers its reason.
   const check = add(true).catch((error: unknown) => {
     if (!(error instanceof ProtocolError) || error.error !== "POLICY_VIOLATION") throw error;
-    [risk, force] = [`${risk} ${error.message}`, true];
+    risks.push(error.message);
+    force = true;
     return add(true);
   });
   await validate(planning, check);
   const text = `Raise the partitions of topic "${name}" from ${partitions.length} to ${total}`;
-  planning.steps.push({ changes: [{ kind: "partitions", name, text, risk }], run: () => add(false) });
+  planning.steps.push({ changes: [{ kind: "partitions", name, text, risk: risks.join(" ") || null }], run: () => add(false) });
+}
+
+async function isEmpty({ admin, call }: Planning, topic: string, partitions: TopicDescription["partitions"]): Promise<boolean> {
+  const sumAt = async (at: "earliest" | "latest"): Promise<number> => {
+    const queries = partitions.map(({ partition }) => ({ topic, partition, at }));
+    return (await admin.listOffsets(queries, call)).reduce((sum, { offset }) => sum + offset, 0);
+  };
+  const sums = await Promise.all([sumAt("earliest"), sumAt("latest")]).catch(nullIfRejected);
+  return sums !== null && sums[0] === sums[1];
 }
