@@ -69,18 +69,14 @@ test.each([[[]], [[1]]])(
   },
 );
 
-test(
-  "in a cluster of three brokers, a topic with one replica needs attention, but the cluster stays healthy",
-  { tags: "slow" },
-  async () => {
-    await using nodes = new SimulatedNodes();
-    await startAlone(nodes);
-    const admin = nodes.client().admin();
-    expect(await nodes.clock.run(admin.describeHealth())).toMatchObject({ headline: "Healthy" });
-    await nodes.start([2, 3], [], joining);
-    const health = await nodes.clock.run(admin.describeHealth());
-    expect(health).toMatchObject({ headline: "Needs attention", healthy: true, unreplicatedTopics: ["orders"] });
-    await nodes.clock.run(admin.alterReplicationFactor("orders", 3));
-    expect(await nodes.clock.run(admin.describeHealth())).toMatchObject({ headline: "Healthy" });
-  },
-);
+test("in a cluster of three brokers, a topic with one replica is named, and the verdict stays Healthy", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  await startAlone(nodes);
+  const admin = nodes.client().admin();
+  expect(await nodes.clock.run(admin.describeHealth())).toMatchObject({ headline: "Healthy" });
+  await nodes.start([2, 3], [], joining);
+  const health = await nodes.clock.run(admin.describeHealth());
+  expect(health).toMatchObject({ headline: "Healthy", healthy: true, unreplicatedTopics: ["orders"] });
+  await nodes.clock.run(admin.alterReplicationFactor("orders", 3));
+  expect(await nodes.clock.run(admin.describeHealth())).not.toHaveProperty("unreplicatedTopics");
+});

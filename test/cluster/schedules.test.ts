@@ -343,7 +343,7 @@ test("a schedule that has ended needs no attention", async () => {
   expect(await w.clock.run(w.admin.describeHealth())).toMatchObject({ verdict: "healthy", schedules: [{ state: "ended" }] });
 });
 
-test("a user who may not read a schedule gets no verdict on it, and a probe still passes", async () => {
+test("the verdict is Healthy for a user who may describe a schedule but not read it", async () => {
   await using w = await world({ "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": "true" });
   await w.clock.run(w.admin.createTopic({ name: TOPIC, partitions: 1 }));
   const principal = "User:ANONYMOUS";
@@ -354,8 +354,8 @@ test("a user who may not read a schedule gets no verdict on it, and a probe stil
     ]),
   );
   expect(await w.clock.run(w.admin.describeHealth())).toMatchObject({
-    verdict: "unknown",
-    healthy: true,
+    verdict: "healthy",
+    unchecked: [],
     schedules: [{ state: "unknown", error: expect.stringContaining("lacks the permission Read") }],
   });
 });

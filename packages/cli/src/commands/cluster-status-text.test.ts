@@ -55,7 +55,7 @@ test("the status names a topic with one replica on three brokers, with the comma
     isKafka: false,
   };
   expect(statusText(summarizeCluster(view, Date.now()), view, ["-b", "a:9093"])).toMatch(
-    /^Needs attention\nTopic orders has one replica.* ottla topic alter orders --replication-factor 3 -b a:9093\n/,
+    /^Healthy\nTopic orders has one replica.* ottla topic alter orders --replication-factor 3 -b a:9093\n/,
   );
 });
 

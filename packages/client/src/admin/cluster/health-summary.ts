@@ -96,9 +96,7 @@ export function summarizeCluster(
     missingRights.length > 0
       ? ["this user may not see the whole cluster"]
       : unanswered.map((subject) => `the cluster has not described ${subject}`);
-  // A schedule that cannot be read leaves `healthy` alone, so that a probe or a rolling restart needs no permission to read records.
-  const unreadSchedules = schedules.some(({ state }) => state === "unknown") ? ["a schedule cannot be read (see schedule list)"] : [];
-  const unchecked = [...withheld, ...unreadSchedules, ...unreportable(cluster, isKafka)];
+  const unchecked = [...withheld, ...unreportable(cluster, isKafka)];
   const healthy = troubles.length > 0 ? false : withheld.length > 0 ? null : true;
   const longTransactions = transactions.filter((transaction) => isLong(transaction, nowMs));
   const reassigning = partitions.filter(({ adding, removing }) => adding.length + removing.length > 0).length;
@@ -111,10 +109,11 @@ export function summarizeCluster(
   const endingCertificates = directories.flatMap(({ nodeId, certificateEndsMs: endsMs }) =>
     endsMs !== undefined && endsMs - nowMs < CERTIFICATE_WARNING_MS ? [{ nodeId, endsMs }] : [],
   );
-  // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix. So does a
-  // topic with one replica, which somebody may have chosen.
+  // A limit or a backup that needs attention leaves the cluster healthy: a rolling restart waits for health, and may be the fix. A topic
+  // with one replica is only named, because somebody may have chosen that. A schedule that cannot be read counts for nothing, so that the
+  // verdict needs no permission to read records.
   const needsAttention =
-    longTransactions.length + nearLimits.length + unreplicatedTopics.length > 0 ||
+    longTransactions.length + nearLimits.length > 0 ||
     schedules.some(({ state }) => state === "overdue") ||
     shareGroupHolds.some(holdNeedsAttention) ||
     endingCertificates.some(({ endsMs }) => endsMs - nowMs < CERTIFICATE_ATTENTION_MS) ||
