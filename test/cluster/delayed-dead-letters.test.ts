@@ -7,7 +7,7 @@ test("a dead letter loses its delivery time only if that is beyond the retention
   await using cluster = await restorable();
   const { clock } = cluster;
   await cluster.fresh((ottla) => ottla.admin().createTopic({ name: "jobs", partitions: 1, configs: { "retention.ms": "-1" } }));
-  await cluster.create("failed");
+  await cluster.fresh((ottla) => ottla.admin().createTopic({ name: "failed", partitions: 1, configs: { "retention.ms": "604800000" } }));
   const [soon, late] = [clock.wallMs() + DAY_MS, clock.wallMs() + 30 * DAY_MS];
   await cluster.send("jobs", [
     { value: "late", deliverAt: late },
