@@ -169,11 +169,33 @@ test("a callback of an ordinary consumer that does not declare a second paramete
   expect(counts).toEqual([1]);
 });
 
-test("a pattern that matches the consumer's own dead-letter topic is rejected before a record is read", async () => {
-  const member = { group: "g", topics: /^jobs/, count: 1 };
-  const deadLetterTopic = "jobs-failed";
-  const message = /topics: \/\^jobs\/ matches the dead-letter topic "jobs-failed"/;
-  await expect(run(client.consumer(member).run({ deadLetterTopic, eachRecord() {} }))).rejects.toThrow(message);
-  expect(() => client.consumer({ ...member, onDecodeError: { deadLetterTopic } })).toThrow(message);
-  await run(client.consumer(member).run({ deadLetterTopic: "failed", eachRecord() {} }));
-});
+describe.each(["consumer", "classic"] as const)(
+  "the pattern of a %s group leaves out the consumer's own dead-letter topic",
+  (groupProtocol) => {
+    const deadLetterTopic = "jobs-failed";
+    const member = { group: "g", topics: /^jobs/, groupProtocol };
+
+    beforeEach(async () => {
+      await run(client.admin().createTopic({ name: deadLetterTopic, partitions: 2 }));
+      await run(client.producer().send(deadLetterTopic, { value: "earlier" }));
+    });
+
+    test.each([false, true])("of run, with a join before it: %s", async (hasJoined) => {
+      const seen: string[] = [];
+      const eachRecord = ({ topic }: { topic: string }): void => {
+        seen.push(topic);
+        throw new UnrecoverableError("no");
+      };
+      const consumer = client.consumer({ ...member, until: "end" });
+      if (hasJoined) await run(consumer.assignment());
+      await run(consumer.run({ deadLetterTopic, eachRecord }));
+      expect(seen).toEqual(["jobs"]);
+      expect(await run(Array.fromAsync(client.consumer({ assign: [deadLetterTopic], until: "end" })))).toHaveLength(2);
+    });
+
+    test("of onDecodeError", async () => {
+      const consumer = client.consumer({ ...member, onDecodeError: { deadLetterTopic } });
+      expect(await run(consumer.assignment())).toEqual([{ topic: "jobs", partition: 0 }]);
+    });
+  },
+);

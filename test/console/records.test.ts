@@ -99,10 +99,12 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await page.getByRole("button", { name: "Load a file…" }).click();
     const dialog = page.getByRole("dialog");
     const load = (): Promise<void> => dialog.getByRole("button", { name: "Load file" }).click();
-    await dialog.getByLabel("File").setInputFiles({ name: "stock.csv", mimeType: "text/csv", buffer: Buffer.from("7;1.200\n8;950\n") });
+    await dialog
+      .getByLabel("File")
+      .setInputFiles({ name: "stock.csv", mimeType: "text/csv", buffer: Buffer.from("2026-03-07;1.200\n2026-03-08;950\n") });
     await load();
     await dialog.getByRole("alert").getByText("looks like data").waitFor();
-    await dialog.getByLabel("Names of the columns").fill("id,amount");
+    await dialog.getByLabel("Names of the columns").fill("day,amount");
     await dialog.getByLabel("as numbers").check();
     await load();
     await dialog.getByRole("alert").getByText("decimal mark").waitFor();
@@ -110,8 +112,8 @@ describe.skipIf(browserPath === null)("the records of a topic (skipped without C
     await load();
     await page.getByText("Written to stock: 2").waitFor();
     expect(await valuesOf("stock")).toEqual([
-      [undefined, '{"id":7,"amount":1200}'],
-      [undefined, '{"id":8,"amount":950}'],
+      [undefined, '{"day":"2026-03-07","amount":1200}'],
+      [undefined, '{"day":"2026-03-08","amount":950}'],
     ]);
   });
 

@@ -37,6 +37,15 @@ test("a lookup by key finds the key in every partition: in a search, on a page, 
   expect(await valuesOf(await get("keyed", "key=ann&follow&limit=3"))).toHaveLength(3);
 });
 
+test.each(["_=123", "_dc=1", "t=1", "v=2", "nocache", "cacheBuster=x", "cache-bust=1", "rnd=0.5", "0.4711", `timestamp=${Date.now()}`])(
+  "the parameter %s, which only defeats a cache, is ignored",
+  async (query) => {
+    expect(await post(`topics/fresh/records?${query}`, "text/plain", "a")).toMatchObject({ status: 200 });
+    expect(await valuesOf(await get("fresh", `limit=1&${query}&${query}`))).toEqual(["a"]);
+    expect(await post(`admin/listTopics?${query}`, "application/json", "[]")).toMatchObject({ status: 200 });
+  },
+);
+
 test("a reader gets the copy of a dead letter that was sent back to a group only if it asks for it", async () => {
   await ottla.admin().createTopic({ name: "mails", partitions: 1 });
   const copy = { value: "copy", headers: { "ottla-only-for": "mails senders" } };
@@ -50,8 +59,7 @@ test("a reader gets the copy of a dead letter that was sent back to a group only
 test.each([
   ["topics/t/records?delimiter=;", "application/json", "delimiter has no effect"],
   ["topics/t/records?key-column=id", "text/plain", "key-column has no effect"],
-  ["topics/t/records?quotes=false", "application/json", "quotes=false has no effect"],
-  ["topics/t/records?numbers=false", "application/json", "numbers=false has no effect"],
+  ["topics/t/records?timestamp=1000000000000", "application/json", 'no parameter "timestamp"'],
   ["topics/t/records?key-separator=:", "text/csv", "key-separator has no effect"],
   ["topics/t/records?key-message=Id", "text/csv", "key-message has no effect"],
   ["admin/listTopics?node=1", "application/json", 'no parameter "node"'],

@@ -414,9 +414,10 @@ test.each(["close", "signal"])("records that wait for their batch to fill are st
   expect(await w.column("select count(distinct xmin::text) from seen")).toEqual([1]);
 });
 
-test("a pattern that matches the consumer's own dead-letter topic is rejected", async () => {
+test("a pattern leaves out the consumer's own dead-letter topic", async () => {
   await w.produce("1");
-  const consumer = w.ottla.consumer({ group: "g", topics: /^orders/, count: 1 });
-  const running = consumer.runExactlyOnce({ database: w.database, eachRecord: insert, deadLetterTopic: "orders-failed" });
-  await expect(w.run(running)).rejects.toThrow('matches the dead-letter topic "orders-failed"');
+  await w.run(w.ottla.producer().send("orders-failed", { value: "2" }));
+  const consumer = w.ottla.consumer({ group: "g", topics: /^orders/, until: "end" });
+  await w.run(consumer.runExactlyOnce({ database: w.database, eachRecord: insert, deadLetterTopic: "orders-failed" }));
+  expect(await w.seen()).toEqual(["1"]);
 });

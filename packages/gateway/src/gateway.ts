@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pageFiles } from "@ottla/console";
 import { type Attributes, forwardAbort, type Host, type Session } from "@ottla/host";
-import { callNames, CONSOLE_CLIENT_ID, ProtocolError } from "@ottla/protocol";
+import { callNames, CONSOLE_CLIENT_ID, isCacheBuster, ProtocolError } from "@ottla/protocol";
 import { findSentBack } from "@ottla/records";
 import { callAdminMethod } from "./admin/administer.ts";
 import { adminMethods } from "./admin/argument-fields.ts";
@@ -171,6 +171,9 @@ export class Gateway {
     response.once("close", () => ended.abort(CLIENT_GONE));
     const { signal } = ended;
     using _closing = forwardAbort(this.#closed.signal, ended);
+    const nowMs = this.#options.host.clock.wallMs();
+    const meant = [...url.searchParams].filter(([name, value]) => !isCacheBuster(name, value, nowMs));
+    if (meant.length < url.searchParams.size) url.search = String(new URLSearchParams(meant));
     if (request.method === "POST" && LOGIN_PATH.test(url.pathname))
       return await this.#requests.whileLoggingIn(request, () => answerLogIn(received, this.#options.host.clock, signal));
     // The console names itself with a parameter where it cannot set a header: in downloads and event streams.

@@ -116,6 +116,7 @@ export { gatherGroupFacts, type GroupSnapshot, isRebalancing, jobCounts, memberN
 export { judgeGroup, limitToVisibleTopics } from "./group-verdict/judge-group.ts";
 export type { GroupVerdict } from "./group-verdict/verdict.ts";
 export { describeHold, distinctHolds, holdLine, holdNeedsAttention, type ShareHold, shareHoldReasons } from "./share-holds.ts";
+export { isCacheBuster } from "./cache-buster.ts";
 export { describeOverdue } from "./overdue-schedule.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
 export { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, defaultDeadLetterTopic, patternSkipsTopic } from "./dead-letter-topic.ts";

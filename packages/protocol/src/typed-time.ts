@@ -26,7 +26,8 @@ const MAX_OFFSET_MINUTES = 18 * 60;
 
 /** Reads a date with or without a time of day and a zone, or seconds or milliseconds since 1970. */
 export function parseTypedTime(given: string, { offsetMinutesAt = () => 0, nowMs }: TimeContext = {}): TypedTime {
-  const text = given.trim();
+  // A month alone, such as 2026-03, means its first day.
+  const text = given.trim().replace(/^\d{4}-\d\d$/, "$&-01");
   const epoch = EPOCH.exec(text)?.[1];
   if (epoch !== undefined) return { kind: "time", ms: Number(epoch.padEnd(13, "0")), isZoneAssumed: false };
   const date = DATE.exec(text);

@@ -97,7 +97,7 @@ export function csvReader(
         warn(
           advice`Warning: ${nameOf(source)} has only one row, which was read as the header: ${shown}. If it is data, give the names with ${option("columns")}\n`,
         );
-      // A row of plain words may be data, and nothing in the file shows that.
+      // A row of words or numbers may be data, and nothing in the file shows that.
       else if (hasHeaderRow !== true)
         warn(
           advice`Hint: ${place} was read as the header: ${shown}. If it is data, give the names with ${option("columns")}; ${option("header-row")} suppresses this hint\n`,

@@ -29,13 +29,14 @@ export interface InputOptions extends EncodingOptions {
 
 /**
  * Rejects options that would be ignored, because their user expects a result that will not come.
- * @param given by name, the values of the options that have no effect; undefined for those that are not given
+ * @param given by name, the values of the options that have no effect; undefined for those that are not given. Turning off what does
+ *   not happen anyway is harmless, so false counts as not given
  * @param reason continues "The option has no effect"
  * @throws UsageError
  */
 export function rejectWithoutEffect(given: Readonly<Record<string, unknown>>, reason: string | Advice): void {
-  const name = Object.keys(given).find((each) => given[each] !== undefined);
-  if (name !== undefined) throw new UsageError(advice`${option(given[name] === false ? `no-${name}` : name)} has no effect ${reason}`);
+  const name = Object.keys(given).find((each) => given[each] !== undefined && given[each] !== false);
+  if (name !== undefined) throw new UsageError(advice`${option(name)} has no effect ${reason}`);
 }
 
 /** @param encodes whether the records are then encoded by schema
@@ -55,15 +56,14 @@ export function inputFormatOf(
   if (format !== "csv")
     rejectWithoutEffect({ columns, "header-row": headerRow, "key-column": keyColumn, delimiter, quotes, numbers, decimal }, needs("csv"));
   if (format !== "line") rejectWithoutEffect({ "key-separator": keySeparator }, needs("line"));
-  if (!mayHaveRecords) rejectWithoutEffect({ timestamps, repartition }, needs("json"));
-  if (encodes) rejectWithoutEffect({ numbers: numbers || undefined }, "with a schema, which gives each cell the type of its field");
-  else if (!numbers) rejectWithoutEffect({ decimal }, advice`without ${option("numbers")} or ${option("encode")}`);
+  if (!mayHaveRecords) rejectWithoutEffect({ timestamps: timestamps === "keep" }, needs("json"));
+  if (!encodes && !numbers) rejectWithoutEffect({ decimal }, advice`without ${option("numbers")} or ${option("encode")}`);
   if (!mayHaveRecords && keySeparator === undefined && keyColumn === undefined)
     rejectWithoutEffect(
       { "key-schema": options.keySchema, "key-message": options.keyMessage },
       advice`on records without keys; name the keys with ${option(format === "csv" ? "key-column" : "key-separator")}`,
     );
-  if (headerRow === false && columns === undefined)
+  if (format === "csv" && headerRow === false && columns === undefined)
     throw new UsageError(advice`A table without a header row needs the names of its columns, such as ${option("columns", "id,name")}`);
   return {
     format,
@@ -74,7 +74,8 @@ export function inputFormatOf(
       keyColumn,
       delimiter: delimiter === undefined ? undefined : checkedDelimiter(unescape(delimiter)),
       hasQuotes: quotes ?? true,
-      numbers,
+      // A schema gives each cell the type of its field.
+      numbers: encodes ? undefined : numbers,
       decimal: decimal && (decimal === "point" ? "." : ","),
     },
     timestamps,

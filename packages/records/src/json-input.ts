@@ -104,7 +104,7 @@ function readingOf(json: Buffer, place: string, { warnOnce, timestamps }: Reader
   }
   if (shape.kind !== "value") return shape.kind === "exported" ? "records" : "guessed-records";
   rejectWithoutEffect(
-    { timestamps },
+    { timestamps: timestamps === "keep" },
     advice`on ${place}, which is stored whole, as a value; records need ${option("format", "json-records")}`,
   );
   const suppression = advice`${option("format", "json-values")} suppresses this hint\n`;

@@ -28,7 +28,7 @@ import type { TypeChoice } from "../records/binary-fields.ts";
 import { monitorBatches } from "../records/read-monitor.ts";
 import { RecordPrinter } from "../records/record-printer.ts";
 import { waitForTopics } from "../records/wait-for-topics.ts";
-import { openRegistry, type RegistryFlags, rejectRegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
+import { openRegistry, type RegistryFlags, withRegistryOptions } from "../schemas/registry-options.ts";
 
 /** How often offsets are committed. If the command is killed, the group gets the records since the last commit again. */
 const commitIntervalMs = 500;
@@ -154,18 +154,13 @@ export function consumeCommand(context: CommandContext): Command {
  * @throws UsageError */
 function rejectUnusedOptions(options: Options, format: string, isGiven: (name: string) => boolean): void {
   const isTable = format === "csv" || format === "spreadsheet";
-  const isFiltered = options.where.length > 0;
-  const usesKey = isFiltered || format === "json" || format.includes("%k");
-  const usesValue = isFiltered || format === "json" || format === "value" || format.includes("%v");
-  const withFormat = `with --format ${JSON.stringify(format)}`;
   if (options.follow && isGiven("to")) rejectWithoutEffect({ to: options.to }, "with --follow, which never stops reading");
   if (options.format !== format && isGiven("format")) rejectWithoutEffect({ format }, "with --json, which is short for --format json");
-  if (!isTable) rejectWithoutEffect({ columns: options.columns, delimiter: options.delimiter }, `${withFormat}; it needs --format csv`);
-  if (!usesKey) rejectWithoutEffect({ "key-type": options.keyType }, `${withFormat}, which prints no keys; put %k into a pattern`);
-  if (!usesValue) rejectWithoutEffect({ "value-type": options.valueType }, `${withFormat}; it needs value, json or a pattern with %v`);
-  if (!options.decode) rejectRegistryFlags(options, "without --decode");
-  else if (!usesKey && !usesValue && !isTable && !format.includes("%S"))
-    rejectWithoutEffect({ decode: true }, `${withFormat}, which prints neither keys nor values`);
+  if (!isTable)
+    rejectWithoutEffect(
+      { columns: options.columns, delimiter: options.delimiter },
+      `with --format ${JSON.stringify(format)}; it needs --format csv`,
+    );
 }
 
 function typeOption(part: RecordPart): Option {

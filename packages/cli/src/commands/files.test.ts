@@ -190,24 +190,31 @@ test.each([
   ["produce --format json -k :", "--key-separator has no effect"],
   ["produce --format csv -k :", "--key-separator has no effect"],
   ["produce --format json --columns a", "--columns has no effect"],
-  ["produce --format json --no-quotes", "--no-quotes has no effect"],
-  ["produce --no-numbers", "--no-numbers has no effect"],
   ["produce --format csv --decimal comma", "--decimal has no effect"],
-  ["produce --format csv --numbers --encode", "--numbers has no effect"],
   ["produce --key-schema 1", "--key-schema has no effect"],
-  ["produce --timestamps now", "--timestamps has no effect"],
+  ["produce --timestamps keep", "--timestamps has no effect"],
   ["produce --registry http://localhost:1", "--registry has no effect"],
   ["produce --acks 0 --print-offsets", "--print-offsets has no effect"],
   ["consume --follow --to 5", "--to has no effect"],
   ["consume --json --format csv", "--format has no effect"],
-  ["consume --key-type long", "--key-type has no effect"],
-  ["consume --format %k --value-type long", "--value-type has no effect"],
-  ["consume --format %o --decode", "--decode has no effect"],
-  ["consume --registry-user ann", "--registry-user has no effect"],
 ])("ottla %s is rejected, because an option has no effect", async (line, message) => {
   const [name = "", ...options] = line.split(" ");
   const outcome = name === "produce" ? await produce("unused", "", ...options) : await ottla(name, "unused", ...options);
   expect(outcome).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
+});
+
+test.each([
+  "produce --no-quotes --no-numbers",
+  "produce --timestamps now --repartition",
+  "produce --format json --timestamps now",
+  "consume --key-type long",
+  "consume --format %o --value-type long",
+  "consume --registry-user ann",
+  "consume --from 2001-03",
+])("ottla %s runs, because its result is what the options ask for", async (line) => {
+  const [name = "", ...options] = line.split(" ");
+  expect(await produce("harmless", "1\n", ...(name === "produce" ? options : []))).toMatchObject({ code: 0 });
+  if (name === "consume") expect(await ottla(name, "harmless", ...options)).toMatchObject({ code: 0 });
 });
 
 const DAY_MS = 86_400_000;

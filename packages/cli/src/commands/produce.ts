@@ -133,8 +133,7 @@ export function produceCommand(context: CommandContext): Command {
         partition: options.partition === undefined ? undefined : parseWholeNumber("--partition", options.partition, 0),
       };
       if (encoding === null) rejectRegistryFlags(options, "without --encode");
-      if (options.acks === "0")
-        rejectWithoutEffect({ "print-offsets": options.printOffsets || undefined }, "with --acks 0, which gets no offsets");
+      if (options.acks === "0") rejectWithoutEffect({ "print-offsets": options.printOffsets }, "with --acks 0, which gets no offsets");
       const rateLimit = new RateLimit(
         options.rate === undefined ? undefined : parseWholeNumber("--rate", options.rate, 1),
         RATE_CATCH_UP_MS,

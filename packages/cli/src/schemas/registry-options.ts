@@ -47,7 +47,7 @@ export function withRegistryOptions(command: Command): Command {
   return command;
 }
 
-/** For a command line that does not use the registry.
+/** For a command line that names a registry but would write its records without a schema.
  * @param reason continues "The option has no effect"
  * @throws UsageError */
 export function rejectRegistryFlags(flags: RegistryFlags, reason: string): void {

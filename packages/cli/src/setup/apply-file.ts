@@ -7,7 +7,7 @@ import { exitCodes, ExitWithCode } from "../exit-codes.ts";
 import { type ClusterOptions, clusterOptions, type CommandContext, withClient } from "../invocation.ts";
 import { showJson } from "../output/show.ts";
 import { counted } from "../output/size.ts";
-import { hasRegistry, openRegistry, rejectRegistryFlags } from "../schemas/registry-options.ts";
+import { hasRegistry, openRegistry } from "../schemas/registry-options.ts";
 import { isYes, OutputClosedError } from "../terminal.ts";
 import { leftOutLines } from "./left-out.ts";
 import { readSetup } from "./read-setup.ts";
@@ -128,6 +128,5 @@ async function setupOptions(flags: SetupFlags, cluster: ClusterOptions): Promise
   const { signal } = cluster.context;
   if (flags.schemas)
     return { signal, registry: hasRegistry(flags, cluster) ? setupRegistry(await openRegistry(flags, cluster)) : undefined };
-  rejectRegistryFlags(flags, "with --no-schemas");
   return { signal, registry: null };
 }

@@ -95,7 +95,6 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
       count: this.#settings.count,
       commitsManually: group !== null && !this.#settings.autoCommit,
       onDecodeError: this.#settings.onDecodeError,
-      expression: this.#settings.membership?.expression ?? null,
       closing: this.#closing.signal,
       signal: options.signal,
       beforeBegin: () => this.#autoStop.beforeReading(),

@@ -99,8 +99,8 @@ export interface GroupConsumerOptions<T extends string | Topic<unknown, unknown>
   readonly group: string;
   /**
    * The topics to read; those that do not exist yet are read once they do. A regular expression subscribes to every topic whose name
-   * contains a match, but to those that begin with `ottla-dead-letters-` only if the expression contains `dead-letter`. The cluster evaluates
-   * it if it can; otherwise, and in a classic group, the consumer does.
+   * contains a match, but to those that begin with `ottla-dead-letters-` only if the expression contains `dead-letter`, and never to the
+   * consumer's own dead-letter topic. The cluster evaluates it if it can; otherwise, and in a classic group, the consumer does.
    */
   readonly topics: readonly T[] | RegExp;
   /**

@@ -95,7 +95,7 @@ function parseOptions(query: URLSearchParams, type: string): WriteOptions {
     ...chosen,
     isDefault: given.text("format") === undefined,
     // A response has no hint about numeric columns.
-    csv: { ...chosen.csv, numbers: options.numbers ?? false },
+    csv: { ...chosen.csv, numbers: chosen.csv.numbers ?? false },
     headers: headers.map((text) => {
       const at = text.indexOf("=");
       if (at < 1) throw new UsageError(`header is ${JSON.stringify(text)}; it must have the form name=value`);

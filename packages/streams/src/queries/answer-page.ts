@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { OptionError } from "@ottla/client";
 import { messageOf } from "@ottla/host";
-import { parseTypedTime } from "@ottla/protocol";
+import { parseTypedTime, isCacheBuster } from "@ottla/protocol";
 import { textOrBase64 } from "../program/codecs.ts";
 import { ElsewhereError } from "../errors.ts";
 import { timeOf, type When } from "./store-view.ts";
@@ -66,8 +66,8 @@ async function readResults(named: NamedTable, parameters: URLSearchParams, { now
 function parseQuery({ internals }: AnyTable, parameters: URLSearchParams, nowMs: number): TableQuery & { readonly limit: number } {
   const hasWindows = internals.windowsOf !== undefined;
   const allowedParameters = ["key", "keyBase64", "limit", ...(hasWindows ? ["from", "to"] : [])];
-  for (const name of parameters.keys())
-    if (!allowedParameters.includes(name))
+  for (const [name, value] of parameters)
+    if (!allowedParameters.includes(name) && !isCacheBuster(name, value, nowMs))
       throw new OptionError(name, `Cannot use the parameter ${name}: this store accepts ${allowedParameters.join(", ")}`);
   const limit = Number(parameters.get("limit") ?? DEFAULT_LIMIT);
   if (!Number.isInteger(limit) || limit < 1 || limit > MAX_LIMIT)

@@ -78,6 +78,8 @@ test.each([
   ["from=2027-02-31", 400, /there is no day 2027-02-31/],
   ["from=-5m&to=-1m", 200, undefined],
   ["from=3600001", 200, undefined],
+  ["from=1970-02&to=1970-03", 200, undefined],
+  ["from=-5m&_=123", 200, undefined],
 ])("times of windows are checked: %s", async (parameters, status, error) => {
   const answer = await fetch(`http://${listener.address}/stores/per-minute?${parameters}`);
   const body = (await answer.json()) as { readonly error?: string };

@@ -14,7 +14,7 @@ import type { Partition } from "../partitions/partition.ts";
 import type { PartitionSource } from "../partitions/partition-source.ts";
 import { attemptFunction, TaskRetrier } from "../run/attempts.ts";
 import { CallingTask } from "../run/calling-task.ts";
-import { DeadLetterWriter, rejectMatchedDeadLetterTopic } from "../run/dead-letters.ts";
+import { DeadLetterWriter } from "../run/dead-letters.ts";
 import { ExactlyOnceRun } from "../run/exactly-once.ts";
 import { ParallelRun } from "../run/parallel-run.ts";
 import { batchSetting, exactlyOnceSettings, runSettings, type RunSettings } from "../run/settings.ts";
@@ -28,8 +28,6 @@ export interface ReaderOptions {
   readonly count: number;
   readonly commitsManually: boolean;
   readonly onDecodeError: OnDecodeError | null;
-  /** The regular expression in the option `topics`; null if the consumer names its topics. */
-  readonly expression: RegExp | null;
   /** Aborts when the consumer closes. */
   readonly closing: AbortSignal;
   /** The signal of the caller, which closes the consumer too. */
@@ -64,7 +62,7 @@ export class Reader<R> {
     this.#options = options;
     this.#budget = { left: options.count };
     const { client, onDecodeError, group, source, closing } = options;
-    if (typeof onDecodeError === "object") rejectMatchedDeadLetterTopic(options.expression, onDecodeError?.deadLetterTopic ?? null);
+    if (typeof onDecodeError === "object") source.partitions.leaveOut(onDecodeError?.deadLetterTopic);
     this.#badRecords = onDecodeError === null ? null : new BadRecords(client, onDecodeError, group);
     this.#delivery = new DeliveryTracker(source, this.#budget, this.#badRecords, closing);
   }
@@ -110,7 +108,7 @@ export class Reader<R> {
 
   async run(options: RunOptions<R>): Promise<void> {
     const settings = runSettings(options);
-    rejectMatchedDeadLetterTopic(this.#options.expression, settings.deadLetterTopic);
+    this.#options.source.partitions.leaveOut(settings.deadLetterTopic);
     // Only ParallelRun implements retries and dead letters, so they need it even with a concurrency of 1.
     const isSequential = settings.concurrency === 1 && settings.retry.attempts === 1 && settings.deadLetterTopic === null;
     await this.#run(settings.batch, options.signal, (signal) =>
@@ -136,7 +134,7 @@ export class Reader<R> {
     const { client, source, closing } = this.#options;
     if (typeof options.database?.consume !== "function")
       throw new OptionError("database", "Cannot use this database: pass the result of an adapter of @ottla/sql, such as fromPg(pool)");
-    rejectMatchedDeadLetterTopic(this.#options.expression, options.deadLetterTopic ?? null);
+    source.partitions.leaveOut(options.deadLetterTopic);
     const parts = { client, group: commits.group, settings, source, commits, budget: this.#budget, closing };
     await this.#run(batchSetting(options), options.signal, (signal) =>
       options.database.consume(parts, signal === undefined ? options : { ...options, signal }),

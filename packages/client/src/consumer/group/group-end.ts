@@ -8,7 +8,6 @@ import { offsetsAt } from "../partitions/locate.ts";
 import { Partition } from "../partitions/partition.ts";
 import type { Partitions } from "../partitions/partitions.ts";
 import { findReadEnds } from "../partitions/stable-ends.ts";
-import { matchesTopic } from "./topic-pattern.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const LOG_INTERVAL_MS = 60_000;
@@ -83,7 +82,7 @@ export class GroupEndDetector {
 
   /** @returns the offset ranges that the group has not committed yet, as text; empty if it has reached the end */
   async #findRemaining(signal: AbortSignal): Promise<string> {
-    const { cluster, settings, commits, partitions } = this.#options;
+    const { cluster, settings, group, commits, partitions } = this.#options;
     const pendingEnds = this.#pendingEnds ?? new Map<Partition, number>();
     // Commit this consumer's own progress first.
     if (settings.autoCommit) await commits.commitProcessed(partitions.all, { signal });
@@ -91,6 +90,8 @@ export class GroupEndDetector {
     for (const partition of pendingEnds.keys())
       if (deletedTopicErrors.has(deletedTopicError(cluster, partition.topic.name, partition.topic.id)?.error))
         pendingEnds.delete(partition);
+    // A run may have named its dead-letter topic after the ends were captured.
+    for (const partition of pendingEnds.keys()) if (group.expression?.leftOut.has(partition.topic.name)) pendingEnds.delete(partition);
     if (pendingEnds.size === 0) return "";
     const committedOffsets = await commits.fetchCommitted([...pendingEnds.keys()], { signal });
     for (const [partition, offset] of committedOffsets) if (offset >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
@@ -129,7 +130,7 @@ export class GroupEndDetector {
     if (expression === null) return names;
     const value = { names: [], topicIds: [], allTopics: true, allowAutoCreation: false };
     const { topics } = await cluster.call("metadata", { case: "metadata", value }, { signal });
-    const found = topics.map(({ name }) => name).filter((name) => matchesTopic(expression, name, cluster.traits));
+    const found = topics.map(({ name }) => name).filter((name) => expression.matches(name, cluster.traits));
     if (found.length > 0) return found;
     const why = `Cannot consume ${String(expression)} until the end: no topic name matches`;
     throw new ConsumeError("UNKNOWN_TOPIC_OR_PARTITION", String(expression), null, why);

@@ -4,7 +4,6 @@ import { untilSilentFor } from "../../connection/cluster.ts";
 import { SUSPECT_AFTER_MS } from "../../transport/pending-requests.ts";
 import type { Traits } from "../../transport/traits.ts";
 import type { Committer } from "../offsets/offset-requests.ts";
-import { clusterMayMatchMore } from "./topic-pattern.ts";
 import { Confirmation } from "./confirmation.ts";
 import { HeartbeatRequests, JOIN_EPOCH } from "./heartbeat-requests.ts";
 import { watchMatchedTopics } from "./matched-topics.ts";
@@ -142,9 +141,12 @@ export class HeartbeatMember implements Member {
     let failures = 0;
     let refusedSinceMs: number | null = null;
     const { expression } = this.#options.settings;
-    if (expression !== null && clusterMayMatchMore(expression, this.#traits))
-      await abortable(this.#matchTopics(signal), signal).catch(() => {});
     while (!signal.aborted) {
+      // This may begin to hold while the member runs, when a run names its dead-letter topic.
+      if (this.#requests.sendsPattern && expression?.clusterMayMatchMore(this.#traits) === true) {
+        await abortable(this.#matchTopics(signal), signal).catch(() => {});
+        continue;
+      }
       const startedMs = clock.monotonicMs();
       if (startedMs >= secondFullAtMs) [isFull, secondFullAtMs] = [true, Number.POSITIVE_INFINITY];
       const isUrgent = isFull || this.#requests.hasChanges || this.#busy || this.#isConfirming;

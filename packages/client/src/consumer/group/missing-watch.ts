@@ -2,7 +2,6 @@ import { delay, onAbort } from "@ottla/runtime";
 import { errorName } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
 import { logMissing, MISSING_TOPIC_LOG_INTERVAL_MS } from "../assign/missing-topics.ts";
-import { matchesTopic } from "./topic-pattern.ts";
 import type { GroupSettings } from "./settings.ts";
 
 /** The group and what it subscribes to: topic `names`, or a regular `expression`. */
@@ -60,7 +59,7 @@ export class MissingTopicsWatch {
     const value = { names: [...names], topicIds: [], allTopics: expression !== null, allowAutoCreation: false };
     const { topics, current } = await this.#cluster.call("metadata", { case: "metadata", value }, { signal });
     if (expression !== null) {
-      if (!topics.some(({ name }) => matchesTopic(expression, name, this.#cluster.traits)))
+      if (!topics.some(({ name }) => expression.matches(name, this.#cluster.traits)))
         logger.error({ group }, `the consumer waits for topics whose names match ${String(expression)}: there are none`);
       return true;
     }

@@ -3,6 +3,7 @@ import { enumOption, describeValue, wholeNumberOption } from "../../options.ts";
 import { checkedName, topicName, type Topic } from "../../topic/topic.ts";
 import type { GroupConsumerOptions } from "../options.ts";
 import type { DropInMember, StreamMember } from "./seams.ts";
+import { TopicPattern } from "./topic-pattern.ts";
 
 /** The most topic names that the cluster accepts from one member. */
 const MAX_TOPICS = 10_000;
@@ -37,7 +38,7 @@ export interface GroupSettings {
    */
   readonly pattern: string;
   /** The subscription's regular expression for matching topic names in the client. Null for a list of topics. */
-  readonly expression: RegExp | null;
+  readonly expression: TopicPattern | null;
   readonly instanceId: string | undefined;
   /** Whether a static member expects to come back after `close`, so that its partitions stay reserved for it. */
   readonly returns: boolean;
@@ -81,7 +82,7 @@ export function groupSettings(options: GroupConsumerOptions<string | Topic<unkno
     names: list.map(topicName),
     codecs: new Map(list.flatMap((topic) => (typeof topic === "string" ? [] : [[topic.name, topic]]))),
     pattern: topics instanceof RegExp ? toWholeNamePattern(topics) : "",
-    expression: topics instanceof RegExp ? new RegExp(topics.source, topics.flags.replaceAll(/[gy]/g, "")) : null,
+    expression: topics instanceof RegExp ? new TopicPattern(topics) : null,
     instanceId,
     rack: options.rack ?? "",
     returns: enumOption("returns", options.returns, true, [true, false]),

@@ -1,6 +1,5 @@
 import { errorName, errors, ProtocolError, uuidFromBytes, type Uuid } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
-import { matchesTopic } from "./topic-pattern.ts";
 import type { GroupSettings } from "./settings.ts";
 
 const MIN_POLL_MS = 5_000;
@@ -63,7 +62,7 @@ export class SubscribedTopics {
 
   isOwn(name: string): boolean {
     const { expression } = this.#settings;
-    return expression === null ? this.#ownNames.has(name) : matchesTopic(expression, name, this.#cluster.traits);
+    return expression === null ? this.#ownNames.has(name) : expression.matches(name, this.#cluster.traits);
   }
 
   async #fetch(ofOthers: readonly string[], signal: AbortSignal): Promise<TopicSnapshot> {

@@ -1,16 +1,40 @@
 import { DEAD_LETTER_TOPIC_PREFIX, patternSkipsTopic } from "@ottla/protocol";
 import type { Traits } from "../../transport/traits.ts";
 
-/** Whether a consumer whose option `topics` is this regular expression reads the topic. */
-export function matchesTopic(expression: RegExp, name: string, traits: Pick<Traits, "internalTopics">): boolean {
-  return expression.test(name) && !traits.internalTopics.has(name) && !patternSkipsTopic(expression.source, name);
-}
+/** The regular expression in the option `topics`, as the client evaluates it. */
+export class TopicPattern {
+  readonly #expression: RegExp;
+  /** The consumer's own dead-letter topics that the expression matches. Reading them would process each failed record again. */
+  readonly leftOut = new Set<string>();
 
-/** Whether the cluster, if it evaluates the expression, may assign topics that {@link matchesTopic} leaves out. */
-export function clusterMayMatchMore(expression: RegExp, traits: Traits): boolean {
-  if ([...traits.internalTopics].some((name) => expression.test(name))) return true;
-  if (traits.patternsSkipDeadLetters || !patternSkipsTopic(expression.source, DEAD_LETTER_TOPIC_PREFIX)) return false;
-  // These are the characters with which every match begins, as far as that is plain to see. A quantifier may make the last one optional.
-  const start = /^\^([\w-]+)(?![?*{])[^|]*$/.exec(expression.source)?.[1]?.toLowerCase() ?? "";
-  return DEAD_LETTER_TOPIC_PREFIX.startsWith(start);
+  constructor({ source, flags }: RegExp) {
+    this.#expression = new RegExp(source, flags.replaceAll(/[gy]/g, ""));
+  }
+
+  /** Whether the consumer reads the topic. */
+  matches(name: string, traits: Pick<Traits, "internalTopics">): boolean {
+    return this.#names(name) && !traits.internalTopics.has(name) && !this.leftOut.has(name);
+  }
+
+  leaveOut(deadLetterTopic: string): void {
+    if (this.#names(deadLetterTopic)) this.leftOut.add(deadLetterTopic);
+  }
+
+  /** Whether the cluster, if it evaluates the expression, may assign topics that {@link matches} leaves out. */
+  clusterMayMatchMore(traits: Traits): boolean {
+    const expression = this.#expression;
+    if (this.leftOut.size > 0 || [...traits.internalTopics].some((name) => expression.test(name))) return true;
+    if (traits.patternsSkipDeadLetters || !patternSkipsTopic(expression.source, DEAD_LETTER_TOPIC_PREFIX)) return false;
+    // These are the characters with which every match begins, as far as that is plain to see. A quantifier may make the last one optional.
+    const start = /^\^([\w-]+)(?![?*{])[^|]*$/.exec(expression.source)?.[1]?.toLowerCase() ?? "";
+    return DEAD_LETTER_TOPIC_PREFIX.startsWith(start);
+  }
+
+  toString(): string {
+    return String(this.#expression);
+  }
+
+  #names(topic: string): boolean {
+    return this.#expression.test(topic) && !patternSkipsTopic(this.#expression.source, topic);
+  }
 }

@@ -172,9 +172,18 @@ export class Partitions {
     this.#all.push(...partitions);
     for (const partition of partitions) {
       partition.paused ||= this.#pausedByLabel.get(partition.label) ?? this.#allPaused;
+      partition.paused ||= this.#options.settings.membership?.expression?.leftOut.has(partition.topic.name) === true;
       partition.boundCodecs = this.#options.topicCodecs.bindTopic(partition.codecs);
     }
     this.#fetcher.add(partitions);
+  }
+
+  /** Takes the consumer's own dead-letter topic out of its pattern. Partitions that it holds stay paused until its group revokes them. */
+  leaveOut(deadLetterTopic: string | null | undefined): void {
+    const expression = this.#options.settings.membership?.expression;
+    if (!expression || !deadLetterTopic) return;
+    expression.leaveOut(deadLetterTopic);
+    for (const partition of this.#all) partition.paused ||= expression.leftOut.has(partition.topic.name);
   }
 
   /** Removes partitions and discards their fetched records. */

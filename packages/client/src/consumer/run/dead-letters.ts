@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/runtime";
-import { DELIVER_AT, limits, patternSkipsTopic, ProtocolError } from "@ottla/protocol";
+import { DELIVER_AT, limits, ProtocolError } from "@ottla/protocol";
 import type { ClientContext } from "../../client-context.ts";
-import { ConsumeError, OptionError } from "../../errors.ts";
+import { ConsumeError } from "../../errors.ts";
 import { Producer } from "../../producer/producer.ts";
 import type { RawRecord } from "../partitions/partition.ts";
 
@@ -96,19 +96,6 @@ export class DeadLetterWriter {
       await write(undelayed);
     }
   }
-}
-
-/**
- * A consumer whose pattern matches its dead-letter topic would get each failed record again, and then stop or process it a second time.
- * @param expression null if the consumer names its topics
- * @throws OptionError
- */
-export function rejectMatchedDeadLetterTopic(expression: RegExp | null, topic: string | null): void {
-  if (topic === null || expression?.test(topic) !== true || patternSkipsTopic(expression.source, topic)) return;
-  throw new OptionError(
-    "deadLetterTopic",
-    `Cannot consume: topics: ${String(expression)} matches the dead-letter topic "${topic}", so failed records would be read again. Choose a name that the pattern does not match, or narrow the pattern`,
-  );
 }
 
 /** The headers that say where a record comes from, and why it could not be processed. */
