@@ -103,10 +103,6 @@ const calls: Readonly<Record<CallName, readonly [text: string, example: object]>
     "commits or aborts a transaction in doubt; asks the partition's leader (`?node=`)",
     { topicId: "3q2+796tvu/erb7v3q2+7w==", partition: 0, firstOffset: 120, commit: true },
   ],
-  describeLastBatches: [
-    "for brokers: returns a checksum from the last batch of a producer's open transaction; asks the partition's leader (`?node=`)",
-    { producerId: 7, partitions: [{ topicId: "3q2+796tvu/erb7v3q2+7w==", partition: 0 }] },
-  ],
   createAcls: ["adds ACLs; the numbers are Kafka's: resource type 2 is a topic, operation 3 is read", { acls: [acl] }],
   deleteAcls: ["deletes the ACLs that match a filter", { filters: [{ principal: "User:ann" }] }],
   describeAcls: ["the ACLs that match a filter", { filter: { resourceType: 2, resource: "orders" } }],

@@ -8,7 +8,6 @@ const slow = { tags: "slow" } as const;
 const { apis } = kafka;
 const IDS = [1, 2, 3];
 const topic = "orders";
-/** A client id whose entry broker is node 1. */
 const clientId = "billing";
 const MAX_WAIT_MS = 5000;
 
@@ -19,7 +18,7 @@ interface FetchOptions {
   readonly currentLeaderEpoch?: number;
 }
 
-/** Three nodes in the racks `rack-1` to `rack-3`, and a client that asks node 1 as kafkajs does. */
+/** Three nodes in the racks `rack-1` to `rack-3`, and a client that asks as kafkajs does, with node 1 as its entry broker. */
 async function start(assignments: number[][], settings: Settings = {}) {
   const nodes = new SimulatedNodes();
   const { clock, program } = nodes;
@@ -37,9 +36,9 @@ async function start(assignments: number[][], settings: Settings = {}) {
     connection.close();
     return kafka.decodeResponse(api, version, value as Uint8Array).body;
   }
-  const { topics } = await clock.run(ask(apis.metadata, 6, { topics: [{ name: topic }], allowAutoTopicCreation: true }));
-  expect(topics[0]?.partitions.map(({ leaderId }) => leaderId)).toEqual(assignments.map(() => 1));
+  let lastThrottleMs = 0;
   return {
+    lastThrottleMs: () => lastThrottleMs,
     nodes,
     clock,
     ottla,
@@ -52,7 +51,7 @@ async function start(assignments: number[][], settings: Settings = {}) {
     /** @returns for each partition its error, or else the number of its records */
     async fetch({ currentLeaderEpoch = -1, ...options }: FetchOptions = {}): Promise<(string | number)[]> {
       const partitions = assignments.map((_, partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 << 20, currentLeaderEpoch }));
-      const { responses } = await ask(apis.fetch, 11, {
+      const { responses, throttleTimeMs } = await ask(apis.fetch, 11, {
         maxWaitMs: MAX_WAIT_MS,
         minBytes: 1,
         maxBytes: 10 << 20,
@@ -62,6 +61,7 @@ async function start(assignments: number[][], settings: Settings = {}) {
         rackId: "",
         ...options,
       });
+      lastThrottleMs = throttleTimeMs;
       return responses
         .flatMap((each) => each.partitions)
         .map(({ errorCode, records }) => (errorCode === 0 ? countRecords(records === null ? [] : [records]) : errorName(errorCode)));
@@ -208,6 +208,18 @@ test("the default quota does not limit what the entry broker fetches for a clien
   const beganMs = at.clock.monotonicMs();
   for (let count = 0; count < 3; count++) expect(await at.clock.run(at.fetch())).toEqual([1]);
   expect(at.clock.monotonicMs() - beganMs).toBeLessThan(MAX_WAIT_MS);
+});
+
+test("a client whose partitions have three leaders gets three times the quota of one broker", slow, async () => {
+  await using at = await start([[1], [2], [3]]);
+  for (const partition of [0, 1, 2]) await at.write(partition, "x".repeat(10_000));
+  await at.clock.run(at.admin.alterQuotas([{ clientId, limits: { consumer_byte_rate: 10_000 } }]));
+  await at.clock.advance(100);
+  const isThrottledAt = async (bytesPerSecond: number): Promise<boolean> => {
+    for (let count = 0; count < 60; count++, await at.clock.advance((30_000 / bytesPerSecond) * 1000)) await at.clock.run(at.fetch());
+    return at.lastThrottleMs() > 0;
+  };
+  expect([await isThrottledAt(25_000), await isThrottledAt(40_000)]).toEqual([false, true]);
 });
 
 test("an idle consumer asks the other leaders only a few times while one of its partitions has no leader", slow, async () => {

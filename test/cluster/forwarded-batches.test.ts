@@ -1,7 +1,8 @@
 import type { Settings } from "@ottla/node";
-import { encodeBatchSync, type ErrorName, errorName, kafka } from "@ottla/protocol";
+import { encodeBatchSync, type ErrorName, errorName, kafka, setLeaderEpoch } from "@ottla/protocol";
 import { TransactionsV1Connection } from "@ottla/testbed";
 import { expect, test, vi } from "vitest";
+import { kafkajsBatch } from "./kafkajs-batch.test.kit.ts";
 import { cluster } from "./three-nodes.test.kit.ts";
 
 const slow = { tags: "slow" } as const;
@@ -30,9 +31,7 @@ async function start(settings: Settings = {}) {
     admin,
     ask,
     dial,
-    disconnect: (): void => connection.close(),
-    async send(value: string, version = 7): Promise<ErrorName> {
-      const records = encodeBatchSync([{ key: null, value: Buffer.from(value), timestamp: clock.wallMs() }]);
+    async send(value: string, version = 7, records = kafkajsBatch(value, clock.wallMs())): Promise<ErrorName> {
       const topicData = [{ name: place.topic, partitionData: [{ index: 0, records }] }];
       const response = await ask(apis.produce, version, { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData });
       return errorName(response.responses[0]?.partitionResponses[0]?.errorCode ?? -1);
@@ -50,7 +49,7 @@ async function start(settings: Settings = {}) {
   };
 }
 
-test("batches in flight keep their order while the leader moves away, on, and back", slow, async () => {
+test("batches in flight keep their order, and none is stored twice, while the leader moves away, on, and back", slow, async () => {
   await using at = await start();
   at.slow(5);
   const results: Promise<ErrorName>[] = [];
@@ -63,9 +62,38 @@ test("batches in flight keep their order while the leader moves away, on, and ba
     for (let count = 0; count < 60; count++, await at.clock.advance(2)) results.push(at.send(String(results.length)));
     await at.clock.run(moved);
   }
-  expect(new Set(await at.clock.run(Promise.all(results)))).toEqual(new Set(["NONE"]));
-  // A batch that was waiting for its commit may be stored twice, as after a retry.
-  expect([...new Set(await at.stored())]).toEqual(results.map((_, index) => String(index)));
+  const errors = await at.clock.run(Promise.all(results));
+  const stored = (await at.stored()).map(Number);
+  expect(stored).toEqual([...new Set(stored)].toSorted((one, other) => one - other));
+  // As on Kafka, a batch that was waiting for its commit when the leader moved has an error, and may be stored.
+  expect(stored).toEqual(expect.arrayContaining([...errors.keys().filter((index) => errors[index] === "NONE")]));
+  expect(errors.filter((error) => error === "NONE").length).toBeGreaterThan(errors.length / 2);
+});
+
+test("a batch is not sent again if its leader dies before the response arrives", slow, async () => {
+  await using at = await start();
+  await at.clock.run(at.moveTo(2, 3, 1));
+  await at.clock.run(at.send("first"));
+  at.host(2).network.setFault({ stalled: true }, "node-1");
+  const result = at.send("second");
+  await at.clock.advance(100);
+  at.kill(2);
+  at.host(2).network.setFault({}, "node-1");
+  expect(await at.clock.run(result)).toBe("NOT_LEADER_OR_FOLLOWER");
+  expect(await at.stored()).toEqual(["first", "second"]);
+});
+
+test("a broker that has stood still does not forward the requests that have piled up, and later forwards again", slow, async () => {
+  await using at = await start();
+  await at.clock.run(at.moveTo(2, 3));
+  await at.clock.run(at.send("before"));
+  // For a process that stands still, the time jumps and no timer runs meanwhile.
+  const nowMs = at.clock.monotonicMs.bind(at.clock);
+  vi.spyOn(at.host(1).clock, "monotonicMs").mockImplementation(() => nowMs() + 45_000);
+  expect(await at.clock.run(at.send("given up"))).toBe("NOT_LEADER_OR_FOLLOWER");
+  await at.clock.advance(10_000);
+  expect(await at.clock.run(at.send("after"))).toBe("NONE");
+  expect(await at.stored()).toEqual(["before", "after"]);
 });
 
 test("a forwarded batch counts once among the topic's clients, for the client that sent it", slow, async () => {
@@ -76,47 +104,33 @@ test("a forwarded batch counts once among the topic's clients, for the client th
   expect(clients).toMatchObject([{ role: "writer", clientId: "shop", recordsPerSecond: 1 }]);
 });
 
-test("a broker whose disk hangs forwards the batch that it was writing, once it is demoted", slow, async () => {
+test("a broker whose disk hangs fails the batch that it was writing once it is demoted, and forwards the next", slow, async () => {
   await using at = await start();
   at.host(1).disk.hang();
   const results = [await at.clock.run(at.send("first")), await at.clock.run(at.send("second"))];
   at.host(1).disk.resume();
-  expect(results).toEqual(["NONE", "NONE"]);
-  expect([...new Set(await at.stored())]).toEqual(["first", "second"]);
+  expect(results).toEqual(["NOT_LEADER_OR_FOLLOWER", "NONE"]);
+  expect((await at.stored()).filter((value) => value !== "first")).toEqual(["second"]);
 });
 
-test("a broker keeps its disk from blocking the event loop for as long as a producer that may be kafkajs is connected", slow, async () => {
-  await using at = await start();
-  let holds = 0;
-  vi.spyOn(at.host(1).disk, "avoidBlocking").mockImplementation(() => {
-    holds++;
-    return { [Symbol.dispose]: () => void holds-- };
-  });
-  await at.clock.run(at.send("another client", 8));
-  expect(holds).toBe(0);
-  for (const value of ["first", "second"]) await at.clock.run(at.send(value));
-  await at.clock.advance(10_000);
-  expect(holds).toBe(1);
-  at.disconnect();
-  await at.clock.advance(100);
-  expect(holds).toBe(0);
-});
-
-test("a client that never refreshes its metadata is sent to the new leader after six minutes", slow, async () => {
-  await using at = await start();
-  await at.clock.run(at.moveTo(2, 3));
-  expect(await at.clock.run(at.send("first"))).toBe("NONE");
-  await at.clock.advance(310_000);
-  expect(await at.clock.run(at.send("second"))).toBe("NONE");
-  await at.clock.advance(60_000);
-  expect(await at.clock.run(at.send("late"))).toBe("NOT_LEADER_OR_FOLLOWER");
-  expect(await at.stored()).toEqual(["first", "second"]);
+test("with kafkajs.entry.broker.enable=false, kafkajs sees the real leaders and no batch is forwarded", slow, async () => {
+  await using at = await start({ "kafkajs.entry.broker.enable": false });
+  await at.clock.run(at.admin.createTopic({ name: "spread", assignments: [[1], [2], [3]] }));
+  await at.clock.run(at.moveTo(2, 3, 1));
+  const { topics } = await at.clock.run(at.ask(apis.metadata, 6, { topics: [{ name: "spread" }], allowAutoTopicCreation: true }));
+  expect(topics[0]?.partitions.map(({ leaderId }) => leaderId)).toEqual([1, 2, 3]);
+  expect(await at.clock.run(at.send("a"))).toBe("NOT_LEADER_OR_FOLLOWER");
 });
 
 test("a client that cannot be kafkajs is sent to the new leader at once", slow, async () => {
   await using at = await start();
   await at.clock.run(at.moveTo(2, 3, 1));
   expect(await at.clock.run(at.send("newer version", 8))).toBe("NOT_LEADER_OR_FOLLOWER");
+  const ofJava = encodeBatchSync([{ key: null, value: Buffer.from("order"), timestamp: at.clock.wallMs() }]);
+  expect(await at.clock.run(at.send("", 7, ofJava))).toBe("NOT_LEADER_OR_FOLLOWER");
+  const ofKafkaPython = ofJava.slice();
+  setLeaderEpoch(ofKafkaPython, 0);
+  expect(await at.clock.run(at.send("", 7, ofKafkaPython))).toBe("NOT_LEADER_OR_FOLLOWER");
   await at.clock.run(at.ask(apis.apiVersions, 3, { clientSoftwareName: "librdkafka", clientSoftwareVersion: "1.9.2" }));
   expect(await at.clock.run(at.send("named"))).toBe("NOT_LEADER_OR_FOLLOWER");
 });

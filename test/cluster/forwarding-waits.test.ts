@@ -3,8 +3,9 @@
  * them.
  */
 import type { Settings } from "@ottla/node";
-import { encodeBatchSync, type ErrorName, errorName, kafka } from "@ottla/protocol";
+import { type ErrorName, errorName, kafka } from "@ottla/protocol";
 import { expect, test } from "vitest";
+import { kafkajsBatch } from "./kafkajs-batch.test.kit.ts";
 import { cluster, IDS } from "./three-nodes.test.kit.ts";
 
 const slow = { tags: "slow" } as const;
@@ -38,7 +39,7 @@ async function start(settings: Settings = {}) {
       let lastResponse: Promise<unknown> = Promise.resolve();
       return async (value: string, { topic = "orders", partition = 0, acks = -1, baseSequence }: SendOptions = {}): Promise<ErrorName> => {
         const producer = baseSequence === undefined ? {} : { producerId: 7, producerEpoch: 0, baseSequence };
-        const records = encodeBatchSync([{ key: null, value: Buffer.from(value), timestamp: clock.wallMs() }], producer);
+        const records = kafkajsBatch(value, clock.wallMs(), producer);
         const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
         const request = { transactionalId: null, acks, timeoutMs: 30_000, topicData };
         void connection.send(kafka.encodeRequest(produce, 7, { correlationId: 1, clientId: "shop", unknownTags: [] }, request));
@@ -90,6 +91,17 @@ test("a batch waits for a leader that has not heard of its new topic yet", slow,
   expect(await at.clock.run(send("a", { topic: "new" }))).toBe("NONE");
   await at.clock.run(created);
   expect(await at.stored("new")).toEqual(["a"]);
+});
+
+test("a batch for an offline partition fails at once, and does not hold up the sends to other topics", slow, async () => {
+  await using at = await start();
+  await at.clock.run(at.ottla.admin().createTopic({ name: "logs", assignments: [[3]] }));
+  await at.clock.run(at.stop(3));
+  const send = await at.connect(1);
+  const beganMs = at.clock.monotonicMs();
+  const results = await at.clock.run(Promise.all([send("log", { topic: "logs" }), send("order", { partition: 1 })]));
+  expect(results).toEqual(["NOT_LEADER_OR_FOLLOWER", "NONE"]);
+  expect(at.clock.monotonicMs() - beganMs).toBeLessThan(1000);
 });
 
 test("a batch is forwarded although it has waited long behind others", slow, async () => {

@@ -40,6 +40,10 @@ export async function start(
   const kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING, ...clientOptions });
   const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner, ...options });
   stack.defer(() => producer.disconnect());
+  let lastProducedTo = "";
+  producer.on(producer.events.REQUEST, ({ payload }) => {
+    if (payload.apiName === "Produce") lastProducedTo = payload.broker;
+  });
   await producer.connect();
   const sent: string[] = [];
   /** Sends `count` records to each partition. */
@@ -52,12 +56,14 @@ export async function start(
   }
   return {
     nodes,
+    brokers,
     warnings,
     ottla,
     kafka,
     stack,
     producer,
     send,
+    stopEntryBroker: async () => (nodes[brokers.indexOf(lastProducedTo)] as Node).close(),
     sent: () => sent.toSorted(),
     /** Runs `work` while `sendOne` is called without a pause. */
     async whileSending(sendOne: () => Promise<void>, work: () => Promise<unknown>): Promise<void> {

@@ -99,15 +99,18 @@ test("a consumer gets the committed records of partitions that its entry broker 
 });
 
 test("a consumer commits its offsets at a new coordinator after it has missed the stop of its entry broker", slow, async () => {
-  // The entry broker of this client id is node 1.
-  await using cluster = await start({}, {}, { clientId: "billing" });
+  await using cluster = await start();
   const consumer = cluster.kafka.consumer({ groupId: "readers", maxWaitTimeInMs: 100, retry: { retries: 20, maxRetryTime: 300 } });
   cluster.stack.defer(() => consumer.disconnect());
   const crashes: unknown[] = [];
   consumer.on(consumer.events.CRASH, ({ payload }) => crashes.push(payload.error));
+  let entry = -1;
+  consumer.on(consumer.events.REQUEST, ({ payload }) => {
+    if (payload.apiName === "JoinGroup") entry = cluster.brokers.indexOf(payload.broker);
+  });
   await consumer.subscribe({ topic: "orders", fromBeginning: true });
   let stopped: Promise<void> | undefined;
-  await consumer.run({ eachMessage: async () => void (await (stopped ??= cluster.nodes[0]?.close())) });
+  await consumer.run({ eachMessage: async () => void (await (stopped ??= cluster.nodes[entry]?.close())) });
   await cluster.send();
   const admin = cluster.kafka.admin();
   cluster.stack.defer(() => admin.disconnect());

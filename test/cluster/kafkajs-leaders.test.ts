@@ -15,50 +15,46 @@ describe.for([
     // kafkajs does not keep the order of concurrent sends.
     await expect.poll(async () => (await cluster.stored()).toSorted(), { timeout: 20_000 }).toEqual(cluster.sent());
   });
+});
 
-  test.for(["CreateTime", "LogAppendTime"])(
-    "idempotent kafkajs stores each record once while leaders move, with %s",
-    slow,
-    async (type) => {
-      await using cluster = await start({ ...view, idempotent: true }, { "message.timestamp.type": type });
-      await cluster.whileSending(cluster.send, async () => {
-        for (const to of [1, 2, 0, 1, 0, 2]) await cluster.moveLeader(to);
-      });
-      expect(await cluster.stored()).toEqual(cluster.sent());
-    },
-  );
-
-  test("the transactions of kafkajs are complete while leaders move", slow, async () => {
-    await using cluster = await start({ ...view, transactionalId: "billing", idempotent: true });
-    const sendInTransaction = async (): Promise<void> => {
-      const transaction = await cluster.producer.transaction();
-      await cluster.send(transaction);
-      await transaction.commit();
-    };
-    await cluster.whileSending(sendInTransaction, async () => {
-      for (const to of [1, 2, 0, 1]) await cluster.moveLeader(to);
-    });
-    await expect.poll(cluster.stored, { timeout: 20_000 }).toEqual(cluster.sent());
+test.for(["CreateTime", "LogAppendTime"])("idempotent kafkajs stores each record once while leaders move, with %s", slow, async (type) => {
+  await using cluster = await start({ idempotent: true }, { "message.timestamp.type": type });
+  await cluster.whileSending(cluster.send, async () => {
+    for (const to of [1, 2, 0, 1, 0, 2]) await cluster.moveLeader(to);
   });
+  expect(await cluster.stored()).toEqual(cluster.sent());
+});
 
-  test("kafkajs loses no record when a node stops gracefully", slow, async () => {
-    await using cluster = await start(view);
-    await cluster.send();
-    const stopped = cluster.nodes[0]?.close();
-    await Promise.all(Array.from({ length: 5 }, () => cluster.whileSending(cluster.send, async () => stopped)));
-    // Without idempotence, a write that was waiting for its commit may be stored twice.
-    expect([...new Set(await cluster.stored())].toSorted()).toEqual(cluster.sent());
+test("the transactions of kafkajs are complete while leaders move", slow, async () => {
+  await using cluster = await start({ transactionalId: "billing", idempotent: true });
+  const sendInTransaction = async (): Promise<void> => {
+    const transaction = await cluster.producer.transaction();
+    await cluster.send(transaction);
+    await transaction.commit();
+  };
+  await cluster.whileSending(sendInTransaction, async () => {
+    for (const to of [1, 2, 0, 1]) await cluster.moveLeader(to);
   });
+  await expect.poll(cluster.stored, { timeout: 20_000 }).toEqual(cluster.sent());
+});
 
-  test.for([
-    { sizes: "one size", counts: [1] },
-    { sizes: "several sizes", counts: [1, 2, 3] },
-  ])("idempotent kafkajs stores sends of $sizes once when a node stops gracefully", slow, async ({ counts }) => {
-    await using cluster = await start({ ...view, idempotent: true });
-    let sends = 0;
-    const send = (): Promise<void> => cluster.send(cluster.producer, -1, counts[sends++ % counts.length]);
-    await cluster.whileSending(send, async () => cluster.nodes[0]?.close());
-    await send();
-    expect(await cluster.stored()).toEqual(cluster.sent());
-  });
+test("kafkajs loses no record when its entry broker stops gracefully", slow, async () => {
+  await using cluster = await start();
+  await cluster.send();
+  const stopped = cluster.stopEntryBroker();
+  await Promise.all(Array.from({ length: 5 }, () => cluster.whileSending(cluster.send, async () => stopped)));
+  // Without idempotence, a write that was waiting for its commit may be stored twice.
+  expect([...new Set(await cluster.stored())].toSorted()).toEqual(cluster.sent());
+});
+
+test.for([
+  { sizes: "one size", counts: [1] },
+  { sizes: "several sizes", counts: [1, 2, 3] },
+])("idempotent kafkajs stores sends of $sizes once when its entry broker stops gracefully", slow, async ({ counts }) => {
+  await using cluster = await start({ idempotent: true });
+  let sends = 0;
+  const send = (): Promise<void> => cluster.send(cluster.producer, -1, counts[sends++ % counts.length]);
+  await cluster.whileSending(send, async () => cluster.stopEntryBroker());
+  await send();
+  expect(await cluster.stored()).toEqual(cluster.sent());
 });

@@ -162,18 +162,16 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 
 On Kafka, kafkajs 2.2.4 can silently drop records: if one \`send\` goes to several brokers and one of them fails, its retry skips the others, even if the records now belong to them. Ottla prevents that. It tells each kafkajs producer and consumer that one broker leads all partitions. A send is then a single request, which is retried whole, and that *entry broker* passes requests on to the real leaders. kafkajs's admin sees the real leaders.
 
-The \`clientId\` decides which broker that is, so programs that keep the default all share one. The extra hop [costs some speed](../internals/adr/0036-kafkajs-sees-one-leader.md#cost), and a consumer pauses for some seconds when its entry broker stops or returns. The [drop-in](../guides/kafkajs.md) talks to the leaders directly.
+The client's address and \`clientId\` decide which broker that is. The extra hop [costs some speed](../internals/adr/0036-kafkajs-sees-one-leader.md#cost), and a consumer pauses for some seconds when its entry broker stops or returns. The [drop-in](../guides/kafkajs.md) talks to the leaders directly. To let the original kafkajs do that too, and risk the loss, set \`kafkajs.entry.broker.enable=false\` on all brokers.
 
-When kafkajs retries a record without a key, it may choose another partition. In a transaction, Kafka then commits the record twice. Ottla [rejects that retry](../internals/mechanisms/kafka-protocol.md#retries-to-another-partition), so \`send\` throws \`OUT_OF_ORDER_SEQUENCE_NUMBER\`. Abort the transaction and repeat it, as after any error. If it has concurrent sends, first wait for all of them with \`Promise.allSettled\`, because kafkajs adds a send that is still retrying to the next transaction.
+These faults of kafkajs remain, as on Kafka. The drop-in has none of them.
 
-Equal records that a transaction sends to different partitions on purpose can get that error too, if a failure or a pause of 20 seconds comes between them. A header that differs prevents it.
+- A retry can store records twice. Neither \`idempotent: true\` nor a transaction prevents that for records without a key, which the retry may send to another partition. Nor does \`idempotent: true\` prevent it for concurrent sends.
+- A send that is still retrying when its transaction is aborted joins the next transaction. Wait for concurrent sends with \`Promise.allSettled\` before you abort.
+- kafkajs does not leave a broker whose process stands still, for example on a hung disk. A send then fails after about 190 seconds.
+- A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can drop records, also in a transaction, when a broker fails or stops, or when a leader moves during a send. Brokers log a warning when they notice one. The broker setting \`auto.create.topics.enable=false\` forbids new topics without that risk.
 
-These faults of kafkajs remain, as on Kafka. The drop-in has neither.
-
-- Outside a transaction, a retry can store records twice. \`idempotent: true\` does not prevent that for records without a key, or for concurrent sends. In a transaction that can happen only with a \`requestTimeout\` below 20 seconds, because a broker may not notice so short a timeout.
-- A client with \`allowAutoTopicCreation: false\` cannot be told from the admin, so it sees the real leaders. Such a producer can drop or repeat records, also in a transaction, when a broker fails or stops, or when a leader moves and its \`metadataMaxAge\` is above the default. Brokers log a warning when they notice one. The broker setting \`auto.create.topics.enable=false\` forbids new topics without that risk.
-
-Java's client 2.0, and Sarama when it is set to Kafka 2.0, send the same requests as kafkajs and get an entry broker too.
+Clients for Kafka 2.0, such as Java's client 2.0 or Sarama and kafka-python when they are set to that version, ask for metadata as kafkajs does. They get an entry broker too.
 
 ## Slow librdkafka producers with many partitions
 

@@ -31,7 +31,6 @@ export function observedDisk(disk: Disk, tap: ObservedDiskOptions): Disk {
     syncDirectory: (path) => disk.syncDirectory(path),
     space: (path) => disk.space(path),
     lock: (directory) => disk.lock(directory),
-    avoidBlocking: () => disk.avoidBlocking(),
   };
 }
 

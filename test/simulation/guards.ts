@@ -36,7 +36,7 @@ const CLUSTER_GUARDS = [
   "P23",
   "P26",
   "P27",
-  "accept-a-moved-retry",
+  "forward-twice",
   "release-a-frame-before-its-write",
   "C1",
   "C2",

@@ -62,18 +62,19 @@ export const sabotages = {
   /** kafkajs is told the real leaders, so that its sends have several parts. */
   P27: [
     {
-      file: "packages/broker/src/clients/kafka/entry-broker/entry-broker.ts",
-      intact: "isKafkajs && body.allowAutoTopicCreation",
-      broken: "false",
+      file: "packages/broker/src/clients/kafkajs/recognize.ts",
+      intact: "metadata: (version) => version === 6,",
+      broken: "metadata: () => false,",
     },
   ],
-  /** A transaction of kafkajs accepts the retry of a record that it already has in another partition. */
-  "accept-a-moved-retry": [
+  /** An entry broker sends a batch again although its leader may have appended it. */
+  "forward-twice": [
     {
-      file: "packages/broker/src/clients/kafka/entry-broker/moved-retry-check.ts",
-      intact: "if (moved === undefined) return null;",
-      broken: "return null;",
+      file: "packages/broker/src/clients/kafkajs/forwarder.ts",
+      intact: 'if (response === "not sent") return;',
+      broken: 'if (response === "not sent" || response === "no response") return;',
     },
+    { file: "packages/broker/src/clients/kafkajs/forwarder.ts", intact: 'result.outcome === "not-appended"', broken: "true" },
   ],
   /** A follower truncates its log to its own high watermark. */
   P13: [
@@ -487,7 +488,7 @@ export const sabotageProcessors: Partial<Record<keyof typeof sabotages, number>>
 /** The safety checks of the Kafka transport, those that protect kafkajs, and those that need the late markers of an imitated Kafka. */
 export const kafkaSabotages: readonly SabotageName[] = [
   "P27",
-  "accept-a-moved-retry",
+  "forward-twice",
   "end-any-transaction",
   "join-any-transaction",
   "commit-offsets-without-the-lease",

@@ -490,7 +490,6 @@ export class Broker implements AsyncDisposable {
       directory: this.#directory,
       diskSpace: () => measureSpace(disk, clock, this.#directory),
       diskWaitMs: () => Math.max(disk.waitMs, disk.spaceWaitMs),
-      avoidBlockingOnDisk: () => disk.avoidBlocking(),
       certificateEndsMs: () => this.#options.certificateEndsMs?.() ?? null,
       nearLimits: () => this.#options.nearLimits?.() ?? [],
       partitions: this.#partitions,

@@ -26,7 +26,6 @@ import {
   limitDescribedResources,
   limitRepeatedPartitions,
 } from "./operations/item-limits.ts";
-import { describeLastBatches } from "./operations/transactions/last-batches.ts";
 import { resolveTransaction } from "./operations/transactions/resolve-transaction.ts";
 import { importBatches } from "./operations/records/import-batches.ts";
 import { listOffsets } from "./operations/records/list-offsets.ts";
@@ -97,7 +96,6 @@ const calls = {
   describeTransactions: { needs: requiredRights.describeTransactions, answer: describeTransactions },
   abortTransaction: { needs: requiredRights.abortTransaction, answer: abortTransaction },
   resolveTransaction: { needs: requiredRights.resolveTransaction, answer: resolveTransaction },
-  describeLastBatches: { needs: requiredRights.describeLastBatches, limit: limitRepeatedPartitions, answer: describeLastBatches },
 
   consumerHeartbeat: { needs: requiredRights.consumerHeartbeat, answer: consumerHeartbeat },
   commitOffsets: { needs: requiredRights.commitOffsets, answer: commitOffsets },

@@ -124,10 +124,6 @@ export class WindowsDisk implements Disk {
     return this.#disk.lock(directory);
   }
 
-  avoidBlocking(): Disposable {
-    return this.#disk.avoidBlocking();
-  }
-
   /** @returns false if the disk has no room for the file */
   async #flushNewFile(directory: string): Promise<boolean> {
     const file = await this.#createTemporary(directory);

@@ -81,9 +81,4 @@ export interface Disk {
   space(path: string): Promise<{ freeBytes: number; totalBytes: number }>;
   /** @throws DiskError EBUSY when another live process holds the lock; the message names its pid */
   lock(directory: string): Promise<DirectoryLock>;
-  /**
-   * Until every result is disposed, no operation but `readSync` blocks the event loop, even on files that are already open. The process
-   * then keeps running however suddenly the disk hangs, but small reads and writes cost more CPU time.
-   */
-  avoidBlocking(): Disposable;
 }

@@ -257,8 +257,6 @@ export interface FramedConnection {
   readonly closed: Promise<Reason>;
   /** Sets the maximum size of further incoming messages, in place of the listener's `maxFrameBytes`. */
   limitFrames(bytes: number): void;
-  /** Closes only this side, after the messages already sent: {@link send} rejects, and {@link frames} goes on. Only sockets can do that. */
-  endSending?(): void;
   /**
    * Closes the connection and drops unread messages. Without a reason, messages already sent are delivered first. With a reason, the
    * connection is aborted at once; the reason appears in {@link closed} and is not sent to the client. Idempotent.

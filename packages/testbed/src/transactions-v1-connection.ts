@@ -68,7 +68,7 @@ export class TransactionsV1Connection {
     const batch = { ...identity, baseSequence: sequence, isTransactional: true };
     const records = encodeBatchSync([{ key: null, value: Buffer.from(value), timestamp }], batch);
     const topicData = [{ name: topic, partitionData: [{ index: partition, records }] }];
-    const { responses } = await this.request(apis.produce, 7, { transactionalId, acks: -1, timeoutMs: 5_000, topicData });
+    const { responses } = await this.request(apis.produce, 6, { transactionalId, acks: -1, timeoutMs: 5_000, topicData });
     return errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1);
   }
 

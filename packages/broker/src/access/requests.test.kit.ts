@@ -348,7 +348,6 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     endTransaction: [{ producer, commit: true }],
     describeTransactions: [{ transactionalIds: [TRANSACTIONAL_ID], onlyUnfinished: false }, { uses: ["transactionalId"] }],
     abortTransaction: [{ transactionalId: TRANSACTIONAL_ID }],
-    describeLastBatches: [{ producerId: 7, partitions: [partition] }],
     resolveTransaction: [{ ...partition, firstOffset: 0, commit: false }],
     commitOffsets: [
       {

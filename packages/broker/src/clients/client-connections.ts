@@ -17,9 +17,8 @@ import { authenticate } from "./kafka/authenticate.ts";
 import { kafkaApis } from "./kafka/apis.ts";
 import type { KafkaAcceptor } from "./kafka/kafka-acceptor.ts";
 import { kafkaProtocol } from "./kafka/kafka-protocol.ts";
-import { LeaderRequests } from "./kafka/entry-broker/leader-requests.ts";
-import { MovedRetryChecks } from "./kafka/entry-broker/moved-retry-check.ts";
 import { LateRequests } from "./kafka/late-requests.ts";
+import { KafkajsClients } from "./kafkajs/kafkajs-clients.ts";
 import { ClientQuota, PERCENT_MS } from "./quotas/client-quota.ts";
 import { QuotaUsage } from "./quotas/rates.ts";
 import type { SharedByClients } from "./shared-by-clients.ts";
@@ -82,15 +81,13 @@ export class ClientConnections {
     const operations = new Operations(components);
     const { clientWarnings, arrivingBytes } = acceptor;
     const lateRequests = new LateRequests(components.clock);
-    const leaderRequests = new LeaderRequests(components);
     this.#broker = {
       operations,
       metrics,
       components,
       clientWarnings,
       lateRequests,
-      leaderRequests,
-      movedRetryChecks: new MovedRetryChecks(),
+      kafkajs: new KafkajsClients({ operations, metrics, components }, clientWarnings),
       apis: kafkaApis(components),
     };
     this.#kafka = kafkaProtocol(this.#broker, arrivingBytes);
@@ -206,7 +203,6 @@ export class ClientConnections {
         return connection.arriving;
       },
       send: (frame) => connection.send(frame),
-      endSending: connection.endSending?.bind(connection),
       close: (reason) => connection.close(reason),
     };
     const { principal, kafkaPrincipal } = session.identity;
@@ -217,7 +213,7 @@ export class ClientConnections {
       listener,
       clientId: admitted.clientId,
       softwareName: admitted.softwareName,
-      mayBeKafkajs: admitted.mayBeKafkajs,
+      apiVersionsVersion: admitted.apiVersionsVersion,
       dialled,
     });
   }

@@ -93,7 +93,6 @@ export class TimedDisk implements Disk {
   readonly rename: Disk["rename"] = (from, to) => this.trackOther(this.#disk.rename(from, to));
   readonly space: Disk["space"] = (path) => this.#track(this.#measurements, this.trackOther(this.#disk.space(path)));
   readonly lock: Disk["lock"] = (directory) => this.trackOther(this.#disk.lock(directory));
-  readonly avoidBlocking: Disk["avoidBlocking"] = () => this.#disk.avoidBlocking();
 
   #waitMsOf([oldest]: Operations): number {
     // One large file may take long on a disk that finishes other syncs meanwhile.

@@ -50,8 +50,6 @@ export interface BrokerComponents {
   readonly diskSpace: () => Promise<{ freeBytes: number; totalBytes: number }>;
   /** How long the broker has been waiting for the disk of the logs. */
   readonly diskWaitMs: () => number;
-  /** Keeps the disk from blocking the event loop until the result is disposed, at a cost in CPU time. */
-  readonly avoidBlockingOnDisk: () => Disposable;
   /** The earliest expiry of the node's certificates, in milliseconds since the Unix epoch; null without certificates. */
   readonly certificateEndsMs: () => number | null;
   /** The limits of the node that need an operator's attention. */

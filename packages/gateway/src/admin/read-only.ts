@@ -47,7 +47,6 @@ const readingCalls: ReadonlySet<string> = new Set([
   "describeConfigs",
   "describeEvents",
   "describeGroups",
-  "describeLastBatches",
   "describeLogDirs",
   "describeQuorum",
   "describeQuotas",

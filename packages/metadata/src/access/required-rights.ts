@@ -77,7 +77,6 @@ export const requiredRights = {
   describeTransactions: { transactionalId: "describe", topic: "describe", apis: ["DescribeTransactions", "ListTransactions"] },
   abortTransaction: { cluster: "alter", clusterAlternative: "clusterAction", apis: ["WriteTxnMarkers"] },
   resolveTransaction: { cluster: "alter" },
-  describeLastBatches: { cluster: "clusterAction" },
 
   connect: { apis: ["ApiVersions", "SaslHandshake", "SaslAuthenticate"] },
   describeCluster: { apis: ["DescribeCluster"] },

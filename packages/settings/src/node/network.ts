@@ -117,6 +117,10 @@ export const networkSettings = {
     default: LEADER_SELECTOR,
     doc: `Selects the replica from which consumers with a client.rack read. The values are Kafka's class names. By default they read from the leader; with ${RACK_AWARE_SELECTOR}, from an in-sync replica in their rack. Set it on all nodes, together with broker.rack.`,
   }),
+  kafkajsEntryBrokerEnable: bool({
+    default: true,
+    doc: "Whether kafkajs is told that one broker leads all partitions, and that broker passes its requests on. If false, kafkajs talks to the leaders directly, and can silently drop records when a broker fails or a leader moves, as on Kafka. Give every broker the same value.",
+  }),
   maxConnections: int({
     default: 10_000,
     min: 1,

@@ -19,7 +19,16 @@ export type KafkajsClientOptions = Omit<RetryingConnectionOptions, "isNamed" | "
   readonly topic: string;
   /** The connection breaks during one in this many Produce requests. By default only the faults of the cluster break it. */
   readonly breakOdds?: number;
+  /** Counts, for each value, the Produce requests that have carried it. */
+  readonly timesSent: Map<string, number>;
 };
+
+/** Brokers that forward batches must not store a record more often than its client has sent it (P27). */
+export function extraCopies(stored: readonly string[], timesSent: ReadonlyMap<string, number>): string[] {
+  return [...Map.groupBy(stored, (value) => value)]
+    .filter(([value, copies]) => copies.length > (timesSent.get(value) ?? 0))
+    .map(([value, copies]) => `the record ${value} is stored ${copies.length} times, but was sent ${timesSent.get(value) ?? 0} times`);
+}
 
 /** Sends the requests of a kafkajs producer or consumer for one topic, in kafkajs's versions, to the leaders that its metadata names. */
 export class KafkajsClient {
@@ -134,7 +143,8 @@ export class KafkajsClient {
 
   /** Sends one request. If any part of it fails, kafkajs gives the sequence numbers of all its batches to the next records. */
   async #produce(leader: string, parts: readonly (readonly [partition: number, values: readonly string[]])[]): Promise<void> {
-    const { host, random, topic, breakOdds } = this.#options;
+    const { host, random, topic, breakOdds, timesSent } = this.#options;
+    for (const value of parts.flatMap(([, values]) => values)) timesSent.set(value, (timesSent.get(value) ?? 0) + 1);
     const partitionData = parts.map(([index, values]) => ({ index, records: this.#batchOf(index, values) }));
     const transactionalId = this.#producer?.transactionalId ?? null;
     const request = { transactionalId, acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS, topicData: [{ name: topic, partitionData }] };
@@ -153,9 +163,11 @@ export class KafkajsClient {
     const timestamp = this.#options.host.clock.wallMs();
     const batch = encodeBatchSync(
       values.map((value) => ({ key: null, value: Buffer.from(value), timestamp })),
-      this.#producer === null ? {} : { ...this.#producer, baseSequence: this.#sequences.get(partition) ?? 0, isTransactional: true },
+      this.#producer === null
+        ? { producerEpoch: 0 }
+        : { ...this.#producer, baseSequence: this.#sequences.get(partition) ?? 0, isTransactional: true },
     );
-    // Brokers recognize the batches of kafkajs by this epoch.
+    // Brokers recognize the batches of kafkajs by its two epochs of 0.
     setLeaderEpoch(batch, 0);
     return batch;
   }

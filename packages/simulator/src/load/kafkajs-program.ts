@@ -1,7 +1,7 @@
 import type { Ottla } from "@ottla/client";
 import { delay } from "@ottla/host";
 import { HEALED_WITHIN_MS } from "../healing.ts";
-import { KafkajsClient, type KafkajsClientOptions } from "./kafkajs-client.ts";
+import { extraCopies, KafkajsClient, type KafkajsClientOptions } from "./kafkajs-client.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 
 export const KAFKAJS_TOPIC = "invoices";
@@ -36,7 +36,9 @@ export class KafkajsProgram extends RestartingProgram<RestartingProgramOptions &
         : [`${KAFKAJS_TOPIC}-${partition}@${at} is ${values[at] ?? "the end"}, but the consumer got ${read[at] ?? "no more"}`];
     });
     const idle = this.#resolved.length === 0 ? ["no send has resolved"] : [];
-    return [...dropped, ...misread, ...this.#violations, ...idle].slice(0, 5).map((text) => ({ kind: "P27", text: `P27: ${text}` }));
+    return [...dropped, ...extraCopies(log.flat(), this.options.timesSent), ...misread, ...this.#violations, ...idle]
+      .slice(0, 5)
+      .map((text) => ({ kind: "P27", text: `P27: ${text}` }));
   }
 
   protected async work(_ottla: Ottla, clientId: string, leavesAtMs: number): Promise<void> {

@@ -2,7 +2,7 @@ import type { Ottla } from "@ottla/client";
 import { delay } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import { type ProducedTransaction, tornTransactions } from "../history/whole-transactions.ts";
-import { KafkajsClient, type KafkajsClientOptions } from "./kafkajs-client.ts";
+import { extraCopies, KafkajsClient, type KafkajsClientOptions } from "./kafkajs-client.ts";
 import { TRANSACTION_TIMEOUT_MS } from "./processor.ts";
 import { RestartingProgram, type RestartingProgramOptions } from "./restarting-program.ts";
 
@@ -13,7 +13,7 @@ const SENDS_MAX = 3;
 const RECORDS_MAX = 4;
 const PAUSE_MAX_MS = 300;
 const BREAK_ODDS = 8;
-/** Broken connections get about one transaction in five rejected, so this many in a row are no coincidence. */
+/** After a broken connection, a retry with other records under the same sequence number is rejected. This many in a row are no coincidence. */
 const REJECTIONS_MAX = 12;
 
 /** A transactional producer that behaves as that of kafkajs does (P27). It aborts after a failed send, and restarts if EndTxn fails. */
@@ -24,9 +24,7 @@ export class KafkajsTransactions extends RestartingProgram<RestartingProgramOpti
   /** Call it only if the run has lost no records.
    * @param read the values that readers of committed records get at the end of the run */
   findings(read: readonly string[]): { kind: string; text: string }[] {
-    const doubled = [...Map.groupBy(read, (value) => value)]
-      .filter(([, copies]) => copies.length > 1)
-      .map(([value, copies]) => `readers get the record ${value} of a transaction ${copies.length} times`);
+    const doubled = extraCopies(read, this.options.timesSent);
     const torn = tornTransactions(this.#transactions, new Set(read), false);
     // On slow links a transaction can outlast a SASL session, which this client does not renew.
     const mayBeIdle = this.options.roundTripMs > 0;

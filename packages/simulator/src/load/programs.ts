@@ -189,12 +189,15 @@ export function createProducerV1(context: ProgramsContext): ProducerV1 {
 
 /** Creates the program that behaves as kafkajs does. */
 export function createKafkajsProgram(context: ProgramsContext): KafkajsProgram {
-  return new KafkajsProgram({ ...rawKafkaOptions(context), name: "kafkajs", topic: KAFKAJS_TOPIC }, "kafkajs");
+  return new KafkajsProgram({ ...rawKafkaOptions(context), name: "kafkajs", topic: KAFKAJS_TOPIC, timesSent: new Map() }, "kafkajs");
 }
 
 /** Creates a transactional producer that imitates kafkajs. */
 export function createKafkajsTransactions(context: ProgramsContext): KafkajsTransactions {
-  return new KafkajsTransactions({ ...rawKafkaOptions(context), name: "kafkajs-transactions", topic: RECEIPTS_TOPIC }, "receipt");
+  return new KafkajsTransactions(
+    { ...rawKafkaOptions(context), name: "kafkajs-transactions", topic: RECEIPTS_TOPIC, timesSent: new Map() },
+    "receipt",
+  );
 }
 
 /** The options of a program that writes Kafka's requests itself. It runs on the machine of the first program. */
@@ -203,7 +206,7 @@ function rawKafkaOptions({
   random,
   trace,
   scenario,
-}: ProgramsContext): Omit<RestartingProgramOptions & KafkajsClientOptions, "name" | "topic"> {
+}: ProgramsContext): Omit<RestartingProgramOptions & KafkajsClientOptions, "name" | "topic" | "timesSent"> {
   const [host] = cluster.clients;
   if (host === undefined) throw new Error("Cannot run a producer without a client machine");
   return {

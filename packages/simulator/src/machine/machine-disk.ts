@@ -71,10 +71,6 @@ export class MachineDisk implements Disk {
     return this.#whenThawed(this.#disk.lock(directory));
   }
 
-  avoidBlocking(): Disposable {
-    return this.#disk.avoidBlocking();
-  }
-
   #file(file: DiskFile): DiskFile {
     const { path } = file;
     const observer = this.#observer;

@@ -4,6 +4,7 @@ import { isBroker } from "../../authentication/identity.ts";
 import type { RequestMetrics } from "../../metrics/requests.ts";
 import { type ProduceResults, releaseWhenAppended } from "../../operations/records/produce.ts";
 import type { HandlerComponents } from "../client-protocol.ts";
+import { produceComparingSequences } from "../kafkajs/reused-sequence.ts";
 import type { PendingRequest } from "../pending-request.ts";
 
 /**
@@ -15,7 +16,7 @@ interface RepeatedFields extends Pick<pb.ProduceRequest, "correlationId" | "acks
 }
 
 /** Appends the batches, then answers when they are acknowledged. */
-export function produce({ operations, metrics }: HandlerComponents, frame: Uint8Array, request: PendingRequest): Promise<Frame | null> {
+export function produce(broker: HandlerComponents, frame: Uint8Array, request: PendingRequest): Promise<Frame | null> {
   request.name = "Produce";
   const { correlationId, acks, timeoutMs, partitions, transactionalId } = pb.ProduceRequest.decode(frame);
   request.itemCount = partitions.length;
@@ -25,20 +26,21 @@ export function produce({ operations, metrics }: HandlerComponents, frame: Uint8
     return { topicId, topic: topicId, partition, records, refusal: null };
   });
   const isFromBroker = isBroker(request.context.principal);
-  const produced = operations.call("produce", request.context, {
+  const call = {
     acks,
     timeoutMs,
     bytes: request.bytes,
     partitions: batches,
     // A broker has no transactions of its own. It forwards for a Kafka client, which must have added the partitions itself.
     producer: { transactionalId, addsPartitions: !isFromBroker },
-    // That client may be kafkajs.
-    mayReuseSequences: isFromBroker,
-  });
+  };
+  const produced = isFromBroker
+    ? produceComparingSequences(broker, request.context, call)
+    : broker.operations.call("produce", request.context, call);
   // The ids are copied: they are views of the whole request.
   const repeated = partitions.map(({ topicId, partition }) => ({ topicId: topicId.slice(), partition }));
   releaseWhenAppended(frame, produced);
-  return respond(metrics, request, { correlationId, acks, partitions: repeated }, produced);
+  return respond(broker.metrics, request, { correlationId, acks, partitions: repeated }, produced);
 }
 
 /** @throws ProtocolError for a batch sent with acks=0: it has no response, so closing the session is the only way to report an error */

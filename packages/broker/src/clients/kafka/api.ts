@@ -4,8 +4,7 @@ import type { RequestContext } from "../../operations/context.ts";
 import type { DiskUse, HandlerComponents } from "../client-protocol.ts";
 import type { PendingRequest } from "../pending-request.ts";
 import type { ClientWarnings } from "../../client-warnings.ts";
-import type { LeaderRequests } from "./entry-broker/leader-requests.ts";
-import type { MovedRetryChecks } from "./entry-broker/moved-retry-check.ts";
+import type { KafkajsClients } from "../kafkajs/kafkajs-clients.ts";
 import type { LateRequests } from "./late-requests.ts";
 
 /**
@@ -19,8 +18,7 @@ export interface KafkaComponents extends HandlerComponents {
   /** A rate-limited log for warnings that a client can trigger at will. */
   readonly clientWarnings: ClientWarnings;
   readonly lateRequests: LateRequests;
-  readonly leaderRequests: LeaderRequests;
-  readonly movedRetryChecks: MovedRetryChecks;
+  readonly kafkajs: KafkajsClients;
   /** The supported APIs by key, as ApiVersions lists them. */
   readonly apis: ReadonlyMap<number, Api>;
 }

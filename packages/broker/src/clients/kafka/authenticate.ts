@@ -4,7 +4,6 @@ import type { SaslSession } from "../../authentication/sasl-session.ts";
 import type { Budget } from "../../budget.ts";
 import { CloseConnection, type KafkaComponents, requireSupportedApi } from "./api.ts";
 import { supportedVersions, unknownApiVersionsRequest, versionsForUnknownRequest } from "./apis/cluster/api-versions.ts";
-import { KAFKAJS_VERSIONS } from "./entry-broker/entry-broker.ts";
 
 const { apiVersions, saslHandshake, saslAuthenticate } = kafka.apis;
 
@@ -19,7 +18,7 @@ const STEPS_MAX = 5;
 export interface AuthenticatedClient {
   readonly clientId: string;
   readonly softwareName: string;
-  readonly mayBeKafkajs: boolean;
+  readonly apiVersionsVersion: number | null;
   readonly frames: AsyncIterable<Uint8Array>;
 }
 
@@ -67,8 +66,8 @@ export async function authenticate(
       return null;
     }
     connection.limitFrames(config.socketRequestMaxBytes);
-    const { clientId, softwareName, mayBeKafkajs } = exchange;
-    return { clientId, softwareName, mayBeKafkajs, frames: { [Symbol.asyncIterator]: () => frames } };
+    const { clientId, softwareName, apiVersionsVersion } = exchange;
+    return { clientId, softwareName, apiVersionsVersion, frames: { [Symbol.asyncIterator]: () => frames } };
   } catch (error) {
     if (error instanceof CloseConnection || error instanceof kafka.MalformedFrame) refuse(error.message);
     else connection.close();
@@ -82,7 +81,7 @@ export async function authenticate(
 class SaslExchange {
   clientId = "";
   softwareName = "";
-  mayBeKafkajs = true;
+  apiVersionsVersion: number | null = null;
   readonly #broker: KafkaComponents;
   readonly #session: SaslSession;
   /** Whether the next frame is a request or, after a SaslHandshake of version 0, a token without a request header. */
@@ -111,7 +110,7 @@ class SaslExchange {
       case apiVersions.key: {
         const request = kafka.decodeRequest(apiVersions, version, frame, bodyAt);
         this.softwareName = request.clientSoftwareName;
-        this.mayBeKafkajs &&= version === KAFKAJS_VERSIONS.apiVersions;
+        this.apiVersionsVersion = version;
         return kafka.encodeResponse(apiVersions, version, correlationId, supportedVersions(this.#broker, version, request));
       }
       case saslHandshake.key: {

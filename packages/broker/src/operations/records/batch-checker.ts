@@ -2,7 +2,6 @@ import type { Clock, Codecs } from "@ottla/host";
 import {
   BATCH_HEADER_BYTES,
   type BatchHeader,
-  crc32c,
   decompress,
   decompressSync,
   provesCorruption,
@@ -78,34 +77,13 @@ export class BatchChecker {
    * @throws as {@link check} */
   async beginWithSameRecords(first: Uint8Array, second: Uint8Array): Promise<boolean> {
     const [one, other] = [await this.#open(first), await this.#open(second)];
-    const differs = (): boolean =>
-      other.record.next() && (one.record.keyLength !== other.record.keyLength || Buffer.compare(one.content(), other.content()) !== 0);
-    return !(await this.#someRecord(one.record, differs));
-  }
-
-  /** The checksum of the key, value and headers of a batch's first record; undefined if it has no records.
-   * @throws as {@link check} */
-  async checksumOfFirstRecord(batch: Uint8Array): Promise<number | undefined> {
-    const { record, content } = await this.#open(batch);
-    return record.next() ? crc32c(content()) : undefined;
-  }
-
-  /** Whether a batch has a record with one of these checksums, as {@link checksumOfFirstRecord} computes them.
-   * @throws as {@link check} */
-  async hasRecordAmong(batch: Uint8Array, checksums: ReadonlySet<number>): Promise<boolean> {
-    const { record, content } = await this.#open(batch);
-    return this.#someRecord(record, () => checksums.has(crc32c(content())));
-  }
-
-  /** Advances the scanner until `matches` is true of its current record, and gives other work a turn now and then. */
-  async #someRecord(record: RecordScanner, matches: () => boolean): Promise<boolean> {
-    for (let pauseAt = STEP_BYTES; record.next();) {
-      if (matches()) return true;
-      if (record.end < pauseAt) continue;
-      pauseAt = record.end + STEP_BYTES;
+    for (let pauseAt = STEP_BYTES; one.record.next() && other.record.next();) {
+      if (one.record.keyLength !== other.record.keyLength || Buffer.compare(one.content(), other.content()) !== 0) return false;
+      if (one.record.end < pauseAt) continue;
+      pauseAt = one.record.end + STEP_BYTES;
       await new Promise<void>((resolve) => this.#clock.soon(resolve));
     }
-    return false;
+    return true;
   }
 
   /** A scanner over the records of a batch. `content` gives the bytes of the current record from its key on. */

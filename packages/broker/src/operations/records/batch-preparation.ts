@@ -82,13 +82,8 @@ export class BatchPreparation {
   /** Runs other work that reads or decompresses batches. It waits for its turn like a batch of the partition, so the same limits apply. */
   runInOrder<T>(partition: Partition, work: (checker: BatchChecker) => Promise<T>): Promise<T> {
     const previous = this.#queues.get(partition) ?? Promise.resolve();
-    const result = previous.then(() => this.run(work));
+    const result = previous.then(() => this.#slots.run(() => work(this.#checker)));
     return this.#enqueue(partition, result);
-  }
-
-  /** Runs work that decompresses a batch, within the limit on the batches that are decompressed at the same time. */
-  run<T>(work: (checker: BatchChecker) => Promise<T>): Promise<T> {
-    return this.#slots.run(() => work(this.#checker));
   }
 
   /** Makes the partition's later batches wait for this work. */

@@ -10,10 +10,8 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
 import { leadershipEnded, type PreparedBatch } from "./batch-preparation.ts";
-import { findReusedSequence } from "./reused-sequence.ts";
 import { withoutStackTracesIfMany } from "../../bulk.ts";
 import { clientKey } from "../topics/topic-clients.ts";
-import { markDirect } from "../transactions/last-batches.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
 
 export interface ProduceRequest {
@@ -25,13 +23,6 @@ export interface ProduceRequest {
   readonly partitions: readonly ProducePartition[];
   /** The producer, which matters only for batches that belong to a transaction. */
   readonly producer: ProducerOfBatch;
-  /** Whether the client may give new records the sequence numbers of earlier ones, as kafkajs does. */
-  readonly mayReuseSequences?: boolean;
-  /**
-   * Set in a kafkajs transaction. Until it aborts, the client seems to know the real leaders and to get all responses, so other brokers
-   * need not expect a retry of these batches.
-   */
-  readonly directUntil?: AbortSignal;
 }
 
 export interface ProducePartition {
@@ -42,7 +33,7 @@ export interface ProducePartition {
   readonly records: Uint8Array;
   /** The error if the batch was already rejected by an earlier step; otherwise null. */
   readonly refusal: ProtocolError | null;
-  /** Set by {@link compareWithLast}: a recent batch of the producer, if this one has its sequence number but new records. */
+  /** A recent batch of the producer with the same sequence number, if the caller has found that this batch is no retry of it. */
   readonly reusesSequenceOf?: ProducedBatch;
 }
 
@@ -77,10 +68,10 @@ interface ProduceCall {
 }
 
 /** Longest wait for an acknowledgement, whatever timeout the client asks for. */
-const TIMEOUT_MAX_MS = 300_000;
+export const TIMEOUT_MAX_MS = 300_000;
 
 /**
- * Appends the batches of a produce request, each in the five steps below. The batches of a partition are appended in the order of the
+ * Appends the batches of a produce request, each in the four steps below. The batches of a partition are appended in the order of the
  * calls, even if one must be decompressed first and is appended after this function returns. Each acknowledgement comes later, through
  * `acknowledged`. If that resolves with an error, it is unknown whether the batch survives.
  */
@@ -117,24 +108,10 @@ function authorize(call: ProduceCall, batch: ProducePartition): Outcome {
   // An unauthorized batch is not added to `refusedBatches`: otherwise its client could block another producer by sending that producer's
   // id.
   if (denied !== null) return { error: denied, outcome: "not-appended", leader: undefined };
-  return call.request.mayReuseSequences === true ? compareWithLast(call, batch) : verifyTransaction(call, batch);
+  return verifyTransaction(call, batch);
 }
 
-/**
- * Step 2: if the batch has the sequence number of a recent batch of its producer, finds out whether it is a retry. Later batches may overtake it:
- * a retry is recognized after them too, and kafkajs sends nothing else until it has the response.
- */
-function compareWithLast(call: ProduceCall, batch: ProducePartition): Outcome {
-  const partition = batch.refusal === null ? call.components.partitions.get(batch.topicId, batch.partition) : undefined;
-  const comparing = partition?.leader ? findReusedSequence(call.components, partition, batch.records, call.timeoutMs) : null;
-  if (comparing === null) return verifyTransaction(call, batch);
-  return comparing.then(
-    (last) => verifyTransaction(call, last === null ? batch : { ...batch, reusesSequenceOf: last }),
-    (error: unknown) => verifyTransaction(call, { ...batch, refusal: asProtocolError(error) }),
-  );
-}
-
-/** Step 3: if the batch begins a transaction in its partition, verifies with the controllers that the transaction is open. */
+/** Step 2: if the batch begins a transaction in its partition, verifies with the controllers that the transaction is open. */
 function verifyTransaction(call: ProduceCall, batch: ProducePartition): Outcome {
   const { components, context, request, timeoutMs } = call;
   const partition = batch.refusal === null ? components.partitions.get(batch.topicId, batch.partition) : undefined;
@@ -153,7 +130,7 @@ function verifyTransaction(call: ProduceCall, batch: ProducePartition): Outcome 
   return queued ?? prepare(call, batch, partition, null);
 }
 
-/** Step 4: checks compressed records and schema ids, and recompresses the batch if the topic has another codec.
+/** Step 3: checks compressed records and schema ids, and recompresses the batch if the topic has another codec.
  * @param transaction the number of the producer's open transaction, if the controllers were asked for it */
 function prepare(call: ProduceCall, batch: ProducePartition, partition: Partition, transaction: number | null): Outcome {
   return call.components.batchPreparation.appendInOrder(partition, batch.records, (prepared) => {
@@ -162,7 +139,7 @@ function prepare(call: ProduceCall, batch: ProducePartition, partition: Partitio
   });
 }
 
-/** Step 5: appends the batch to the log. A rejected batch is remembered, so that a later batch of its producer does not overtake it. */
+/** Step 4: appends the batch to the log. A rejected batch is remembered, so that a later batch of its producer does not overtake it. */
 function append(call: ProduceCall, batch: ProducePartition, transaction: number | null, prepared: PreparedBatch | null): Outcome {
   const { components, context, request, timeoutMs } = call;
   const { topicId, topic, partition: index, records, refusal } = batch;
@@ -185,7 +162,6 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
       reusesSequenceOf: batch.reusesSequenceOf,
     });
     refusedBatches.onAccepted(topic, index, records);
-    if (request.directUntil !== undefined) markDirect(partition, records, request.directUntil);
     clients.record(topicId, clientKey(context, "write"), nowMs, recordCountOf(records), records.length);
     return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {

@@ -35,11 +35,6 @@ export class TransactionStarts {
   readonly #queues = new Map<string, Promise<unknown>>();
   readonly #addPartitions = new AddPartitionsBatcher();
 
-  /** Resolves when the producer's queued batches for this partition are appended or rejected. */
-  async whenAppended(partition: Partition, producerId: number): Promise<void> {
-    await this.#queues.get(queueKey(partition, producerId));
-  }
-
   /** Queues a transactional batch behind its producer's earlier ones, verifies it if necessary, and then calls `append`.
    * @param append called with the result of the verification, which may be a refusal
    * @returns null when the batch need not wait; `append` is then not called, and the caller appends the batch itself */
@@ -54,7 +49,7 @@ export class TransactionStarts {
   ): Promise<T> | null {
     const header = transactionalHeader(batch);
     if (header === null) return null;
-    const key = queueKey(partition, header.producerId);
+    const key = `${partition.topicId}-${partition.index} ${header.producerId}`;
     const previousAppend = this.#queues.get(key);
     // No verification is needed if the batch continues a transaction that is already open in this partition. But a new leader's log may
     // lack the end marker of a transaction that has ended.
@@ -75,10 +70,6 @@ export class TransactionStarts {
     this.#queues.set(key, queueTail);
     return appended;
   }
-}
-
-function queueKey({ topicId, index }: Partition, producerId: number): string {
-  return `${topicId}-${index} ${producerId}`;
 }
 
 export function isTransactional(batch: Uint8Array): boolean {

@@ -248,11 +248,6 @@ export class MemoryDisk implements Disk {
     });
   }
 
-  /** A simulated disk never blocks the event loop. */
-  avoidBlocking(): Disposable {
-    return { [Symbol.dispose]() {} };
-  }
-
   /** Performs one operation with its faults and latency. Also used by the files and stores on this disk.
    * @param begin runs at once and returns the result; a `crash` fault cuts the power right after it
    * @param finish runs after the latency, and only if there was no crash or kill meanwhile. A sync makes its data durable here */

@@ -20,12 +20,9 @@ export class HangGuard {
   /** When the write began that finds out whether the disk still answers; null while none runs. */
   #probingSinceMs: number | null = null;
   #nextAnswer: PromiseWithResolvers<void> | null = null;
-  /** One for each caller of {@link avoidBlocking} that has not disposed its result. */
-  readonly #holds = new Set<Disposable>();
 
-  /** No operation may block the event loop while a caller has asked for that, or while the disk owes an answer. */
+  /** No operation may block the event loop while the disk owes an answer. */
   get allowsBlocking(): boolean {
-    if (this.#holds.size > 0) return false;
     const sinceMs = Math.min(this.#runningSyncs > 0 ? this.#syncAwaitedSinceMs : Infinity, this.#probingSinceMs ?? Infinity);
     return sinceMs === Infinity || nowMs() - sinceMs <= OVERDUE_MS;
   }
@@ -37,12 +34,6 @@ export class HangGuard {
   /** Resolves at the next answer of the disk; null unless a {@link probe} runs. */
   get nextAnswer(): Promise<void> | null {
     return this.#probingSinceMs === null ? null : (this.#nextAnswer ??= Promise.withResolvers()).promise;
-  }
-
-  avoidBlocking(): Disposable {
-    const hold: Disposable = { [Symbol.dispose]: () => void this.#holds.delete(hold) };
-    this.#holds.add(hold);
-    return hold;
   }
 
   /** Call this when a write has ended. */

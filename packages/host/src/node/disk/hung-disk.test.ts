@@ -79,25 +79,6 @@ test("after a pause, no write blocks the event loop until the disk has answered 
   expect(blockingCalls()).toBe(9);
 });
 
-test("nothing blocks the event loop on a disk that has just answered, until all who asked for that are done", async () => {
-  const { disk, file, blockingCalls } = await busyDisk();
-  const openedBefore = await disk.open(file.path, "write");
-  const callsBefore = blockingCalls();
-  const [first, second] = [disk.avoidBlocking(), disk.avoidBlocking()];
-  first[Symbol.dispose]();
-  first[Symbol.dispose]();
-  await write(file, "a");
-  await file.write([Buffer.from("b"), Buffer.from("c")], 1);
-  const read = Buffer.alloc(3);
-  await openedBefore.read(read, 0);
-  await openedBefore.close();
-  await (await disk.open(file.path, "write")).close();
-  expect([String(read), blockingCalls() - callsBefore]).toEqual(["abc", 0]);
-  second[Symbol.dispose]();
-  await write(file);
-  expect(blockingCalls() - callsBefore).toBe(1);
-});
-
 test("a long turn of the event loop does not send writes to the thread pool", async () => {
   const { file, pass, blockingCalls } = await busyDisk();
   const synced = file.sync();

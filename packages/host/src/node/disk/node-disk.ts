@@ -108,10 +108,6 @@ export class NodeDisk implements Disk {
   lock(directory: string): Promise<DirectoryLock> {
     return withDiskError("lock", directory, () => lockDirectory(directory));
   }
-
-  avoidBlocking(): Disposable {
-    return this.#latencies.hangs.avoidBlocking();
-  }
 }
 
 async function withDiskError<T>(operation: string, file: string, run: () => Promise<T>): Promise<T> {

@@ -944,7 +944,6 @@ export interface CallRequest {
     | { case: "shareReclaim"; value: ShareReclaimCall }
     | { case: "describeBalance"; value: DescribeBalanceCall }
     | { case: "alterBalance"; value: AlterBalanceCall }
-    | { case: "describeLastBatches"; value: DescribeLastBatchesCall }
     | { case: undefined };
 }
 export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
@@ -1124,9 +1123,6 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
         case 570:
           m.call = { case: "alterBalance", value: r.message(AlterBalanceCall, "CallRequest.alterBalance") };
           break;
-        case 650:
-          m.call = { case: "describeLastBatches", value: r.message(DescribeLastBatchesCall, "CallRequest.describeLastBatches") };
-          break;
         default:
           r.skip(tag, "CallRequest");
       }
@@ -1299,9 +1295,6 @@ export const CallRequest: MessageType<CallRequest> = messageType<CallRequest>({
       case "alterBalance":
         w.message(m.call.value, AlterBalanceCall, "CallRequest.alterBalance").tag(570);
         break;
-      case "describeLastBatches":
-        w.message(m.call.value, DescribeLastBatchesCall, "CallRequest.describeLastBatches").tag(650);
-        break;
       case undefined:
     }
     if (m.timeoutMs !== 0) w.uint32(m.timeoutMs, "CallRequest.timeoutMs").tag(16);
@@ -1371,7 +1364,6 @@ export interface CallResponse {
     | { case: "shareReclaim"; value: ShareReclaimAnswer }
     | { case: "describeBalance"; value: DescribeBalanceAnswer }
     | { case: "alterBalance"; value: AlterBalanceAnswer }
-    | { case: "describeLastBatches"; value: DescribeLastBatchesAnswer }
     | { case: undefined };
 }
 export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>({
@@ -1557,9 +1549,6 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         case 570:
           m.answer = { case: "alterBalance", value: r.message(AlterBalanceAnswer, "CallResponse.alterBalance") };
           break;
-        case 650:
-          m.answer = { case: "describeLastBatches", value: r.message(DescribeLastBatchesAnswer, "CallResponse.describeLastBatches") };
-          break;
         default:
           r.skip(tag, "CallResponse");
       }
@@ -1731,9 +1720,6 @@ export const CallResponse: MessageType<CallResponse> = messageType<CallResponse>
         break;
       case "alterBalance":
         w.message(m.answer.value, AlterBalanceAnswer, "CallResponse.alterBalance").tag(570);
-        break;
-      case "describeLastBatches":
-        w.message(m.answer.value, DescribeLastBatchesAnswer, "CallResponse.describeLastBatches").tag(650);
         break;
       case undefined:
     }
@@ -3478,102 +3464,6 @@ export const ResolveTransactionAnswer: MessageType<ResolveTransactionAnswer> = m
     }
   },
   write: () => {},
-});
-
-/** Asks a leader for the last batch of a producer's open transaction. Brokers send this to recognize a kafkajs retry. */
-export interface DescribeLastBatchesCall {
-  producerId: number;
-  partitions: TopicPartition[];
-}
-export const DescribeLastBatchesCall: MessageType<DescribeLastBatchesCall> = messageType<DescribeLastBatchesCall>({
-  empty: () => ({ producerId: 0, partitions: [] }),
-  read: (r, m) => {
-    while (r.more()) {
-      const tag = r.tag("DescribeLastBatchesCall");
-      switch (tag) {
-        case 8:
-          m.producerId = r.uint64("DescribeLastBatchesCall.producerId");
-          break;
-        case 18:
-          r.push(m.partitions, r.message(TopicPartition, "DescribeLastBatchesCall.partitions"), "DescribeLastBatchesCall.partitions");
-          break;
-        default:
-          r.skip(tag, "DescribeLastBatchesCall");
-      }
-    }
-  },
-  write: (w, m) => {
-    w.messages(m.partitions, TopicPartition, 18, "DescribeLastBatchesCall.partitions");
-    if (m.producerId !== 0) w.uint64(m.producerId, "DescribeLastBatchesCall.producerId").tag(8);
-  },
-});
-
-export interface DescribeLastBatchesAnswer {
-  /** In the order of the call. */
-  partitions: LastBatch[];
-}
-export const DescribeLastBatchesAnswer: MessageType<DescribeLastBatchesAnswer> = messageType<DescribeLastBatchesAnswer>({
-  empty: () => ({ partitions: [] }),
-  read: (r, m) => {
-    while (r.more()) {
-      const tag = r.tag("DescribeLastBatchesAnswer");
-      switch (tag) {
-        case 10:
-          r.push(m.partitions, r.message(LastBatch, "DescribeLastBatchesAnswer.partitions"), "DescribeLastBatchesAnswer.partitions");
-          break;
-        default:
-          r.skip(tag, "DescribeLastBatchesAnswer");
-      }
-    }
-  },
-  write: (w, m) => {
-    w.messages(m.partitions, LastBatch, 10, "DescribeLastBatchesAnswer.partitions");
-  },
-});
-
-export interface LastBatch {
-  errorCode: number;
-  errorMessage: string;
-  /** The CRC-32C of the key, value and headers of its first record. Absent if the partition has no batch of an open transaction. */
-  firstRecordChecksum: number | undefined;
-  /** Whether the batch came from the client itself, over a connection that is still open, has had no failure, and has only brought batches
-   * that this broker leads. */
-  isDirect: boolean;
-  errorDetails?: ErrorDetails | undefined;
-}
-export const LastBatch: MessageType<LastBatch> = messageType<LastBatch>({
-  empty: () => ({ errorCode: 0, errorMessage: "", firstRecordChecksum: undefined, isDirect: false, errorDetails: undefined }),
-  read: (r, m) => {
-    while (r.more()) {
-      const tag = r.tag("LastBatch");
-      switch (tag) {
-        case 8:
-          m.errorCode = r.int32("LastBatch.errorCode");
-          break;
-        case 18:
-          m.errorMessage = r.string("LastBatch.errorMessage");
-          break;
-        case 24:
-          m.firstRecordChecksum = r.uint32("LastBatch.firstRecordChecksum");
-          break;
-        case 32:
-          m.isDirect = r.bool("LastBatch.isDirect");
-          break;
-        case 42:
-          m.errorDetails = r.message(ErrorDetails, "LastBatch.errorDetails");
-          break;
-        default:
-          r.skip(tag, "LastBatch");
-      }
-    }
-  },
-  write: (w, m) => {
-    if (m.errorDetails !== undefined) w.message(m.errorDetails, ErrorDetails, "LastBatch.errorDetails").tag(42);
-    if (m.isDirect) w.bool(m.isDirect).tag(32);
-    if (m.firstRecordChecksum !== undefined) w.uint32(m.firstRecordChecksum, "LastBatch.firstRecordChecksum").tag(24);
-    if (m.errorMessage !== "") w.string(m.errorMessage).tag(18);
-    if (m.errorCode !== 0) w.int32(m.errorCode, "LastBatch.errorCode").tag(8);
-  },
 });
 
 /** A transaction whose end marker the partition may have lost, and whose outcome the controllers cannot tell. */

@@ -2,7 +2,6 @@ import { type Frame, getOrCreate } from "@ottla/host";
 import { type ErrorName, errors, kafka } from "@ottla/protocol";
 import type { Components } from "../../../../operations/components.ts";
 import { type Api, defineApi, type KafkaComponents } from "../../api.ts";
-import { KAFKAJS_VERSIONS } from "../../entry-broker/entry-broker.ts";
 import { countErrorAndGetCode } from "../response-errors.ts";
 import { KAFKA_FEATURES } from "./kafka-features.ts";
 
@@ -11,7 +10,7 @@ export const apiVersions = defineApi({
   versions: [0, 5],
   handle(broker, { version, pending, body }) {
     pending.connection.softwareName ||= body.clientSoftwareName;
-    pending.connection.mayBeKafkajs &&= version === KAFKAJS_VERSIONS.apiVersions;
+    pending.connection.apiVersionsVersion = version;
     return supportedVersions(broker, version, body);
   },
 });

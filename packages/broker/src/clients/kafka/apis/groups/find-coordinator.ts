@@ -6,7 +6,6 @@ import type { Components } from "../../../../operations/components.ts";
 import type { RequestContext } from "../../../../operations/context.ts";
 import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi } from "../../api.ts";
-import { coordinatorAtEntry } from "../../entry-broker/entry-broker.ts";
 import { brokerFor } from "../../rendezvous.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
@@ -30,11 +29,11 @@ interface Coordinator {
 export const findCoordinator = defineApi({
   api: kafka.apis.findCoordinator,
   versions: [0, 6],
-  handle({ components, metrics }, request) {
+  handle({ components, kafkajs, metrics }, request) {
     const { version, context } = request;
     const { key, keyType, coordinatorKeys } = request.body;
     const count = checkItemCount("FindCoordinator", coordinatorKeys);
-    const entryBroker = coordinatorAtEntry(components, request);
+    const entryBroker = kafkajs.recognize("findCoordinator", request)?.entryBroker(context);
     const findBroker = entryBroker === undefined ? coordinatorFinder(components, context) : (): pb.BrokerEndpoint => entryBroker;
     const find = (each: string): Coordinator => {
       const found = keyAuthorizationError(components, context, each, keyType) ?? coordinatorOf(findBroker, each, keyType);

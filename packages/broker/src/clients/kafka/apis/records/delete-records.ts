@@ -3,8 +3,6 @@ import { assert, kafka, type pb, uuidToBytes, errorName } from "@ottla/protocol"
 import { withTimeout } from "../../../../operations/context.ts";
 import { withoutStackTracesIfMany } from "../../../../bulk.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
-import { deleteRecordsAtEntry } from "../../entry-broker/calls-at-entry.ts";
-import { isEntryBroker, mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { errorByTopicName, topicIdOf } from "../topic-names.ts";
@@ -31,10 +29,10 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Delet
       beforeOffset: offset,
     }));
   });
-  // kafkajs's admin knows the real leaders, but Sarama's does not when it is set to Kafka 2.0.
-  const isAtEntry = mayBeKafkajs(request, "deleteRecords") && isEntryBroker(components, context);
-  const deleting = withoutStackTracesIfMany(count, () =>
-    isAtEntry ? deleteRecordsAtEntry(broker, context, { partitions }) : operations.call("deleteRecords", context, { partitions }),
+  const kafkajs = broker.kafkajs.recognize("deleteRecords", request);
+  const deleting = withoutStackTracesIfMany(
+    count,
+    () => kafkajs?.deleteRecords(context, { partitions }) ?? operations.call("deleteRecords", context, { partitions }),
   );
   const { partitions: deleted } = await deleting;
   let at = 0;

@@ -1,8 +1,6 @@
 import { requiredRights } from "@ottla/metadata";
 import { assert, errorName, kafka, type pb, ProtocolError, uuidToBytes } from "@ottla/protocol";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
-import { isEntryBroker, mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
-import { listOffsetsAtEntry } from "../../entry-broker/calls-at-entry.ts";
 import { wireCode } from "../../wire-error.ts";
 import { PartitionSet } from "../partition-set.ts";
 import { checkItemCount } from "../limits.ts";
@@ -43,12 +41,8 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.ListO
     }
   }
   const call = { partitions: requested, isolation: body.isolationLevel };
-  const isAtEntry = mayBeKafkajs(request, "listOffsets") && isEntryBroker(components, context);
-  // Two brokers that ask each other could otherwise use up all their request slots, and deadlock.
-  if (isAtEntry) request.pending.releaseSlot();
-  const { partitions: found } = await (isAtEntry
-    ? listOffsetsAtEntry(broker, context, call)
-    : operations.call("listOffsets", context, call));
+  const kafkajs = broker.kafkajs.recognize("listOffsets", request);
+  const { partitions: found } = await (kafkajs?.listOffsets(request, call) ?? operations.call("listOffsets", context, call));
   let at = 0;
   const topics = body.topics.map(({ name, partitions }) => ({
     name,

@@ -1,16 +1,9 @@
 import { requiredRights } from "@ottla/metadata";
 import { invariantBroken, kafka, ProtocolError, type Uuid } from "@ottla/protocol";
 import type { RequestContext } from "../../../../operations/context.ts";
-import {
-  type ProducePartition,
-  type ProduceRequest,
-  type ProduceResults,
-  releaseWhenAppended,
-} from "../../../../operations/records/produce.ts";
+import { type ProducePartition, type ProduceResults, releaseWhenAppended } from "../../../../operations/records/produce.ts";
 import type { PendingRequest } from "../../../pending-request.ts";
 import { CloseConnection, defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
-import { mayBeKafkajs } from "../../entry-broker/entry-broker.ts";
-import { Forwarder } from "../../entry-broker/forwarder.ts";
 import { wireCode } from "../../wire-error.ts";
 import { ErrorTextBudget } from "../error-texts.ts";
 import { checkItemCount } from "../limits.ts";
@@ -89,27 +82,8 @@ function append(broker: KafkaComponents, received: Request): ProduceResults {
     }
   }
   const producer = { transactionalId: body.transactionalId ?? "", addsPartitions: version >= FIRST_THAT_ADDS_PARTITIONS };
-  const isKafkajs = mayBeKafkajs(received, "produce");
-  const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer, mayReuseSequences: isKafkajs };
-  if (!isKafkajs) return operations.call("produce", context, request);
-  return broker.movedRetryChecks.produce(broker, context, request, (checked) => appendOrForward(broker, received, checked));
-}
-
-/** Appends the batches of a client that may be kafkajs, which also sends them to a broker that does not lead their partition. */
-function appendOrForward(
-  { operations, components, leaderRequests }: KafkaComponents,
-  { context, pending: { connection } }: Request,
-  request: ProduceRequest,
-): ProduceResults {
-  if (components.image.brokers.size < 2) return operations.call("produce", context, request);
-  if (connection.forwarder === null) {
-    connection.forwarder = new Forwarder(components, leaderRequests);
-    // kafkajs keeps retrying at a broker that has stopped answering. So a hung disk must not block this broker's event loop, or it could no
-    // longer forward the batches.
-    const hold = components.avoidBlockingOnDisk();
-    void connection.ended.finally(() => hold[Symbol.dispose]());
-  }
-  return connection.forwarder.produce(context, request, (here) => operations.call("produce", context, here));
+  const request = { acks, timeoutMs, bytes: pending.bytes, partitions, producer };
+  return broker.kafkajs.recognize("produce", received)?.produce(received, request) ?? operations.call("produce", context, request);
 }
 
 async function buildResponse(

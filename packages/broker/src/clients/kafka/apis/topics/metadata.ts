@@ -5,7 +5,6 @@ import type { Components } from "../../../../operations/components.ts";
 import { type RequestContext, withTimeout } from "../../../../operations/context.ts";
 import { addressOf, controllerAmong } from "../../../../operations/cluster/addresses.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
-import { leaderOfAll, warnOfUnprotectedProducer } from "../../entry-broker/entry-broker.ts";
 import { wireCode } from "../../wire-error.ts";
 import { checkItemCount } from "../limits.ts";
 import { authorizedOnCluster } from "../cluster/authorized-operations.ts";
@@ -37,14 +36,9 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
   // Clients consider the cluster down when a response contains no brokers. If the list would be empty, this broker lists itself.
   const brokers = answer.brokers.length > 0 ? answer.brokers : ownEndpoint(components, context);
   const leaders = new LeaderAvailability(components, brokers);
-  const entryBroker = leaderOfAll(components, request);
-  warnOfUnprotectedProducer(broker, request);
-  // kafkajs is not told of fenced brokers. Its consumer would keep connecting to a fenced coordinator, and would pause once more when that
-  // broker later disappears from the list.
-  const fenced = entryBroker === undefined ? recentlyFencedBrokers(components, context) : [];
-  return {
+  const response: kafka.MetadataResponse = {
     throttleTimeMs: 0,
-    brokers: [...brokers, ...fenced].map(({ nodeId, host, port, rack }) => ({
+    brokers: [...brokers, ...recentlyFencedBrokers(components, context)].map(({ nodeId, host, port, rack }) => ({
       nodeId,
       host,
       port,
@@ -57,7 +51,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
     topics: answer.topics.map((topic) => {
       if (topic.errorCode !== 0) metrics.countError("Metadata", topic.errorCode);
       return {
-        ...describe(topic, version, leaders, entryBroker),
+        ...describe(topic, version, leaders),
         ...(body.includeTopicAuthorizedOperations && topic.errorCode !== errors.TOPIC_AUTHORIZATION_FAILED.code
           ? { topicAuthorizedOperations: components.access.authorizedOperations(context, "topic", topic.name) }
           : {}),
@@ -66,6 +60,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
     ...(body.includeClusterAuthorizedOperations ? { clusterAuthorizedOperations: authorizedOnCluster(components, context) } : {}),
     errorCode: 0,
   };
+  return broker.kafkajs.recognize("metadata", request)?.metadata(request, response) ?? response;
 }
 
 /** In version 0 an empty list asks for all topics. In later versions null does, and an empty list asks only for the brokers. */
@@ -110,8 +105,7 @@ function errorForClient(error: ErrorName): ErrorName {
   return temporaryErrors.has(error) ? "LEADER_NOT_AVAILABLE" : error;
 }
 
-/** @param entryBroker is named as the leader of every partition. Requests for a partition without a leader wait at that broker. */
-function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvailability, entryBroker: number | undefined): Topics[number] {
+function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvailability): Topics[number] {
   const idField = topic.topicId.length > 0 ? { topicId: uuidFromBytes(topic.topicId) } : {};
   return {
     errorCode: metadataErrorCode(version, errorForClient(errorName(topic.errorCode))),
@@ -120,9 +114,9 @@ function describe(topic: pb.TopicMetadata, version: number, leaders: LeaderAvail
     ...idField,
     isInternal: isInternalTopic(topic.name),
     partitions: topic.partitions.map(({ partition, leader, leaderEpoch, replicas, isr, offline }) => ({
-      errorCode: metadataErrorCode(version, leaders.error(entryBroker ?? leader)),
+      errorCode: metadataErrorCode(version, leaders.error(leader)),
       partitionIndex: partition,
-      leaderId: leaders.error(entryBroker ?? leader) === "NONE" ? (entryBroker ?? leader) : NO_LEADER,
+      leaderId: leaders.error(leader) === "NONE" ? leader : NO_LEADER,
       leaderEpoch,
       replicaNodes: replicas,
       isrNodes: isr,

@@ -1,6 +1,6 @@
 import { kafka, ProtocolError } from "@ottla/protocol";
 import { messageOf } from "@ottla/host";
-import { firstIdempotentEpoch } from "../../../../operations/records/reused-sequence.ts";
+import { firstIdempotentEpoch } from "../../../kafkajs/recognize.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
 import { wireCode } from "../../wire-error.ts";
 import { transactionContext, transactionError } from "./transaction-error.ts";

@@ -1,11 +1,11 @@
 import { requiredRights } from "@ottla/metadata";
 import { countRecords, errorName, pb, ProtocolError, services, uuidToBytes } from "@ottla/protocol";
-import { topicAuthorizer } from "../../../access/checks.ts";
-import type { RequestContext } from "../../../operations/context.ts";
-import type { FetchedPartition, FetchRequest } from "../../../operations/records/fetch.ts";
-import { NOTHING_FETCHED } from "../../../operations/records/read-partitions.ts";
-import { clientKey } from "../../../operations/topics/topic-clients.ts";
-import type { KafkaComponents } from "../api.ts";
+import { topicAuthorizer } from "../../access/checks.ts";
+import type { RequestContext } from "../../operations/context.ts";
+import type { FetchedPartition, FetchRequest } from "../../operations/records/fetch.ts";
+import { NOTHING_FETCHED } from "../../operations/records/read-partitions.ts";
+import { clientKey } from "../../operations/topics/topic-clients.ts";
+import type { RelayComponents } from "./leader-requests.ts";
 
 /** How long a leader may be silent beyond the fetch's own wait. */
 const SILENCE_MS = 10_000;
@@ -16,7 +16,7 @@ const SILENCE_MS = 10_000;
  * @returns the results in the order of the request, with NOT_LEADER_OR_FOLLOWER if the leader has not answered
  */
 export async function fetchFromLeader(
-  { components, leaderRequests }: KafkaComponents,
+  { components, leaderRequests }: RelayComponents,
   context: RequestContext,
   leader: number,
   request: FetchRequest,
@@ -43,7 +43,7 @@ export async function fetchFromLeader(
   const signal = AbortSignal.any([context.signal, context.draining]);
   const asking = { leader, partitions, service: services.fetch, message: [message], silenceMs: maxWaitMs + SILENCE_MS, signal };
   const response = await leaderRequests.ask(asking);
-  const answers = response === null ? [] : pb.FetchResponse.decode(response).partitions;
+  const answers = typeof response === "string" ? [] : pb.FetchResponse.decode(response).partitions;
   if (answers.length !== partitions.length) {
     const text = `Broker ${nodeId} got no response from broker ${leader}, which leads the partition: refresh the metadata and try again`;
     const error = signal.aborted ? null : new ProtocolError("NOT_LEADER_OR_FOLLOWER", text);

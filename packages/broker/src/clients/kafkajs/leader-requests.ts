@@ -1,8 +1,9 @@
-import { type Frame, NetworkError } from "@ottla/host";
+import { type Frame, NetworkError, type Reason } from "@ottla/host";
 import { pb, ProtocolError, services, type Uuid, uuidFromBytes } from "@ottla/protocol";
-import { Budget } from "../../../budget.ts";
-import type { Components } from "../../../operations/components.ts";
-import type { RequestContext } from "../../../operations/context.ts";
+import { Budget } from "../../budget.ts";
+import type { Components } from "../../operations/components.ts";
+import type { RequestContext } from "../../operations/context.ts";
+import type { HandlerComponents } from "../client-protocol.ts";
 
 /**
  * Limit on the requests in flight. Each needs a gRPC session of its own, and the leader accepts only 4,096 sessions, including those for
@@ -13,8 +14,14 @@ const REQUESTS_MAX = 512;
 const CHECK_MS = 500;
 /** A leader may need 10 s for a lookup in tiered storage. */
 const CALL_TIMEOUT_MS = 15_000;
+const DIAL_FAILURES: ReadonlySet<Reason["kind"]> = new Set(["refused", "unreachable", "timeout"]);
 
-interface PartitionId {
+/** What a broker needs to serve a client for partitions that it does not lead. */
+export interface RelayComponents extends HandlerComponents {
+  readonly leaderRequests: LeaderRequests;
+}
+
+export interface PartitionId {
   readonly topicId: Uuid;
   readonly partition: number;
 }
@@ -42,7 +49,7 @@ export interface LeaderCall<Query, Result> extends Pick<LeaderRequest, "signal" 
   readonly resultsOf: (answer: pb.CallResponse["answer"]) => readonly Result[];
 }
 
-export function partitionIdOf({ topicId, partition }: pb.TopicPartition): PartitionId {
+function partitionIdOf({ topicId, partition }: pb.TopicPartition): PartitionId {
   return { topicId: uuidFromBytes(topicId), partition };
 }
 
@@ -77,7 +84,7 @@ export class LeaderRequests {
       const message = [pb.CallRequest.encode({ correlationId: 1, timeoutMs, call: callFor(led) })];
       const partitions = led.map(partitionIdOf);
       const response = await this.ask({ ...options, leader, partitions, service: services.call, message, silenceMs: timeoutMs });
-      if (response === null) return;
+      if (typeof response === "string") return;
       for (const [at, result] of resultsOf(pb.CallResponse.decode(response).answer).entries()) results.set(led[at] as Query, result);
     });
     await Promise.all(calls);
@@ -86,17 +93,25 @@ export class LeaderRequests {
 
   /**
    * Sends one request to the leader of some partitions. A frozen leader never answers, so the wait ends soon after it has been replaced.
-   * @returns the response; null if none has come, or if `signal` has aborted
+   * @returns the response. With "no response", which an aborted `signal` gives too, the leader may have carried out the request
    */
-  async ask({ leader, partitions, service, message, silenceMs, signal, onBehalfOf }: LeaderRequest): Promise<Uint8Array | null> {
+  async ask({
+    leader,
+    partitions,
+    service,
+    message,
+    silenceMs,
+    signal,
+    onBehalfOf,
+  }: LeaderRequest): Promise<Uint8Array | "not sent" | "no response"> {
     const { clock } = this.#components;
     const askBroker = onBehalfOf === undefined ? this.#components.askBroker : this.#components.askBrokerAs(onBehalfOf);
     const replaced = new AbortController();
     const abandoned = signal === undefined ? replaced.signal : AbortSignal.any([signal, replaced.signal]);
     const check = (): void => {
       const stillLeads = partitions.some((each) => leaderOf(this.#components, each) === leader);
-      // The request is abandoned one check later, so that a healthy former leader can still answer. A batch without a response is sent
-      // again, and might be stored twice.
+      // The request is abandoned one check later, so that a healthy former leader can still answer. The client retries a batch without a
+      // response, which might then be stored twice.
       timer = clock.after(CHECK_MS, stillLeads ? check : () => replaced.abort(new Error(`Broker ${leader} no longer leads`)));
     };
     let timer = clock.after(CHECK_MS, check);
@@ -105,7 +120,8 @@ export class LeaderRequests {
       taken = this.#running.tryTake(1) ?? (await this.#running.take(1, abandoned));
       return await askBroker(leader, service, message, abandoned, silenceMs);
     } catch (error) {
-      if (abandoned.aborted || error instanceof NetworkError || error instanceof ProtocolError) return null;
+      if (error instanceof NetworkError && DIAL_FAILURES.has(error.reason.kind)) return "not sent";
+      if (abandoned.aborted || error instanceof NetworkError || error instanceof ProtocolError) return "no response";
       throw error;
     } finally {
       this.#running.give(taken);

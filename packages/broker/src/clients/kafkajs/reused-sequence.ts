@@ -4,48 +4,63 @@
  * the two differ in their number of records, it rejects everything that the producer sends from then on.
  */
 import { type BatchHeader, ProtocolError, readBatchHeader, tryReadBatchHeader } from "@ottla/protocol";
+import type { Components } from "../../operations/components.ts";
+import type { RequestContext } from "../../operations/context.ts";
+import { asProtocolError } from "../../operations/find-partition.ts";
+import {
+  produceAuthorizer,
+  type ProducedPartition,
+  type ProducePartition,
+  type ProduceRequest,
+  type ProduceResults,
+  TIMEOUT_MAX_MS,
+} from "../../operations/records/produce.ts";
 import type { Partition } from "../../partition/partition.ts";
 import type { ProducedBatch } from "../../partition/producers/producers.ts";
-import type { Components } from "../components.ts";
+import type { HandlerComponents } from "../client-protocol.ts";
+import { mayReuseSequences } from "./recognize.ts";
 
 /**
- * The first epoch of a producer without transactions, which Kafka always makes 0.
- *
- * Sarama's Produce requests can be the same as those of kafkajs, byte for byte. The two differ in InitProducerId, where Sarama sends 0 as
- * the transaction timeout. Starting Sarama in epoch 1 puts that difference into each of its batches, so no leader has to remember it.
+ * The produce operation for batches that may come from kafkajs. A batch with the sequence number of a recent batch of its producer is first
+ * compared with that batch. Later batches may overtake it meanwhile: a retry is recognized after them too, and kafkajs sends nothing else
+ * until it has the response.
  */
-export function firstIdempotentEpoch(softwareName: string, transactionTimeoutMs: number): number {
-  const mayBeSarama = transactionTimeoutMs === 0 && (softwareName === "" || softwareName === "sarama");
-  return mayBeSarama ? 1 : 0;
+export function produceComparingSequences(
+  { components, operations }: HandlerComponents,
+  context: RequestContext,
+  request: ProduceRequest,
+): ProduceResults {
+  const comparisons = request.partitions.map((batch) => compareWithLast(components, context, request, batch));
+  if (comparisons.every((comparison) => comparison === null)) return operations.call("produce", context, request);
+  const others = request.partitions.filter((_, at) => comparisons[at] === null);
+  const othersResults = operations.call("produce", context, { ...request, partitions: others });
+  const comparedResults = Promise.all(comparisons.filter((comparison) => comparison !== null)).then((partitions) =>
+    // The first call has charged the quota for the whole request.
+    operations.call("produce", context, { ...request, partitions, bytes: 0 }),
+  );
+  return Promise.all([othersResults, comparedResults]).then(([ofOthers, ofCompared]) => {
+    const [other, compared] = [ofOthers.values(), ofCompared.values()];
+    return comparisons.map((comparison) => (comparison === null ? other : compared).next().value as ProducedPartition);
+  });
 }
 
-/**
- * Finds out whether a batch has new records, although it begins with the sequence number of a recent batch of its producer.
- * @returns null if there is nothing to compare. Otherwise a promise of that batch if the records are new, or of null if the sequence
- * numbers alone decide. The promise rejects if the batch must not be appended
- */
-export function findReusedSequence(
-  components: Components<"batchPreparation">,
-  partition: Partition,
-  batch: Uint8Array,
-  timeoutMs: number,
-): Promise<ProducedBatch | null> | null {
-  const header = tryReadBatchHeader(batch);
-  if (header === null || !mayBeFromKafkajs(header)) return null;
+/** @returns null if there is nothing to compare. Otherwise the batch, marked if it has new records or must not be appended */
+function compareWithLast(
+  components: Components<"access" | "batchPreparation" | "image" | "partitions">,
+  context: RequestContext,
+  request: ProduceRequest,
+  batch: ProducePartition,
+): Promise<ProducePartition> | null {
+  const partition = components.partitions.get(batch.topicId, batch.partition);
+  const header = tryReadBatchHeader(batch.records);
+  if (batch.refusal !== null || !partition?.leader || header === null || !mayReuseSequences(header)) return null;
   const last = partition.producers.lastWithSameSequence(header);
-  if (last === null) return null;
-  return hasNewRecords(components, partition, { batch, header, last }, timeoutMs).then((isNew) => (isNew ? last : null));
-}
-
-/**
- * Tells kafkajs from other clients by the batch's header. Their batches are not compared, because they never reuse a sequence number, and a
- * retry whose records an interceptor has changed would be stored twice.
- */
-export function mayBeFromKafkajs({ leaderEpoch, maxTimestamp, isTransactional, producerEpoch }: BatchHeader): boolean {
-  // Java's client and aiokafka write -1 as the leader epoch, and older versions of Sarama write -1 as the largest timestamp.
-  if (leaderEpoch !== 0 || maxTimestamp === -1) return false;
-  // Without transactions, kafkajs stays in the epoch that it got from `firstIdempotentEpoch`.
-  return isTransactional || producerEpoch === 0;
+  // A client that may not write must not make the broker read the log.
+  if (last === null || produceAuthorizer(components, context, { ...request, partitions: [batch] })?.(batch.topicId)) return null;
+  return hasNewRecords(components, partition, { batch: batch.records, header, last }, Math.min(request.timeoutMs, TIMEOUT_MAX_MS)).then(
+    (isNew) => (isNew ? { ...batch, reusesSequenceOf: last } : batch),
+    (error: unknown) => ({ ...batch, refusal: asProtocolError(error) }),
+  );
 }
 
 async function hasNewRecords(
@@ -79,7 +94,7 @@ async function hasNewRecords(
 /** Reads a batch of a producer from the log, and passes it to `inspect`.
  * @returns undefined if the log no longer has all its records, or if `inspect` cannot decompress a batch
  * @throws ProtocolError KAFKA_STORAGE_ERROR, after which the client retries, perhaps at a leader that can read the batch */
-export async function inspectStoredBatch<T>(
+async function inspectStoredBatch<T>(
   { log }: Partition,
   { baseOffset, lastOffset }: ProducedBatch,
   inspect: (stored: Uint8Array) => Promise<T>,

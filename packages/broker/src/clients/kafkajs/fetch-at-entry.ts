@@ -1,21 +1,18 @@
 import { delay } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 import { RACK_AWARE_SELECTOR } from "@ottla/settings";
-import type { RequestContext } from "../../../operations/context.ts";
-import { isNotLeaderError } from "../../../operations/find-partition.ts";
+import type { RequestContext } from "../../operations/context.ts";
+import { isNotLeaderError } from "../../operations/find-partition.ts";
 import {
   type FetchAnswer,
   type FetchedPartition,
   type FetchPartition,
   type FetchRequest,
   FETCH_WAIT_MAX_MS,
-} from "../../../operations/records/fetch.ts";
-import { NOTHING_FETCHED } from "../../../operations/records/read-partitions.ts";
-import type { ClientConnection } from "../../client-connection.ts";
-import type { KafkaComponents } from "../api.ts";
-import { isEntryBroker, isFirstFetchAfterFailure } from "./entry-broker.ts";
+} from "../../operations/records/fetch.ts";
+import { NOTHING_FETCHED } from "../../operations/records/read-partitions.ts";
 import { chooseSources, failedAtFollower, readSources } from "./fetch-sources.ts";
-import { leaderOf } from "./leader-requests.ts";
+import type { RelayComponents } from "./leader-requests.ts";
 
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 1000;
@@ -23,22 +20,15 @@ const PAUSE_MAX_MS = 1000;
 /**
  * Fetch for a client whose entry broker this is. A change of leaders is hidden from the client unless it outlasts the fetch, because kafkajs
  * would rejoin its group.
+ * @param hasEntryBrokerChanged true once after each change. The fetch then fails, because only that makes kafkajs find its new coordinator
  */
 export async function fetchAtEntry(
-  broker: KafkaComponents,
-  connection: ClientConnection,
+  broker: RelayComponents,
   context: RequestContext,
   asked: FetchRequest,
+  hasEntryBrokerChanged: () => boolean,
 ): Promise<FetchAnswer> {
-  const { components, operations } = broker;
-  const { clock, config, nodeId } = components;
-  // A client may know the real leaders if it asks only for partitions that this broker leads, or if it sends leader epochs, which kafkajs
-  // never does. It must then get the responses that Kafka would give.
-  const mayKnowLeaders =
-    asked.partitions.every((each) => leaderOf(components, each) === nodeId) ||
-    asked.partitions.some(({ leaderEpoch }) => leaderEpoch !== -1);
-  if (mayKnowLeaders) return operations.call("fetch", context, asked);
-  if (isFirstFetchAfterFailure(components, connection)) return entryBrokerChanged(asked);
+  const { clock, config } = broker.components;
   // The client's rack is ignored if it is this broker's own, because the leader would redirect the client here, in a loop.
   const mayRedirect = config.replicaSelectorClass === RACK_AWARE_SELECTOR && asked.rack !== config.brokerRack;
   const request = { ...asked, rack: mayRedirect ? asked.rack : "" };
@@ -48,13 +38,14 @@ export async function fetchAtEntry(
   const leftMs = (): number => (context.draining.aborted ? 0 : Math.max(0, Math.floor(untilMs - clock.monotonicMs())));
   const failedHere = new Set<FetchPartition>();
   for (;;) {
+    if (hasEntryBrokerChanged()) return entryBrokerChanged(asked);
     const { answer, hasWaited } = await readAndWait(broker, context, request, failedHere, leftMs);
     if (answer.partitions.some(hasNews))
       return { ...answer, partitions: answer.partitions.map((each) => (isChangingLeader(each) ? NOTHING_FETCHED : each)) };
-    const isStillEntry = isEntryBroker(components, context);
-    if (isStillEntry && (leftMs() === 0 || (hasWaited && !answer.partitions.some(isChangingLeader)))) return answer;
+    const hasChanged = hasEntryBrokerChanged();
+    if (!hasChanged && (leftMs() === 0 || (hasWaited && !answer.partitions.some(isChangingLeader)))) return answer;
     answer.release(true);
-    if (!isStillEntry) return entryBrokerChanged(asked);
+    if (hasChanged) return entryBrokerChanged(asked);
     request.onWait?.();
     // The leaders are asked again after a pause. It grows, because many consumers may be idle.
     await delay(clock, Math.min(Math.max(PAUSE_MIN_MS, waitMs - leftMs()), PAUSE_MAX_MS, leftMs()), context.signal);
@@ -67,7 +58,7 @@ export async function fetchAtEntry(
  * @param failedHere the partitions whose replica on this broker has failed during this fetch; it grows if more do
  */
 async function readAndWait(
-  broker: KafkaComponents,
+  broker: RelayComponents,
   context: RequestContext,
   request: FetchRequest,
   failedHere: Set<FetchPartition>,

@@ -1,15 +1,14 @@
-/** ListOffsets and DeleteRecords at an entry broker, which asks the leaders of the partitions that it does not lead. */
+/** ListOffsets and DeleteRecords at an entry broker, which asks the leaders of the partitions that it does not lead. `here` is its own answer. */
 import { errors, type pb } from "@ottla/protocol";
-import type { RequestContext } from "../../../operations/context.ts";
-import type { KafkaComponents } from "../api.ts";
-import type { LeaderCall } from "./leader-requests.ts";
+import type { RequestContext } from "../../operations/context.ts";
+import type { LeaderCall, RelayComponents } from "./leader-requests.ts";
 
-export async function listOffsetsAtEntry(
-  broker: KafkaComponents,
+export function listOffsetsAtEntry(
+  broker: RelayComponents,
   context: RequestContext,
   { isolation, partitions }: pb.ListOffsetsCall,
+  here: pb.ListOffsetsAnswer,
 ): Promise<pb.ListOffsetsAnswer> {
-  const here = await broker.operations.call("listOffsets", context, { isolation, partitions });
   return completeAtLeaders(broker, partitions, here.partitions, {
     callFor: (led) => ({ case: "listOffsets", value: { isolation, partitions: led } }),
     resultsOf: (answer) => (answer.case === "listOffsets" ? answer.value.partitions : []),
@@ -17,12 +16,12 @@ export async function listOffsetsAtEntry(
   });
 }
 
-export async function deleteRecordsAtEntry(
-  broker: KafkaComponents,
+export function deleteRecordsAtEntry(
+  broker: RelayComponents,
   context: RequestContext,
   { partitions }: pb.DeleteRecordsCall,
+  here: pb.DeleteRecordsAnswer,
 ): Promise<pb.DeleteRecordsAnswer> {
-  const here = await broker.operations.call("deleteRecords", context, { partitions });
   return completeAtLeaders(broker, partitions, here.partitions, {
     callFor: (led) => ({ case: "deleteRecords", value: { partitions: led } }),
     resultsOf: (answer) => (answer.case === "deleteRecords" ? answer.value.partitions : []),
@@ -38,7 +37,7 @@ export async function deleteRecordsAtEntry(
  * leadership, so the client may use these partitions. A partition keeps that error if its leader does not answer.
  */
 async function completeAtLeaders<Query extends pb.TopicPartition, Result extends { readonly errorCode: number }>(
-  { leaderRequests }: KafkaComponents,
+  { leaderRequests }: RelayComponents,
   queries: readonly Query[],
   here: readonly Result[],
   call: LeaderCall<Query, Result>,

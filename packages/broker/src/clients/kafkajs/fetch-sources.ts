@@ -1,17 +1,16 @@
 import { onAbort } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
-import { topicAuthorizer } from "../../../access/checks.ts";
-import type { Components } from "../../../operations/components.ts";
-import type { RequestContext } from "../../../operations/context.ts";
-import { MemoryReservation } from "../../../operations/memory-reservation.ts";
-import { limitByFreeMemory, SMALL_FETCH_BYTES } from "../../../operations/records/fetch-memory.ts";
-import type { FetchAnswer, FetchedPartition, FetchPartition, FetchRequest } from "../../../operations/records/fetch.ts";
-import { NOTHING_FETCHED } from "../../../operations/records/read-partitions.ts";
-import type { Isolation } from "../../../partition/reading/readable.ts";
-import type { KafkaComponents } from "../api.ts";
+import { topicAuthorizer } from "../../access/checks.ts";
+import type { Components } from "../../operations/components.ts";
+import type { RequestContext } from "../../operations/context.ts";
+import { MemoryReservation } from "../../operations/memory-reservation.ts";
+import { limitByFreeMemory, SMALL_FETCH_BYTES } from "../../operations/records/fetch-memory.ts";
+import type { FetchAnswer, FetchedPartition, FetchPartition, FetchRequest } from "../../operations/records/fetch.ts";
+import { NOTHING_FETCHED } from "../../operations/records/read-partitions.ts";
+import type { Isolation } from "../../partition/reading/readable.ts";
 import { fetchFromLeader } from "./fetch-from-leader.ts";
-import { leaderOf } from "./leader-requests.ts";
+import { leaderOf, type RelayComponents } from "./leader-requests.ts";
 
 /** By broker: the positions, in the request, of the partitions that are read there. */
 export type Sources = ReadonlyMap<number, readonly number[]>;
@@ -79,7 +78,7 @@ export function failedAtFollower(
 
 /** Fetches from all sources at once. If they wait, the first that answers ends the wait of the others, whatever `minBytes` is. */
 export async function readSources(
-  broker: KafkaComponents,
+  broker: RelayComponents,
   context: RequestContext,
   request: FetchRequest,
   sources: Sources,

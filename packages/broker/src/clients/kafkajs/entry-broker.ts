@@ -1,0 +1,67 @@
+import { needsLevel16Forms, type pb } from "@ottla/protocol";
+import { endpointsOf } from "../../operations/cluster/addresses.ts";
+import type { Components } from "../../operations/components.ts";
+import { hostOf, type RequestContext } from "../../operations/context.ts";
+import { brokerFor } from "../kafka/rendezvous.ts";
+
+type EntryComponents = Components<"config" | "controllerLink" | "image" | "nodeId">;
+
+/**
+ * Chooses the entry broker of each client, by its address and its client id. Behind a proxy two brokers may see different addresses, and so
+ * choose differently. That does no harm, because every broker serves a client that takes it for its entry broker.
+ */
+export class EntryBrokers {
+  readonly #components: EntryComponents;
+  /** The brokers that lead a partition, as of this index of the metadata. */
+  #leaders = { index: -1, nodeIds: new Set<number>() };
+
+  constructor(components: EntryComponents) {
+    this.#components = components;
+  }
+
+  /** Whether this broker names entry brokers, and serves as one. */
+  get isEnabled(): boolean {
+    const { config, image } = this.#components;
+    // A broker that runs at level 16 may be too old to serve as an entry broker.
+    return config.kafkajsEntryBrokerEnable && image.brokers.size > 1 && !needsLevel16Forms(image.metadataVersion);
+  }
+
+  /** Undefined if no broker is fit for it. */
+  of(context: RequestContext): pb.BrokerEndpoint | undefined {
+    return brokerFor(keyOf(context), this.#candidates(context));
+  }
+
+  /** The node id of the broker that would be chosen if no broker had failed or were stopping. */
+  withoutFailures(context: RequestContext): number | undefined {
+    const failed = this.#components.image.brokers.values().filter(({ fenced, shuttingDown }) => fenced || shuttingDown);
+    return brokerFor(keyOf(context), [...this.#candidates(context), ...failed])?.nodeId;
+  }
+
+  #candidates(context: RequestContext): pb.BrokerEndpoint[] {
+    const { image, nodeId, controllerLink } = this.#components;
+    const healthy = image.brokers
+      .values()
+      .filter(
+        (broker) => !broker.shuttingDown && broker.demotion === undefined && !(broker.nodeId === nodeId && controllerLink.contact.lost),
+      )
+      .map((broker) => broker.nodeId);
+    const endpoints = endpointsOf(this.#components, context, healthy);
+    // No other client needs a broker that leads nothing, so clients may be unable to reach it, for example because it has just joined.
+    const leaders = this.#currentLeaders();
+    const leading = endpoints.filter((broker) => leaders.has(broker.nodeId));
+    return leading.length > 0 ? leading : endpoints;
+  }
+
+  #currentLeaders(): ReadonlySet<number> {
+    const { image } = this.#components;
+    if (this.#leaders.index === image.index) return this.#leaders.nodeIds;
+    const nodeIds = new Set<number>();
+    for (const topic of image.topics()) for (const { leader } of topic.partitions) nodeIds.add(leader);
+    this.#leaders = { index: image.index, nodeIds };
+    return nodeIds;
+  }
+}
+
+function keyOf({ peer, clientId }: RequestContext): string {
+  return `${hostOf(peer)} ${clientId}`;
+}

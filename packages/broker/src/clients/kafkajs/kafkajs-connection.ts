@@ -1,0 +1,144 @@
+import { type kafka, type pb, type QuotaKind } from "@ottla/protocol";
+import type { ClientWarnings } from "../../client-warnings.ts";
+import type { Quota, RequestContext } from "../../operations/context.ts";
+import type { FetchAnswer, FetchRequest } from "../../operations/records/fetch.ts";
+import type { ProduceRequest, ProduceResults } from "../../operations/records/produce.ts";
+import type { HandlerComponents } from "../client-protocol.ts";
+import type { KafkaRequest } from "../kafka/api.ts";
+import { deleteRecordsAtEntry, listOffsetsAtEntry } from "./calls-at-entry.ts";
+import type { EntryBrokers } from "./entry-broker.ts";
+import { fetchAtEntry } from "./fetch-at-entry.ts";
+import { Forwarder } from "./forwarder.ts";
+import { leaderOf, type PartitionId, type RelayComponents } from "./leader-requests.ts";
+import { PRODUCE_VERSION } from "./recognize.ts";
+import { produceComparingSequences } from "./reused-sequence.ts";
+
+export interface KafkajsComponents extends HandlerComponents, RelayComponents {
+  readonly clientWarnings: ClientWarnings;
+  readonly entryBrokers: EntryBrokers;
+}
+
+/** Serves one connection of kafkajs. Each method wraps what the broker does for all other clients. */
+export class KafkajsConnection {
+  readonly #broker: KafkajsComponents;
+  readonly #ended: Promise<void>;
+  #forwarder: Forwarder | null = null;
+  /** Whether a Produce request has had the version of kafkajs itself, and not that of a client for Kafka 2.0. */
+  #hasProduced = false;
+  /** Whether the client has asked for a partition that another broker leads, and so seems to take this broker for its entry broker. */
+  #usesEntryBroker = false;
+  /** The node id of the client's entry broker at the previous fetch. */
+  #entryAtLastFetch: number | undefined;
+
+  /** @param ended resolves when the connection has ended */
+  constructor(broker: KafkajsComponents, ended: Promise<void>) {
+    this.#broker = broker;
+    this.#ended = ended;
+  }
+
+  /**
+   * Names the entry broker as the leader of all partitions. kafkajs's admin must see the real leaders. It is recognized because it never
+   * allows topics to be created, while producers and consumers do by default.
+   */
+  metadata({ body, context }: KafkaRequest<kafka.MetadataRequest>, response: kafka.MetadataResponse): kafka.MetadataResponse {
+    const { components, clientWarnings } = this.#broker;
+    const entry = this.entryBroker(context)?.nodeId;
+    if (entry === undefined) return response;
+    if (!body.allowAutoTopicCreation) {
+      const text =
+        "A producer of kafkajs has the option allowAutoTopicCreation: false. With it, kafkajs can silently drop records when a broker fails or a leader moves. Remove the option; to forbid new topics, set auto.create.topics.enable=false on the brokers";
+      if (this.#hasProduced) clientWarnings.warn("unprotected kafkajs", { peer: context.peer, clientId: context.clientId }, text);
+      return response;
+    }
+    return {
+      ...response,
+      // A consumer would keep connecting to a fenced coordinator, and would pause once more when that broker disappears from the list.
+      brokers: response.brokers.filter(
+        ({ nodeId }) => nodeId === components.nodeId || components.image.brokers.get(nodeId)?.fenced === false,
+      ),
+      topics: response.topics.map((topic) => ({
+        ...topic,
+        partitions: topic.partitions.map((partition) => ({ ...partition, errorCode: 0, leaderId: entry })),
+      })),
+    };
+  }
+
+  /**
+   * The entry broker is the client's coordinator too. A kafkajs consumer looks for a new coordinator only after a fetch has failed. If its
+   * coordinator were another broker and stopped, its fetches would still succeed, and it would not notice.
+   */
+  entryBroker(context: RequestContext): pb.BrokerEndpoint | undefined {
+    const { entryBrokers } = this.#broker;
+    return entryBrokers.isEnabled ? entryBrokers.of(context) : undefined;
+  }
+
+  produce({ version, context: clientContext }: KafkaRequest<unknown>, request: ProduceRequest): ProduceResults {
+    const broker = this.#broker;
+    this.#hasProduced ||= version === PRODUCE_VERSION;
+    const context = this.#withQuotaOfLeaders(clientContext, "producer_byte_rate", request.partitions);
+    const append = (here: ProduceRequest): ProduceResults =>
+      version === PRODUCE_VERSION ? produceComparingSequences(broker, context, here) : broker.operations.call("produce", context, here);
+    if (!broker.entryBrokers.isEnabled) return append(request);
+    this.#forwarder ??= new Forwarder(broker, this.#ended);
+    return this.#forwarder.produce(context, request, append);
+  }
+
+  fetch(clientContext: RequestContext, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
+    const { entryBrokers, operations } = this.#broker;
+    const context = this.#withQuotaOfLeaders(clientContext, "consumer_byte_rate", request.partitions);
+    // A client that asks only for partitions which this broker leads may know the real leaders. It gets the responses that Kafka would give.
+    if (!entryBrokers.isEnabled || this.#leadsAll(request.partitions)) return operations.call("fetch", context, request);
+    return fetchAtEntry(this.#broker, context, request, () => this.#hasEntryBrokerChanged(context));
+  }
+
+  async listOffsets({ context, pending }: KafkaRequest<unknown>, call: pb.ListOffsetsCall): Promise<pb.ListOffsetsAnswer> {
+    const here = await this.#broker.operations.call("listOffsets", context, call);
+    if (!this.#broker.entryBrokers.isEnabled) return here;
+    // Two brokers that ask each other could otherwise use up all their request slots, and deadlock.
+    pending.releaseSlot();
+    return listOffsetsAtEntry(this.#broker, context, call, here);
+  }
+
+  /** kafkajs's admin knows the real leaders, but Sarama's does not when it is set to Kafka 2.0. */
+  async deleteRecords(context: RequestContext, call: pb.DeleteRecordsCall): Promise<pb.DeleteRecordsAnswer> {
+    const here = await this.#broker.operations.call("deleteRecords", context, call);
+    return this.#broker.entryBrokers.isEnabled ? deleteRecordsAtEntry(this.#broker, context, call, here) : here;
+  }
+
+  /** True once for each change. On a new connection it is true if the client has come here because its usual entry broker has failed. */
+  #hasEntryBrokerChanged(context: RequestContext): boolean {
+    const { entryBrokers } = this.#broker;
+    const previous = this.#entryAtLastFetch ?? entryBrokers.withoutFailures(context);
+    this.#entryAtLastFetch = entryBrokers.of(context)?.nodeId ?? previous;
+    return this.#entryAtLastFetch !== previous;
+  }
+
+  #leadsAll(partitions: readonly PartitionId[]): boolean {
+    const { components } = this.#broker;
+    return partitions.every((each) => leaderOf(components, each) === components.nodeId);
+  }
+
+  /** A quota counts on each broker. A client that uses one broker in place of all leaders of its topics gets the quotas of all of them. */
+  #withQuotaOfLeaders(context: RequestContext, kind: QuotaKind, partitions: readonly PartitionId[]): RequestContext {
+    const { components, entryBrokers } = this.#broker;
+    const { quota } = context;
+    if (!quota.hasLimit(kind) || !entryBrokers.isEnabled) return context;
+    this.#usesEntryBroker ||= !this.#leadsAll(partitions);
+    if (!this.#usesEntryBroker) return context;
+    const topics = Array.from(new Set(partitions.map(({ topicId }) => topicId)), (topicId) => components.image.topic(topicId));
+    const leaders = new Set(topics.flatMap((topic) => topic?.partitions.map(({ leader }) => leader) ?? []));
+    return { ...context, quota: multiplied(quota, Math.max(1, leaders.size)) };
+  }
+}
+
+function multiplied(quota: Quota, factor: number): Quota {
+  return {
+    answerBytes: quota.answerBytes,
+    hasLimit: (kind) => quota.hasLimit(kind),
+    charge: (kind, amount) => quota.charge(kind, amount / factor),
+    useIfAllowed: (kind, amount) => quota.useIfAllowed(kind, amount / factor),
+    get pauseMs() {
+      return quota.pauseMs;
+    },
+  };
+}
