@@ -31,7 +31,9 @@ function judgeLag(facts: GroupFacts, time: DurationText): GroupVerdict {
   if (lags.every(({ lag }) => lag === null)) return unknown("No offsets", "No committed offset was found, so the group's lag is unknown.");
   const behind = lags.filter(({ lag }) => (lag ?? 0) > 0);
   const lag = sum(behind);
-  const read = lags.some((row) => row.lag === null) ? "has no lag where it has committed" : "has read every record";
+  // Kafka does not list the partitions in which a stopped group has no commit.
+  const isComplete = facts.hasExtensions && lags.every((row) => row.lag !== null);
+  const read = isComplete ? "has read every record" : "has no lag where it has committed";
   if (lag === 0) return good("Caught up", `The group ${read}${hasMembers ? "" : ", and has no members now"}.`);
   const oldest = oldestText(behind, time);
   if (!hasMembers && !hasUnlistedReader(facts))

@@ -74,6 +74,7 @@ const standalone = { state: "Empty", protocolType: "", changed: null };
 
 test.each<[string, Partition[], Situation, RegExp]>([
   ["has read everything", [{ lag: 0 }], {}, /^good: Caught up. The group has read every record.$/],
+  ["has no lag on Kafka", [{ lag: 0 }], { isKafka: true }, /^good: Caught up. The group has no lag where it has committed.$/],
   ["has an offset beyond the end", [{ lag: 0, committed: 500 }], {}, /^bad: Beyond the end.* 500.* orders\/0.* 7\./],
   ["is between two commits", [{}, {}], {}, /^good: Keeping up/],
   ["has got a record after a quiet hour", [{ lastCommit: 3600 }], {}, /^good: Keeping up/],
