@@ -44,7 +44,6 @@ export interface ShareGroupHolds {
    * @param expiredTo the offset up to which retention is about to delete
    */
   heldFrom(leader: Leader, expiredTo: number): Promise<number>;
-  confirmGroup(leader: Leader): Promise<boolean>;
 }
 
 /** How a replica that is elected gets back the uploaded records that it lacks. */

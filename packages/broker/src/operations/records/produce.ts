@@ -1,15 +1,14 @@
 import { isReleasable, releaseBuffer } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
-import { assert, type pb, ProtocolError, recordCountOf, type Uuid } from "@ottla/protocol";
+import { type pb, ProtocolError, recordCountOf, type Uuid } from "@ottla/protocol";
 import type { AppendedBatch } from "../../partition/environment.ts";
-import { NeedsShareGroupError } from "../../partition/leader/delivery-time.ts";
 import type { Partition } from "../../partition/partition.ts";
 import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import { authorizationError, topicAuthorizer } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
-import { leadershipEnded, type PreparedBatch } from "./batch-preparation.ts";
+import type { PreparedBatch } from "./batch-preparation.ts";
 import { withoutStackTracesIfMany } from "../../bulk.ts";
 import { clientKey } from "../topics/topic-clients.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
@@ -165,7 +164,6 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
     clients.record(topicId, clientKey(context, "write"), nowMs, recordCountOf(records), records.length);
     return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {
-    if (cause instanceof NeedsShareGroupError && refusal === null) return appendIfKept(call, batch, transaction, prepared, cause);
     refusedBatches.add(topic, index, records);
     // A producer whose batches are rejected, or forwarded to the leader, uses the topic too.
     clients.record(topicId, clientKey(context, "write"), nowMs, 0, 0);
@@ -178,27 +176,6 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
     const outcome = error.error === "KAFKA_STORAGE_ERROR" && !error.notAppended ? "unknown" : "not-appended";
     return { error, outcome, leader: isNotLeaderError(error) ? leaderHint(components, topicId, index) : undefined };
   }
-}
-
-/** Appends a job that is due after the default retention, if the controllers know a share group for which it will be kept. */
-async function appendIfKept(
-  call: ProduceCall,
-  batch: ProducePartition,
-  transaction: number | null,
-  prepared: PreparedBatch | null,
-  withoutGroup: ProtocolError,
-): Promise<ProducedPartition> {
-  const reject = (refusal: ProtocolError): Outcome => append(call, { ...batch, refusal }, null, null);
-  const partition = findPartition(call.components, batch.topicId, batch.partition);
-  const { leader } = partition;
-  assert(leader !== null, `only the leader of ${batch.topic}-${batch.partition} checks delivery times`);
-  const isKnown = await leader.replica.environment.shareHolds.confirmGroup(leader);
-  if (partition.leader !== leader) return reject(leadershipEnded(partition));
-  if (!isKnown) {
-    const text = `Cannot append to ${leader.replica.name}: a job is due after the default retention, and the controllers cannot be asked whether a share group will keep it; try again`;
-    return reject(new ProtocolError("NOT_ENOUGH_REPLICAS", text, { notAppended: true }));
-  }
-  return leader.hasShareGroupUntilMs === -Infinity ? reject(withoutGroup) : append(call, batch, transaction, prepared);
 }
 
 /**

@@ -7,8 +7,6 @@ interface BatchTimes {
   readonly latestDeliverAtMs: number;
 }
 
-export class NeedsShareGroupError extends ProtocolError {}
-
 /** Rejects a batch with a delayed job that retention may delete before it is due. The default retention keeps such jobs.
  * @param appendTimeMs the timestamp that the broker gives the batch; -1 if it keeps its own
  * @throws ProtocolError INVALID_TIMESTAMP */

@@ -75,7 +75,6 @@ export class Leader {
   hasTakenRecords = false;
   /** Whether this leader may have appended a delayed job. If not, retention need not search the records from {@link startOffset} on. */
   mayHaveTakenDelayedJobs = false;
-  hasShareGroupUntilMs = -Infinity;
   /** The appended batches that wait for their acknowledgement. */
   readonly #acknowledgements: Acknowledgements;
   readonly #streams = new Set<FollowerStream>();

@@ -87,8 +87,6 @@ export class RetentionHolds implements ShareGroupHolds {
     return from;
   }
 
-  readonly confirmGroup = (): Promise<boolean> => Promise.resolve(true);
-
   /** What share groups kept of a partition at the last check; undefined if nothing, or if this broker does not lead it. */
   of({ leader, settings, startOffset }: Partition): Held | undefined {
     const held = leader === null ? undefined : this.#held.get(leader);

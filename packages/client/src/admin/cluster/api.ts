@@ -46,8 +46,8 @@ export interface LogDirDescription {
   readonly totalBytes: number;
   readonly freeBytes: number;
   /**
-   * When the broker's TLS certificate expires, in milliseconds since the Unix epoch; of several, the first to expire. Left out without
-   * certificates.
+   * When the broker's TLS certificate expires, in milliseconds since the Unix epoch; of several, the first to expire. A certificate that is
+   * valid for less than 120 days counts only in the last quarter of that time. Left out if none counts.
    */
   readonly certificateEndsMs?: number | undefined;
   /** When the broker last finished checking all its logs for damage, in milliseconds since the Unix epoch. Left out if it never has. */
@@ -278,9 +278,9 @@ export interface BackupProblem {
 export interface ClusterSummary {
   /**
    * - `unhealthy`: there are {@link troubles}.
-   * - `needs-attention`: the cluster works, but {@link longTransactions} hold up consumers, there are {@link nearLimits},
-   *   {@link unreplicatedTopics} or overdue {@link shareGroupHolds} or {@link schedules}, a certificate expires within 14 days, or the
-   *   {@link backup} is behind or has warnings.
+   * - `needs-attention`: the cluster works, but {@link longTransactions} hold up consumers, there are {@link nearLimits} or
+   *   overdue {@link shareGroupHolds} or {@link schedules}, a certificate expires within 14 days, or the {@link backup} is behind or has
+   *   warnings.
    * - `unknown`: nothing is visibly wrong, but some facts are {@link unchecked}.
    */
   readonly verdict: "healthy" | "needs-attention" | "unhealthy" | "unknown";

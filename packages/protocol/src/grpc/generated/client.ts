@@ -3839,6 +3839,7 @@ export interface FetchedOffset {
   offset: number;
   leaderEpoch: number;
   metadata: string;
+  /** -1 without a commit. With for_lag it is then the time at which the group began to read the topic, if that is known: earlier records are no lag. */
   commitTimeMs: number;
   /** An open transaction commits another offset once it ends. */
   pending: boolean;
@@ -5145,7 +5146,7 @@ export interface DescribeLogDirsAnswer {
   totalBytes: number;
   freeBytes: number;
   partitions: LogDirPartition[];
-  /** When the broker's TLS certificate expires; of several, the first to expire. Absent without certificates. */
+  /** When the broker's TLS certificate expires; of several, the first to expire. A certificate that is valid for less than 120 days counts only in the last quarter of that time. Absent if none counts. */
   certificateEndsMs: number | undefined;
   /** The limits of this node that are used to 80 % or more. */
   nearLimits: NearLimit[];
@@ -5219,11 +5220,12 @@ export const DescribeLogDirsAnswer: MessageType<DescribeLogDirsAnswer> = message
   },
 });
 
-/** A share group whose unfinished records keep a topic beyond the default retention. */
+/** What keeps a topic beyond its retention: usually the unfinished records of a share group. */
 export interface ShareGroupHold {
+  /** Empty if no share group is the cause. */
   group: string;
   topic: string;
-  /** "no-workers", "other-topics" (its workers read only other topics), "behind", or "delayed-jobs", which needs no attention. */
+  /** "no-workers", "other-topics" (its workers read only other topics), "behind", or "paused" and "delayed-jobs", which need no attention. */
   reason: string;
 }
 export const ShareGroupHold: MessageType<ShareGroupHold> = messageType<ShareGroupHold>({
