@@ -70,16 +70,19 @@ test("batches in flight keep their order, and none is stored twice, while the le
   expect(errors.filter((error) => error === "NONE").length).toBeGreaterThan(errors.length / 2);
 });
 
-test("a batch is not sent again if its leader dies before the response arrives", slow, async () => {
+test.for([
+  { kind: "a batch without idempotence gets an error", producer: {}, error: "NOT_LEADER_OR_FOLLOWER" },
+  { kind: "an idempotent batch goes to the next leader", producer: { producerId: 7, baseSequence: 0 }, error: "NONE" },
+])("if the leader dies before its response arrives, $kind, and is stored once", slow, async ({ producer, error }) => {
   await using at = await start();
   await at.clock.run(at.moveTo(2, 3, 1));
   await at.clock.run(at.send("first"));
   at.host(2).network.setFault({ stalled: true }, "node-1");
-  const result = at.send("second");
+  const result = at.send("", 7, kafkajsBatch("second", at.clock.wallMs(), producer));
   await at.clock.advance(100);
   at.kill(2);
   at.host(2).network.setFault({}, "node-1");
-  expect(await at.clock.run(result)).toBe("NOT_LEADER_OR_FOLLOWER");
+  expect(await at.clock.run(result)).toBe(error);
   expect(await at.stored()).toEqual(["first", "second"]);
 });
 
@@ -94,6 +97,20 @@ test("a broker that has stood still does not forward the requests that have pile
   await at.clock.advance(10_000);
   expect(await at.clock.run(at.send("after"))).toBe("NONE");
   expect(await at.stored()).toEqual(["before", "after"]);
+});
+
+test("idempotent batches in flight are all stored once and in order while the leader moves away and back", slow, async () => {
+  await using at = await start();
+  at.slow(5);
+  const results: Promise<ErrorName>[] = [];
+  const next = (baseSequence: number): Uint8Array => kafkajsBatch(String(baseSequence), at.clock.wallMs(), { producerId: 7, baseSequence });
+  for (const leader of [2, 1]) {
+    const moved = at.moveTo(leader, 3 - leader, 3);
+    for (let count = 0; count < 40; count++, await at.clock.advance(5)) results.push(at.send("", 7, next(results.length)));
+    await at.clock.run(moved);
+  }
+  expect(new Set(await at.clock.run(Promise.all(results)))).toEqual(new Set(["NONE"]));
+  expect(await at.stored()).toEqual(results.map((_, index) => String(index)));
 });
 
 test("a forwarded batch counts once among the topic's clients, for the client that sent it", slow, async () => {

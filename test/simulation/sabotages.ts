@@ -69,12 +69,7 @@ export const sabotages = {
   ],
   /** An entry broker sends a batch again although its leader may have appended it. */
   "forward-twice": [
-    {
-      file: "packages/broker/src/clients/kafkajs/forwarder.ts",
-      intact: 'if (response === "not sent") return;',
-      broken: 'if (response === "not sent" || response === "no response") return;',
-    },
-    { file: "packages/broker/src/clients/kafkajs/forwarder.ts", intact: 'result.outcome === "not-appended"', broken: "true" },
+    { file: "packages/broker/src/clients/kafkajs/forwarder.ts", intact: 'result.outcome === "not-appended" ||', broken: "true ||" },
   ],
   /** A follower truncates its log to its own high watermark. */
   P13: [

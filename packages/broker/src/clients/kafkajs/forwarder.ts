@@ -1,14 +1,17 @@
 import { delay } from "@ottla/host";
-import { errorName, pb, ProtocolError, recordCountOf, services, uuidToBytes } from "@ottla/protocol";
+import {
+  BATCH_HEADER_BYTES,
+  errorName,
+  pb,
+  ProtocolError,
+  recordCountOf,
+  services,
+  tryReadBatchHeader,
+  uuidToBytes,
+} from "@ottla/protocol";
 import type { RequestContext } from "../../operations/context.ts";
 import { isNotLeaderError, knownLeader } from "../../operations/find-partition.ts";
-import type {
-  ProducedPartition,
-  ProducePartition,
-  ProduceRequest,
-  ProduceResults,
-  RefusedBatch,
-} from "../../operations/records/produce.ts";
+import type { ProducedPartition, ProducePartition, ProduceRequest, ProduceResults } from "../../operations/records/produce.ts";
 import { clientKey } from "../../operations/topics/topic-clients.ts";
 import { leaderOf, type RelayComponents } from "./leader-requests.ts";
 import { StandstillWatch } from "./standstill.ts";
@@ -37,7 +40,7 @@ interface QueuedBatch {
   /** When the request arrived, on the monotonic clock. */
   readonly arrivedMs: number;
   /** What the client is told if no leader takes the batch. */
-  readonly refusal: RefusedBatch;
+  readonly refusal: ProducedPartition;
   readonly result: PromiseWithResolvers<ProducedPartition>;
   /** When the first attempt to forward it failed. */
   failedMs?: number;
@@ -48,8 +51,8 @@ interface QueuedBatch {
 /**
  * Forwards the batches of one connection to their leaders, in order, where the client would get NOT_LEADER_OR_FOLLOWER.
  *
- * A batch is sent on only while no broker can have appended it and its client still waits for it, so forwarding never stores a batch twice.
- * In all other cases the client gets the error, and decides itself whether to retry.
+ * Forwarding never stores a batch twice. A batch is sent on only while its client still waits for it, and only if no broker can have
+ * appended it or its sequence number lets the leader detect the duplicate. Otherwise the client gets the error, and may retry by itself.
  *
  * The batches have passed this broker's ACLs and quotas, and travel as the broker's own gRPC requests, which no broker forwards again.
  * The queue needs no limit, because each request counts against the broker's memory budget until it is answered.
@@ -57,11 +60,11 @@ interface QueuedBatch {
 export class Forwarder {
   readonly #broker: RelayComponents;
   readonly #standstill: StandstillWatch;
-  /** By partition: how many batches are in the queue. */
+  /** By partition: how many batches are being forwarded. */
   readonly #underWay = new Map<string, number>();
   readonly #queue = new Set<QueuedBatch>();
-  /** Settles when each batch of the previous request is appended here, rejected, or in the queue. */
-  #previousPlaced: Promise<unknown> = Promise.resolve();
+  /** By partition: resolves when its latest batch is in the queue, or will never be. */
+  readonly #placed = new Map<string, Promise<unknown>>();
   #isSending = false;
 
   /** @param ended resolves when the connection has ended */
@@ -81,21 +84,38 @@ export class Forwarder {
     if (this.#standstill.hasJustResumed() && request.partitions.some((batch) => leaderOf(components, batch) !== components.nodeId))
       return appendHere(refusing(request, () => true));
     const arrivedMs = components.clock.monotonicMs();
-    // A batch must not overtake those that are being forwarded, if this broker has become the leader meanwhile.
-    const appended = appendHere(this.#queue.size === 0 ? request : refusing(request, (batch) => this.#underWay.has(keyOf(batch))));
-    const placed = Promise.all([appended, this.#previousPlaced]).then(([results]) =>
-      request.partitions.map((batch, at) => {
-        const result = results[at] as ProducedPartition;
-        if (!("error" in result) || !this.#shouldForward(batch, result.error)) return Promise.resolve(result);
-        return this.#enqueue({ context, request, batch, arrivedMs, refusal: result, result: Promise.withResolvers() });
-      }),
+    // An append writes the offset, and perhaps the time, into the header. The next leader needs what the producer has sent.
+    const headers = request.partitions.map(({ records }) =>
+      isIdempotent(records) ? Uint8Array.from(records.subarray(0, BATCH_HEADER_BYTES)) : null,
     );
-    // The caller reports a failure.
-    this.#previousPlaced = placed.catch(() => {});
-    return placed.then((results) => Promise.all(results));
+    // A batch must not overtake those that are being forwarded, if this broker has become the leader meanwhile.
+    const appended = appendHere(this.#underWay.size === 0 ? request : refusing(request, (batch) => this.#underWay.has(keyOf(batch))));
+    const outcomeOf = async (batch: ProducePartition, at: number): Promise<ProducedPartition | QueuedBatch> => {
+      const [result, header] = [(await appended)[at] as ProducedPartition, headers[at]];
+      // Of the batches that were appended here, only an idempotent one may go to the next leader.
+      const error = "error" in result ? result.error : header ? await result.acknowledged : null;
+      if (error === null || !this.#shouldForward(batch, error)) return result;
+      if (header) batch.records.set(header);
+      this.#count(batch, 1);
+      return { context, request, batch, arrivedMs, refusal: result, result: Promise.withResolvers() };
+    };
+    return Promise.all(request.partitions.map((batch, at) => this.#inOrder(keyOf(batch), outcomeOf(batch, at))));
   }
 
-  /** @param error why this broker has not appended the batch */
+  /**
+   * Adds a batch to the queue only after the earlier batches of its partition. When this broker loses the leadership, a new batch fails at
+   * once, while an earlier one that waits for its commit fails later. The new one would otherwise be forwarded first.
+   */
+  async #inOrder(key: string, outcome: Promise<ProducedPartition | QueuedBatch>): Promise<ProducedPartition> {
+    const placed = Promise.allSettled([this.#placed.get(key), outcome]).then(([, settled]) => {
+      if (settled.status === "fulfilled" && "refusal" in settled.value) this.#enqueue(settled.value);
+      if (this.#placed.get(key) === placed) this.#placed.delete(key);
+    });
+    this.#placed.set(key, placed);
+    const decided = await outcome;
+    return "refusal" in decided ? decided.result.promise : decided;
+  }
+
   #shouldForward(batch: ProducePartition, error: ProtocolError): boolean {
     const { components } = this.#broker;
     // A replica whose log has failed reports that, even after it has lost the leadership.
@@ -105,11 +125,9 @@ export class Forwarder {
     return isNotLeaderError(error) || isOutOfOrder(error);
   }
 
-  #enqueue(queued: QueuedBatch): Promise<ProducedPartition> {
+  #enqueue(queued: QueuedBatch): void {
     this.#queue.add(queued);
-    this.#count(queued.batch, 1);
     if (!this.#isSending) void this.#sendAll();
-    return queued.result.promise;
   }
 
   /** Sends in rounds, with one request for each leader. A batch that must be sent again stays ahead of the later ones. */
@@ -156,7 +174,7 @@ export class Forwarder {
     return components.clock.monotonicMs() > Math.min(arrivedMs + request.timeoutMs, waitEndsMs);
   }
 
-  /** Leaves a batch in the queue only if the broker has certainly not appended it, for example because it does not know yet that it leads. */
+  /** Leaves a batch in the queue if the broker cannot be reached or does not lead, and sending the batch again cannot store it twice. */
   async #send(leader: number, batches: readonly QueuedBatch[]): Promise<void> {
     const { components, leaderRequests } = this.#broker;
     const { request, arrivedMs } = batches[0] as QueuedBatch;
@@ -186,8 +204,8 @@ export class Forwarder {
       const { topicId, topic, partition, records } = queued.batch;
       partitions.refusedBatches.onAccepted(topic, partition, records);
       partitions.clients.record(topicId, clientKey(queued.context, "write"), clock.wallMs(), recordCountOf(records), records.length);
-    } else if (result.outcome === "not-appended") {
-      if (doesNotLeadYet(result.error)) return;
+    } else if (result.outcome === "not-appended" || isIdempotent(queued.batch.records)) {
+      if (doesNotLead(result.error)) return;
       const nowMs = clock.monotonicMs();
       if (isOutOfOrder(result.error) && nowMs < (queued.outOfOrderMs ??= nowMs) + PREVIOUS_BATCH_WAIT_MS) return;
     }
@@ -225,9 +243,13 @@ function resultOf(leader: number, answer: pb.ProducedPartition | undefined): Pro
   return { error, outcome: notAppended ? "not-appended" : "unknown", leader: undefined };
 }
 
-/** The other broker may not have heard of its leadership, or even of the partition. */
-function doesNotLeadYet(error: ProtocolError): boolean {
+/** A new leader may not have heard of its leadership yet, or even of the partition. */
+function doesNotLead(error: ProtocolError): boolean {
   return isNotLeaderError(error) || error.error === "UNKNOWN_TOPIC_ID" || error.error === "UNKNOWN_TOPIC_OR_PARTITION";
+}
+
+function isIdempotent(batch: Uint8Array): boolean {
+  return (tryReadBatchHeader(batch)?.producerId ?? -1) >= 0;
 }
 
 function isOutOfOrder({ error }: ProtocolError): boolean {
