@@ -102,6 +102,13 @@ test("the changes of format 17-changes are still known", async () => {
   expect(changes).toContainEqual(expect.objectContaining({ user: "User:ANONYMOUS", item: "alterBalance", after: "rate=123456" }));
 });
 
+test("a reader of format 17-markers is told of no removed tombstones where only markers were removed", async () => {
+  await using copy = await copyOf("17-markers");
+  await using node = await startNode(copy.path);
+  const response = await fetch(`http://${httpOf(node)}/api/topics/totals/records?from=1`);
+  expect([response.status, response.headers.get("ottla-missed-tombstones")]).toEqual([200, null]);
+});
+
 test("the balance of format 17-balance is still known", async () => {
   await using copy = await copyOf("17-balance");
   await using node = await startNode(copy.path);

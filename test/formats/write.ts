@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { Ottla } from "@ottla/client";
-import { encodeBatchSync, kafka } from "@ottla/protocol";
+import { batches, encodeBatchSync, kafka } from "@ottla/protocol";
 import { KafkaWire } from "../compat/rig/wire.ts";
 import { NodeProcess } from "../rigs/node-process.ts";
 import { askRegistry } from "./registry.ts";
@@ -42,6 +42,7 @@ await using node = await NodeProcess.start(options);
 await fill(node.bootstrap);
 await joinGroups(node);
 await transact(node);
+await removeMarkers(node);
 await admit(node);
 await share(node);
 await addSharedPartition(node);
@@ -218,6 +219,35 @@ async function transact({ bootstrap, kafkaBootstrap }: NodeProcess): Promise<voi
   } while ((await recordsOf(ottla, ["prices"])).length === sent);
   // Whoever opens the directory finds it as it is now.
   await admin.alterConfigs([{ resource: { topic: "prices" }, set: { "min.cleanable.dirty.ratio": "1" } }]);
+}
+
+/** Leaves a compacted topic that has lost transaction markers, but no tombstone. */
+async function removeMarkers({ bootstrap, kafkaBootstrap }: NodeProcess): Promise<void> {
+  await using ottla = new Ottla({ bootstrap });
+  const configs = { "cleanup.policy": "compact", "segment.bytes": "1024", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "0" };
+  await ottla.admin().createTopic({ name: "totals", partitions: 1, configs });
+  await using producer = ottla.producer({ transactionalId: "adder" });
+  await using wire = await KafkaWire.connect(kafkaBootstrap[0] ?? "");
+  const topics = [{ topic: "totals", partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] }];
+  for (let hasFirstMarker = true; hasFirstMarker; await pause(100)) {
+    await producer.transaction((tx) => tx.send("totals", { key: "sum", value: "1", timestamp: Date.UTC(2020, 2, 1) }));
+    const { responses } = await wire.ask(apis.fetch, 11, {
+      replicaId: -1,
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics,
+      forgottenTopicsData: [],
+      rackId: "",
+    });
+    const stored = [...batches(responses[0]?.partitions[0]?.records ?? new Uint8Array())].map(({ header }) => header);
+    hasFirstMarker = stored.length < 3 || stored.some(({ baseOffset, isControl }) => baseOffset === 1 && isControl);
+  }
+  // Whoever opens the directory finds it as it is now.
+  await ottla
+    .admin()
+    .alterConfigs([
+      { resource: { topic: "totals" }, set: { "min.cleanable.dirty.ratio": "1", "delete.retention.ms": "9223372036854775807" } },
+    ]);
 }
 
 /** Leaves users, rules about who may do what, and quotas. */
