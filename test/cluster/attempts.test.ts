@@ -180,7 +180,7 @@ describe.each(["consumer", "classic"] as const)(
       await run(client.producer().send(deadLetterTopic, { value: "earlier" }));
     });
 
-    test.each([false, true])("of run, with a join before it: %s", async (hasJoined) => {
+    test.each([false, true])("if run names the topic (already joined: %s)", async (hasJoined) => {
       const seen: string[] = [];
       const eachRecord = ({ topic }: { topic: string }): void => {
         seen.push(topic);

@@ -89,14 +89,13 @@ test.for([
 test("a broker that has stood still does not forward the requests that have piled up, and later forwards again", slow, async () => {
   await using at = await start();
   await at.clock.run(at.moveTo(2, 3));
-  await at.clock.run(at.send("before"));
   // For a process that stands still, the time jumps and no timer runs meanwhile.
   const nowMs = at.clock.monotonicMs.bind(at.clock);
   vi.spyOn(at.host(1).clock, "monotonicMs").mockImplementation(() => nowMs() + 45_000);
   expect(await at.clock.run(at.send("given up"))).toBe("NOT_LEADER_OR_FOLLOWER");
   await at.clock.advance(10_000);
   expect(await at.clock.run(at.send("after"))).toBe("NONE");
-  expect(await at.stored()).toEqual(["before", "after"]);
+  expect(await at.stored()).toEqual(["after"]);
 });
 
 test("idempotent batches in flight are all stored once and in order while the leader moves away and back", slow, async () => {

@@ -4,7 +4,7 @@ import { Node } from "@ottla/node";
 import { DATABASE_MARK } from "@ottla/protocol";
 import { expect, test } from "vitest";
 
-test("when it rejects a reset over Kafka's protocol, which has no message for that, the broker logs the command that gets through", async () => {
+test("the broker logs the command with --force when it rejects a reset from a Kafka client", async () => {
   const host = memoryHost({ seed: 1, hostName: "node" });
   const run = <T>(promise: Promise<T>): Promise<T> => host.clock.run(promise);
   const warnings: string[] = [];

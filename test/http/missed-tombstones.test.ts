@@ -114,7 +114,7 @@ test("reads from the beginning, after the removed tombstone or backwards are not
   expect(keysOf(await linesOf(`page=newer&limit=1&cursor=${older.at(-1)?.page?.previous}`))).toEqual(["joe"]);
 });
 
-test("the gRPC call Read tells it in a message before the records", { tags: "slow" }, async () => {
+test("gRPC's Read reports missed tombstones in a message before the records", { tags: "slow" }, async () => {
   const proto = fileURLToPath(new URL("../../proto/ottla/v1/client.proto", import.meta.url));
   const contract = loadPackageDefinition(await load(proto)) as unknown as Contract;
   const service = new contract.ottla.v1.Records(shown.node.bootstrap[0] ?? "", credentials.createInsecure());

@@ -37,12 +37,27 @@ test("a lookup by key finds the key in every partition: in a search, on a page, 
   expect(await valuesOf(await get("keyed", "key=ann&follow&limit=3"))).toHaveLength(3);
 });
 
-test.each(["_=123", "_dc=1", "t=1", "v=2", "nocache", "cacheBuster=x", "cache-bust=1", "rnd=0.5", "0.4711", `timestamp=${Date.now()}`])(
-  "the parameter %s, which only defeats a cache, is ignored",
+test.each([
+  "_=123",
+  "_dc=1",
+  `t=${Date.now()}`,
+  "v=2",
+  "nocache",
+  "cacheBuster=x",
+  "cache-bust=1",
+  "rnd=0.5",
+  "0.4711",
+  `timestamp=${Date.now()}`,
+])("the parameter %s, which only defeats a cache, is ignored", async (query) => {
+  expect(await post(`topics/fresh/records?${query}`, "text/plain", "a")).toMatchObject({ status: 200 });
+  expect(await valuesOf(await get("fresh", `limit=1&${query}&${query}`))).toEqual(["a"]);
+  expect(await post(`admin/listTopics?${query}`, "application/json", "[]")).toMatchObject({ status: 200 });
+});
+
+test.each(["ts=1600000000000", "t=2020-01-10T08:00", "_key=k"])(
+  "the unknown parameter %s, which asks for an effect, is rejected",
   async (query) => {
-    expect(await post(`topics/fresh/records?${query}`, "text/plain", "a")).toMatchObject({ status: 200 });
-    expect(await valuesOf(await get("fresh", `limit=1&${query}&${query}`))).toEqual(["a"]);
-    expect(await post(`admin/listTopics?${query}`, "application/json", "[]")).toMatchObject({ status: 200 });
+    expect(await post(`topics/fresh/records?${query}`, "text/plain", "a")).toMatchObject({ status: 400 });
   },
 );
 

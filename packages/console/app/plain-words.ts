@@ -5,6 +5,6 @@
 export function inPlainWords(message: string): string {
   return message
     .replaceAll(/ \[[A-Z]+(?:_[A-Z]+)+\]/g, "")
-    .replaceAll("use the option force, which Kafka's protocol lacks:", "tick “Force”, or run")
+    .replaceAll("use the option force, which Kafka's protocol lacks, or run:", "tick “Force”, or run")
     .replace(/\buse force$/, "tick “Force”");
 }

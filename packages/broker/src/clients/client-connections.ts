@@ -134,6 +134,7 @@ export class ClientConnections {
    * broker is ready, and they try again.
    */
   open(): void {
+    if (!this.#closed) this.#broker.kafkajs.open();
     this.#acceptor.serve((listener, connection) => {
       if (this.#closed) return connection.close();
       return this.#usesSasl(listener) ? this.#serveWithSasl(listener, connection) : this.#serveWithoutSasl(listener, connection);
@@ -164,6 +165,7 @@ export class ClientConnections {
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
+    this.#broker.kafkajs.close();
     this.#closeUnauthenticated();
     for (const connection of this.#connections) connection.close();
   }

@@ -152,6 +152,8 @@ describe("topic alter", { tags: "slow" }, () => {
   test("lowering the retention of a compacted topic prints that no space is freed, and raising it prints no notice", async () => {
     await node.ottla.admin().createTopic({ name: "table", configs: { "cleanup.policy": "compact" } });
     expect((await ottla(node, "topic alter table --set retention.ms=1000")).errors).toMatch(/frees no disk space: .*policy=compact/);
+    await ottla(node, `topic create restored --config retention.paused.until.ms=${Date.UTC(2200, 0)}`);
+    expect((await ottla(node, "topic alter restored --set retention.ms=1000")).errors).toContain("--delete retention.paused.until.ms");
     expect((await ottla(node, "topic alter table --set retention.ms=1001")).errors).toBe("");
   });
 

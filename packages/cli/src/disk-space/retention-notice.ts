@@ -1,6 +1,7 @@
 import type { ConfigChanges, Ottla } from "@ottla/client";
 import { ottlaCommand, ProtocolError } from "@ottla/protocol";
 import { splitList } from "@ottla/settings";
+import { PAUSED_UNTIL } from "../restore/topic-configs.ts";
 import { forecastLines, furtherTrimLines, tieredAdvice, trimCommandLine } from "./forecast-text.ts";
 import { forecastDeletion, offsetAfterRetention, staysFull } from "./forecast.ts";
 import { fetchTopicSettings, fetchTopicStorage, hasCleanupPolicy, isMirror, isTiered, type TopicSettings } from "./topic-storage.ts";
@@ -45,7 +46,7 @@ export async function retentionNotice(
   settings.set("cleanup.policy", policies.filter((policy) => !removed.includes(policy)).join(","));
   if ([...retentionNames, "cleanup.policy"].some((name) => changes[name] === null))
     return [unknownLine(target, "it depends on the default of a setting that this command resets")];
-  const exception = exceptionFor(target, settings, lowered);
+  const exception = exceptionFor(target, settings, lowered, ottla.context.cluster.host.clock.wallMs());
   if (exception !== null) return exception;
   try {
     return await retentionForecast(ottla, target, settings, changes["retention.ms"] === undefined, signal);
@@ -64,12 +65,21 @@ async function isHeldByShareGroup(ottla: Ottla, topic: string, signal: AbortSign
 }
 
 /**
- * The lines to print instead of a forecast if the topic is a mirror, only compacted, or tiered, or if the user lowers only a local
+ * The lines to print instead of a forecast if the topic is a mirror, paused, only compacted, or tiered, or if the user lowers only a local
  * retention. Null otherwise: then retention.ms and retention.bytes alone decide which segments the brokers delete.
  */
-function exceptionFor({ topic, connectionFlags }: Target, settings: TopicSettings, lowered: readonly string[]): string[] | null {
+function exceptionFor(
+  { topic, connectionFlags }: Target,
+  settings: TopicSettings,
+  lowered: readonly string[],
+  nowMs: number,
+): string[] | null {
   const freesNothing = "This retention frees no disk space";
   if (isMirror(settings)) return [`${freesNothing}: ${topic} is a mirror, which deletes only what its source has deleted.`];
+  if (Number(settings.get(PAUSED_UNTIL)) > nowMs) {
+    const endPause = ottlaCommand("topic alter", [topic], ["--delete", PAUSED_UNTIL, ...connectionFlags]);
+    return [`${freesNothing} yet: the retention of ${topic} is paused after a restore. To end the pause now: ${endPause}`];
+  }
   if (!hasCleanupPolicy(settings, "delete")) {
     const alter = (policy: string): string =>
       ottlaCommand("topic alter", [topic], ["--set", `cleanup.policy=${policy}`, ...connectionFlags]);

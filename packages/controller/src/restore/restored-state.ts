@@ -159,7 +159,7 @@ export class RestoredState {
     // oxlint-disable-next-line no-restricted-globals -- it only formats a time
     const until = new Date(untilMs).toISOString();
     this.warnings.push(
-      `Topic ${name} has restored records that are past its retention, which is paused until ${until} and then deletes them. To keep them, run before that: ${keep}`,
+      `Topic ${name} has restored records that are past its retention. The retention is paused until ${until}, and then deletes them. To keep them, run this before then: ${keep}`,
     );
   }
 

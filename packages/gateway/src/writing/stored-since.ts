@@ -54,6 +54,7 @@ export class StoredSince {
       // The open transaction of another producer must not hide the records after it.
       isolation: "read_uncommitted",
       includesSentBack: true,
+      expectsDeletedRecords: true,
       prefetchBytes: PREFETCH_BYTES,
       signal,
     });

@@ -12,6 +12,7 @@ const LEFT_OUT: readonly (readonly [names: RegExp, why: string])[] = [
   [/^min\.insync\.replicas$/, "it depends on the target's replication factor"],
   [/^(?:flush\.|unclean\.leader\.election)/, "the target keeps its own durability"],
   [/\.throttled\.replicas$/, "it names brokers of the source"],
+  [/^retention\.paused\.until\.ms$/, "it belongs to a restore of the source"],
 ];
 
 export interface Setting {

@@ -54,6 +54,7 @@ export async function originalOf(
     expectsOpenTransactions: true,
     // The record that failed may itself be a copy.
     includesSentBack: true,
+    expectsDeletedRecords: true,
     offsetReset: "none",
     signal,
   });

@@ -14,7 +14,7 @@ import { isNotLeaderError, knownLeader } from "../../operations/find-partition.t
 import type { ProducedPartition, ProducePartition, ProduceRequest, ProduceResults } from "../../operations/records/produce.ts";
 import { clientKey } from "../../operations/topics/topic-clients.ts";
 import { leaderOf, type RelayComponents } from "./leader-requests.ts";
-import { StandstillWatch } from "./standstill.ts";
+import type { StandstillWatch } from "./standstill.ts";
 
 /** How long a batch waits for a leader that accepts it, after its first attempt has failed. */
 const LEADER_WAIT_MS = 10_000;
@@ -67,12 +67,9 @@ export class Forwarder {
   readonly #placed = new Map<string, Promise<unknown>>();
   #isSending = false;
 
-  /** @param ended resolves when the connection has ended */
-  constructor(broker: RelayComponents, ended: Promise<void>) {
-    const { clock, config } = broker.components;
+  constructor(broker: RelayComponents, standstill: StandstillWatch) {
     this.#broker = broker;
-    this.#standstill = new StandstillWatch(clock, config.brokerSessionTimeoutMs);
-    void ended.then(() => this.#standstill.stop());
+    this.#standstill = standstill;
   }
 
   /** Appends the batches here if possible, and otherwise at their leaders. They must stay in memory until the results are there.

@@ -12,6 +12,7 @@ import { EntryBrokers } from "./entry-broker.ts";
 import { KafkajsConnection, type KafkajsComponents } from "./kafkajs-connection.ts";
 import { LeaderRequests } from "./leader-requests.ts";
 import { looksLikeKafkajs, type Requests } from "./recognize.ts";
+import { StandstillWatch } from "./standstill.ts";
 
 /** The connections of a broker on which kafkajs was recognized. */
 export class KafkajsClients {
@@ -23,15 +24,25 @@ export class KafkajsClients {
     this.#broker = {
       ...broker,
       clientWarnings,
+      standstill: new StandstillWatch(components.clock, components.config.brokerSessionTimeoutMs),
       entryBrokers: new EntryBrokers(components),
       leaderRequests: new LeaderRequests(components),
     };
+  }
+
+  /** Call this when the broker begins to serve clients. */
+  open(): void {
+    this.#broker.standstill.start();
+  }
+
+  close(): void {
+    this.#broker.standstill.stop();
   }
 
   /** @returns what serves this request if it looks like one of kafkajs; otherwise undefined, and the request is served as on Kafka */
   recognize<Name extends keyof Requests>(name: Name, request: KafkaRequest<Requests[Name]>): KafkajsConnection | undefined {
     if (!looksLikeKafkajs(name, request)) return undefined;
     const { connection } = request.pending;
-    return getOrCreate(this.#connections, connection, () => new KafkajsConnection(this.#broker, connection.ended));
+    return getOrCreate(this.#connections, connection, () => new KafkajsConnection(this.#broker));
   }
 }

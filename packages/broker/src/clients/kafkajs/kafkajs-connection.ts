@@ -1,4 +1,4 @@
-import { type kafka, type pb, type QuotaKind } from "@ottla/protocol";
+import type { kafka, pb, QuotaKind } from "@ottla/protocol";
 import type { ClientWarnings } from "../../client-warnings.ts";
 import type { Quota, RequestContext } from "../../operations/context.ts";
 import type { FetchAnswer, FetchRequest } from "../../operations/records/fetch.ts";
@@ -12,16 +12,17 @@ import { Forwarder } from "./forwarder.ts";
 import { leaderOf, type PartitionId, type RelayComponents } from "./leader-requests.ts";
 import { PRODUCE_VERSION } from "./recognize.ts";
 import { produceComparingSequences } from "./reused-sequence.ts";
+import type { StandstillWatch } from "./standstill.ts";
 
 export interface KafkajsComponents extends HandlerComponents, RelayComponents {
   readonly clientWarnings: ClientWarnings;
   readonly entryBrokers: EntryBrokers;
+  readonly standstill: StandstillWatch;
 }
 
 /** Serves one connection of kafkajs. Each method wraps what the broker does for all other clients. */
 export class KafkajsConnection {
   readonly #broker: KafkajsComponents;
-  readonly #ended: Promise<void>;
   #forwarder: Forwarder | null = null;
   /** Whether a Produce request has had the version of kafkajs itself, and not that of a client for Kafka 2.0. */
   #hasProduced = false;
@@ -30,10 +31,8 @@ export class KafkajsConnection {
   /** The node id of the client's entry broker at the previous fetch. */
   #entryAtLastFetch: number | undefined;
 
-  /** @param ended resolves when the connection has ended */
-  constructor(broker: KafkajsComponents, ended: Promise<void>) {
+  constructor(broker: KafkajsComponents) {
     this.#broker = broker;
-    this.#ended = ended;
   }
 
   /**
@@ -76,10 +75,9 @@ export class KafkajsConnection {
     const broker = this.#broker;
     this.#hasProduced ||= version === PRODUCE_VERSION;
     const context = this.#withQuotaOfLeaders(clientContext, "producer_byte_rate", request.partitions);
-    const append = (here: ProduceRequest): ProduceResults =>
-      version === PRODUCE_VERSION ? produceComparingSequences(broker, context, here) : broker.operations.call("produce", context, here);
+    const append = (here: ProduceRequest): ProduceResults => produceComparingSequences(broker, context, here);
     if (!broker.entryBrokers.isEnabled) return append(request);
-    this.#forwarder ??= new Forwarder(broker, this.#ended);
+    this.#forwarder ??= new Forwarder(broker, broker.standstill);
     return this.#forwarder.produce(context, request, append);
   }
 
@@ -127,6 +125,7 @@ export class KafkajsConnection {
     if (!this.#usesEntryBroker) return context;
     const topics = Array.from(new Set(partitions.map(({ topicId }) => topicId)), (topicId) => components.image.topic(topicId));
     const leaders = new Set(topics.flatMap((topic) => topic?.partitions.map(({ leader }) => leader) ?? []));
+    leaders.delete(-1);
     return { ...context, quota: multiplied(quota, Math.max(1, leaders.size)) };
   }
 }

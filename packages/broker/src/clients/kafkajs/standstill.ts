@@ -8,16 +8,19 @@ const BACKLOG_MS = 2000;
 export class StandstillWatch {
   readonly #clock: Clock;
   readonly #standstillMinMs: number;
-  #ranAtMs: number;
+  #ranAtMs = Infinity;
   #resumedAtMs = -Infinity;
-  #timer: Timer;
+  #timer: Timer | null = null;
 
   /** @param standstillMinMs a shorter pause does not count */
   constructor(clock: Clock, standstillMinMs: number) {
     this.#clock = clock;
     this.#standstillMinMs = standstillMinMs;
-    this.#ranAtMs = clock.monotonicMs();
-    this.#timer = this.#tickLater();
+  }
+
+  start(): void {
+    this.#noteRunning();
+    this.#timer = coalescedTimer(this.#clock, TICK_MS, () => this.start());
   }
 
   /** Whether a request that is read now may have waited in its socket during a standstill. */
@@ -27,7 +30,7 @@ export class StandstillWatch {
   }
 
   stop(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
   }
 
   /** @returns the time on the monotonic clock */
@@ -35,12 +38,5 @@ export class StandstillWatch {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#ranAtMs > TICK_MS + this.#standstillMinMs) this.#resumedAtMs = nowMs;
     return (this.#ranAtMs = nowMs);
-  }
-
-  #tickLater(): Timer {
-    return coalescedTimer(this.#clock, TICK_MS, () => {
-      this.#noteRunning();
-      this.#timer = this.#tickLater();
-    });
   }
 }

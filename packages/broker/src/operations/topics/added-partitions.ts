@@ -7,6 +7,9 @@ import type { RequestContext } from "../context.ts";
 import { compactedKeysError } from "./compacted-keys.ts";
 import { orderedJobsError } from "./ordered-jobs.ts";
 
+/** A longer retention than a year is a way to say "never". */
+const EXPIRY_MAX_MS = 366 * 86_400_000;
+
 /**
  * Checks that it does no harm when added partitions move the keys of a topic.
  * @returns the error POLICY_VIOLATION, or null if the partitions may be added
@@ -25,7 +28,6 @@ export async function addedPartitionsError(
   if (isMirror(settings)) return null;
   const howToForce = `use the option force, which Kafka's protocol lacks, or run: ${ottlaCommand("topic alter", [name], ["--partitions", String(total), "--force"])}`;
   const error = await orderedJobsError(components, context, topic, howToForce);
-  // Kafka's tools write Long.MAX_VALUE for "never".
-  const staleValuesExpire = hasRetention(settings) && settings.retentionMs >= 0 && settings.retentionMs < Number.MAX_SAFE_INTEGER;
+  const staleValuesExpire = hasRetention(settings) && settings.retentionMs >= 0 && settings.retentionMs <= EXPIRY_MAX_MS;
   return error ?? (isCompacted(settings) && !staleValuesExpire ? await compactedKeysError(components, context, topic, howToForce) : null);
 }

@@ -243,10 +243,11 @@ export class Leader {
     else correctMaxTimestamp(batch, times.latest);
     const { baseOffset, lastOffset } = log.append(batch, this.epoch);
     this.hasTakenRecords = true;
-    if (times.latestDeliverAtMs > 0) this.mayHaveTakenDelayedJobs = true;
+    const isUnchecked = header.codec !== "none" && checked === null;
+    if (times.latestDeliverAtMs > 0 || isUnchecked) this.mayHaveTakenDelayedJobs = true;
     producers.record(header, baseOffset, nowMs, appendTimeMs, this.epoch);
     metrics.recordAppend(header.recordCount, batch.length);
-    if (header.codec !== "none" && checked === null) metrics.uncheckedBatches++;
+    if (isUnchecked) metrics.uncheckedBatches++;
     return {
       baseOffset,
       appendTimeMs,

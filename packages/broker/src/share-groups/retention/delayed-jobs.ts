@@ -19,7 +19,8 @@ interface Search {
 
 /**
  * Finds the delayed jobs among the expired records of a partition that has no share group yet. The default retention counts their age from
- * the time at which they are due. Only the records have that time, so each leader reads those once that it did not append itself.
+ * the time at which they are due. Only the records have that time, so the leader reads the expired records once. It skips those that it
+ * has appended itself, unless one of them was delayed.
  */
 export class DelayedJobs {
   readonly #components: SearchComponents;
@@ -73,6 +74,9 @@ export class DelayedJobs {
     const { clock } = this.#components;
     return withOpenedBatch(this.#components, batch, async (cursor) =>
       (await walkRecords(clock, cursor, () => cursor.deliverAtMs > afterMs)) ? cursor.deliverAtMs : 0,
-    ).catch(() => 0);
+    ).catch((error: unknown) => {
+      if (error instanceof ProtocolError) return 0;
+      throw error;
+    });
   }
 }

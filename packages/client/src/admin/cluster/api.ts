@@ -312,7 +312,7 @@ export interface ClusterSummary {
   readonly endingCertificates: readonly { readonly nodeId: number; readonly endsMs: number }[];
   /** The limits of the cluster and of its brokers that need attention. Left out if there is none. */
   readonly nearLimits?: readonly NearLimit[];
-  /** The share groups that keep a topic beyond the default retention, the most pressing first. Left out if there is none. */
+  /** What keeps topics beyond their retention, the most pressing first. Left out if there is nothing. */
   readonly shareGroupHolds?: readonly ShareGroupHold[];
   /** The topics with a partition that has one replica, in a cluster of three or more brokers. Left out if there is none. */
   readonly unreplicatedTopics?: readonly string[];

@@ -142,7 +142,7 @@ export class HeartbeatMember implements Member {
     let refusedSinceMs: number | null = null;
     const { expression } = this.#options.settings;
     while (!signal.aborted) {
-      // This may begin to hold while the member runs, when a run names its dead-letter topic.
+      // This is checked in each round, because `run` can name a dead-letter topic after the member has joined.
       if (this.#requests.sendsPattern && expression?.clusterMayMatchMore(this.#traits) === true) {
         await abortable(this.#matchTopics(signal), signal).catch(() => {});
         continue;

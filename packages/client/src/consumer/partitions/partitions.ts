@@ -172,7 +172,7 @@ export class Partitions {
     this.#all.push(...partitions);
     for (const partition of partitions) {
       partition.paused ||= this.#pausedByLabel.get(partition.label) ?? this.#allPaused;
-      partition.paused ||= this.#options.settings.membership?.expression?.leftOut.has(partition.topic.name) === true;
+      partition.paused ||= this.#isLeftOut(partition);
       partition.boundCodecs = this.#options.topicCodecs.bindTopic(partition.codecs);
     }
     this.#fetcher.add(partitions);
@@ -183,7 +183,11 @@ export class Partitions {
     const expression = this.#options.settings.membership?.expression;
     if (!expression || !deadLetterTopic) return;
     expression.leaveOut(deadLetterTopic);
-    for (const partition of this.#all) partition.paused ||= expression.leftOut.has(partition.topic.name);
+    for (const partition of this.#all) partition.paused ||= this.#isLeftOut(partition);
+  }
+
+  #isLeftOut({ topic }: Partition): boolean {
+    return this.#options.settings.membership?.expression?.leftOut.has(topic.name) === true;
   }
 
   /** Removes partitions and discards their fetched records. */
@@ -321,8 +325,8 @@ export class Partitions {
     }
     for (const { topic, partition } of chosen ?? []) this.#pausedByLabel.set(`${topic}-${partition}`, paused);
     for (const partition of assigned ?? this.#all) {
-      partition.paused = paused;
-      if (!paused) this.markReady(partition);
+      partition.paused = paused || this.#isLeftOut(partition);
+      if (!partition.paused) this.markReady(partition);
     }
     if (!paused) this.onChange();
     this.#fetcher.schedule();
