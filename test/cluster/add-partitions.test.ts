@@ -105,7 +105,7 @@ test.each([
   [{ "cleanup.policy": "compact,delete" }, true],
   [{ "cleanup.policy": "compact,delete", "retention.ms": "3600000" }, true],
   [{ "cleanup.policy": "compact,delete", "retention.ms": "-1" }, false],
-  [{ "cleanup.policy": "compact,delete", "retention.ms": "9223372036854775807" }, false],
+  [{ "cleanup.policy": "compact,delete", "retention.ms": "3153600000000" }, false],
   [{ "cleanup.policy": "compact", "retention.ms": "3600000" }, false],
 ])("whether Kafka's tools can add partitions to a topic with %o depends on whether its stale values expire", async (configs, expire) => {
   await run(ottla.admin().createTopic({ name: "sessions", partitions: 1, configs }));

@@ -227,7 +227,7 @@ describe("a cluster that is restored from a secured one", () => {
 });
 
 describe.each([undefined, "memory://new"])("records past their retention, with the new store %s,", (remoteStorageUrl) => {
-  test("are kept for an hour, and then the topic's own retention continues", async () => {
+  test("are kept for an hour after a late first start, and then the topic's own retention continues", async () => {
     await using at = new Machines();
     const configs = { "retention.ms": "60000", "retention.bytes": "1000000" };
     await writeBackup(at.stores, [
@@ -239,11 +239,14 @@ describe.each([undefined, "memory://new"])("records past their retention, with t
     ]);
     await at.clock.advance(120_000);
     const { warnings } = await at.restore({ remoteStorageUrl });
+    await at.clock.advance(2 * 86_400_000);
     await at.start([1], [1], { "remote.storage.url": remoteStorageUrl ?? "" });
     await at.clock.advance(400_000);
     expect([await at.read("plain"), await at.read("tiered")]).toEqual([ORDERS, ORDERS]);
     expect(warnings).toEqual([
-      expect.stringMatching(/^Topic plain has .* paused until .*: ottla topic alter plain --set retention.ms=-1$/),
+      expect.stringMatching(
+        /^Topic plain has .* deleted 1 h after the cluster has started.*: ottla topic alter plain --set retention.ms=-1$/,
+      ),
       expect.stringMatching(/^Topic tiered has /),
     ]);
     const holdsOf = async (): Promise<unknown> => (await at.clock.run(at.client().admin().describeHealth())).shareGroupHolds;

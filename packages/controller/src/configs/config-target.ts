@@ -15,6 +15,7 @@ import type { Context } from "../commands/context.ts";
 import { bindCopiesToEpochs } from "../groups/share/copied-progress.ts";
 import { findTopic } from "../topics/find-topic.ts";
 import { checkMirrorSettings, isMirror } from "../topics/mirrors.ts";
+import { checkCleanupPolicy } from "./cleanup-policy.ts";
 import { groupTarget } from "./group-target.ts";
 import { checkTiering, isTieringEnabled } from "./tiering.ts";
 
@@ -74,6 +75,7 @@ function topic(context: Context, topicName: string): ConfigTarget {
     fallback: () => undefined,
     partitions: () => partitions,
     checkTogether: (after) => {
+      checkCleanupPolicy(entry.state, after);
       checkMirrorSettings(topicName, configs, after);
       const defaults = entry.state.brokerDefaults;
       checkTiering(context, `topic "${topicName}"`, mergeTopicSettings(defaults, configs), mergeTopicSettings(defaults, after));
@@ -98,6 +100,7 @@ function allBrokers(context: Context): ConfigTarget {
     fallback: (name) => requiredDefaults.get(name),
     partitions: () => partitionsOf(entry.state),
     checkTogether: (after) => {
+      checkCleanupPolicy(entry.state, after);
       for (const { name, configs: own } of entry.state.topics.all())
         checkTiering(context, `topic "${name}"`, mergeTopicSettings(configs, own), mergeTopicSettings(after, own));
       // Turning it off needs a confirmation only for topics that exist.

@@ -14,6 +14,7 @@ import { PendingEntry } from "../state/pending-entry.ts";
 import { State } from "../state/state.ts";
 import { type EndOf, restoredGroup, restoredOffset, restoredOffsets } from "./groups.ts";
 import { ReplicaMapping } from "./replicas.ts";
+import { writeRetentionPause } from "./retention-pauses.ts";
 
 /** The restored state stands for the entry that founds a cluster. Its index is also the epoch of its brokers. */
 const FIRST_ENTRY = { index: 1, term: 1 };
@@ -141,25 +142,14 @@ export class RestoredState {
   pauseRetention(name: string, limits: readonly string[], pauseMs: number): void {
     const topic = this.#entry.state.topics.byName(name);
     assert(topic !== undefined, `the restored state lacks the topic ${name}`);
-    const untilMs = Math.floor(this.#host.clock.wallMs()) + pauseMs;
-    this.#entry.write({
-      case: "config",
-      value: {
-        resourceType: pb.ResourceType.RESOURCE_TOPIC,
-        resource: topic.id,
-        name: "retention.paused.until.ms",
-        value: String(untilMs),
-      },
-    });
+    writeRetentionPause(this.#entry, topic.id, this.#entry.decidedAtMs + pauseMs);
     const keep = ottlaCommand(
       "topic alter",
       [name],
       limits.flatMap((limit) => ["--set", `${limit}=-1`]),
     );
-    // oxlint-disable-next-line no-restricted-globals -- it only formats a time
-    const until = new Date(untilMs).toISOString();
     this.warnings.push(
-      `Topic ${name} has restored records that are past its retention. The retention is paused until ${until}, and then deletes them. To keep them, run this before then: ${keep}`,
+      `Topic ${name} has restored records that are past its retention. They are deleted ${pauseMs / 3_600_000} h after the cluster has started. To keep them, run this before then: ${keep}`,
     );
   }
 

@@ -9,6 +9,7 @@ import { LIVE_BROKERS, type Environment } from "../commands/context.ts";
 import { writeEvent } from "../cluster/events.ts";
 import { metadataVersionOf, raiseMetadataVersion } from "../cluster/metadata-version.ts";
 import { whyTooOld } from "../brokers/registration.ts";
+import { beginRetentionPauses } from "../restore/retention-pauses.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { ShareMembers } from "../groups/share/members.ts";
 import { UnusedGroups } from "../groups/unused-groups.ts";
@@ -212,8 +213,10 @@ export class Server {
   onLeadershipGained(): void {
     const { nodeId } = this.#options;
     expectStoredMembers(this.#replica.state, this.#shareMembers);
-    const writeLeaderEvent = (entry: PendingEntry): void =>
+    const writeLeaderEvent = (entry: PendingEntry): void => {
+      beginRetentionPauses(entry);
       writeEvent(entry, "controller", { nodeId }, `Node ${nodeId} leads the controllers in term ${this.#replica.quorum.status.term}`);
+    };
     // Adds a line to `ottla cluster events`, ahead of all queued commands.
     this.#replica.proposer.decide(writeLeaderEvent, { place: "first" });
     this.#raiseOldLevel();

@@ -1,6 +1,7 @@
 import { isActive } from "@ottla/metadata";
 import { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, mirrorSettings, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { metadataLimits, checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
+import { checkCleanupPolicy } from "../configs/cleanup-policy.ts";
 import { checkTiering } from "../configs/tiering.ts";
 import { LIVE_BROKERS, RetryLaterError, type Context } from "../commands/context.ts";
 import { failedOutcome } from "../commands/outcome.ts";
@@ -67,6 +68,7 @@ function planOf(context: Context, topic: pb.NewTopic): Plan {
     checkTopicConfig(name, value);
     own.set(name, value);
   }
+  checkCleanupPolicy(state, own);
   checkTiering(context, `topic "${topic.name}"`, new Map(), mergeTopicSettings(state.brokerDefaults, own));
   if (topic.assignments.length > 0) {
     if (topic.partitions !== -1 || topic.replicationFactor !== -1)
