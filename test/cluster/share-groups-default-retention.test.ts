@@ -1,6 +1,7 @@
 import { Ottla, type OutgoingRecord } from "@ottla/client";
 import { memoryHost, type MemoryHost, silentLogger } from "@ottla/host";
 import { Node } from "@ottla/node";
+import { pb } from "@ottla/protocol";
 import { afterEach, describe, expect, test } from "vitest";
 
 const DAY_MS = 86_400_000;
@@ -161,52 +162,96 @@ test("a job that is delayed by a month is kept, and its group needs no attention
 });
 
 describe("in a topic without a share group", () => {
-  const NO_GROUP = { headline: "Healthy", shareGroupHolds: [{ group: "", topic: "jobs", reason: "delayed-jobs" }] };
+  const DUE = "delayed.jobs.until.ms";
+  const JOBS = { topic: "jobs" };
+  const nextMidnight = (ms: number): number => Math.ceil(ms / DAY_MS) * DAY_MS;
+  const inDays = (days: number): number => host.clock.wallMs() + days * DAY_MS;
+  const noGroup = (reason: string, headline: string, dueMs: number): object => ({
+    headline,
+    shareGroupHolds: [{ group: "", topic: "jobs", reason, dueMs: nextMidnight(dueMs) }],
+  });
+  const store = (dueMs: number | null): Promise<void> =>
+    run(ottla.admin().alterConfigs([{ resource: JOBS, set: { [DUE]: dueMs === null ? null : String(dueMs) } }]));
+
+  async function stored(): Promise<{ value: string | null; source: string } | undefined> {
+    const [described] = await run(ottla.admin().describeConfigs([JOBS]));
+    return described?.configs.find(({ name }) => name === DUE);
+  }
 
   test.each(["none", "gzip"] as const)(
     "a delayed job outlasts the default retention and a restart, and the first worker gets it (compression %s)",
     async (compression) => {
       await start();
-      await sendOld();
-      const nowMs = host.clock.wallMs();
-      const job = { value: "x".repeat(1_000), timestamp: nowMs - 8 * DAY_MS, deliverAt: nowMs + 60_000 };
+      const job = { value: "x".repeat(1_000), timestamp: inDays(-8), deliverAt: host.clock.wallMs() + 60_000 };
       await run(ottla.producer({ compression }).send("jobs", job));
-      expect(await startAfterCheck()).toBe(1);
+      expect(await startAfterCheck()).toBe(0);
       await run(node.close());
       node = await startNode();
-      expect(await startAfterCheck()).toBe(1);
-      expect(await status()).toEqual(NO_GROUP);
+      expect(await startAfterCheck()).toBe(0);
+      expect(await status()).toEqual(noGroup("delayed-jobs", "Healthy", job.deliverAt));
       await host.clock.advance(60_000);
-      expect(await workAndStop()).toEqual([1]);
-      expect(await startAfterCheck()).toBe(2);
+      expect(await workAndStop()).toEqual([0]);
+      expect(await startAfterCheck()).toBe(1);
       expect(await status()).toEqual({ headline: "Healthy" });
     },
   );
 
-  test("a delayed job expires once it has been due for the default retention time", async () => {
+  test("only a job that is due beyond the retention stores a time, and concurrent jobs leave the latest", async () => {
     await start();
-    const expiresIn = (ms: number): number => host.clock.wallMs() - 7 * DAY_MS + ms;
-    await sendOld({ deliverAt: expiresIn(20_000) });
+    await run(ottla.admin().createPartitions("jobs", 2));
+    await sendOld({ timestamp: inDays(0), deliverAt: inDays(6) });
+    expect(await stored()).toMatchObject({ value: "-1" });
+    const [later, sooner] = [inDays(30), inDays(14)];
+    const jobs = [later, sooner].map((deliverAt, partition) => ({ value: "x", partition, deliverAt }));
+    await run(ottla.producer().sendAll("jobs", jobs));
+    expect(await stored()).toMatchObject({ value: String(nextMidnight(later)) });
+  });
+
+  test("tools that manage a topic's configs do not see the stored time as set, and do not remove it", async () => {
+    await start();
+    const deliverAt = inDays(14);
+    await sendOld({ deliverAt });
+    const value = { validateOnly: false, resources: [{ type: pb.ResourceType.RESOURCE_TOPIC, name: "jobs", changes: [], replace: true }] };
+    await run(ottla.context.cluster.call("alterConfigs", { case: "alterConfigs", value }, {}));
+    expect(await stored()).toMatchObject({ value: String(nextMidnight(deliverAt)), source: "default" });
+  });
+
+  test("overdue jobs need attention, and expire once they have been due for the default retention time", async () => {
+    await start();
+    await store(inDays(-7) + 20_000);
     await sendOld();
-    await sendOld({ deliverAt: expiresIn(40_000) });
     expect(await startAfterCheck()).toBe(0);
+    expect(await status()).toMatchObject({ headline: "Needs attention", shareGroupHolds: [{ reason: "no-group" }] });
     await host.clock.advance(20_000);
-    expect(await startAfterCheck()).toBe(2);
-    await host.clock.advance(20_000);
-    expect(await startAfterCheck()).toBe(3);
+    expect(await startAfterCheck()).toBe(1);
+    expect(await status()).toEqual({ headline: "Healthy" });
+  });
+
+  test.each([
+    ["is due in decades", 8, 20_000],
+    ["has waited for a worker for more than a month", 40, 14],
+  ])("a job that %s needs attention, and deleting the stored time ends the hold", async (_, ageDays, dueInDays) => {
+    await start();
+    const deliverAt = inDays(dueInDays);
+    await sendOld({ timestamp: inDays(-ageDays), deliverAt });
+    expect(await startAfterCheck()).toBe(0);
+    expect(await status()).toEqual(noGroup("no-group", "Needs attention", deliverAt));
+    await store(null);
+    expect(await startAfterCheck()).toBe(1);
     expect(await status()).toEqual({ headline: "Healthy" });
   });
 
   test("a delayed job is kept if it is only in the object store", async () => {
     await start({ "remote.storage.url": "memory://store" }, { "remote.storage.enable": "true", "local.retention.bytes": "0" });
-    await sendOld({ deliverAt: host.clock.wallMs() + 14 * DAY_MS });
+    const deliverAt = inDays(14);
+    await sendOld({ deliverAt });
     await sendOld();
     await host.clock.advance(120_000);
     await run(node.close());
     node = await startNode({ "remote.storage.url": "memory://store" });
     await host.clock.advance(30_000);
     expect(await startAfterCheck()).toBe(0);
-    expect(await status()).toEqual(NO_GROUP);
+    expect(await status()).toEqual(noGroup("delayed-jobs", "Healthy", deliverAt));
   });
 });
 

@@ -113,6 +113,15 @@ test("passTime keeps a delayed job for which no worker has started, until it has
   expect(await kept()).toBe(0);
 });
 
+test("after a reset, the delayed jobs of the previous test no longer keep a topic", async () => {
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
+  await ottla.producer().send("emails", { value: "reminder", deliverAt: Date.now() + 14 * 86_400_000 });
+  await cluster.reset();
+  await ottla.producer().send("emails", { value: "plain" });
+  await cluster.passTime("8d");
+  expect(await Array.fromAsync(ottla.consumer({ assign: ["emails"], until: "end" }))).toEqual([]);
+});
+
 test("an injected error response reaches a share group worker", async () => {
   await cluster.answer("ShareGroupHeartbeat", "GROUP_AUTHORIZATION_FAILED");
   await using ottla = new Ottla({ bootstrap: cluster.bootstrap });

@@ -138,8 +138,6 @@ export class Broker implements AsyncDisposable {
     });
     this.#retentionHolds = new RetentionHolds({
       clock,
-      codecs,
-      partition: (topicId, index) => this.#partitions.get(topicId, index),
       logger,
       controllerLink: () => this.#membership.controllerLink,
       partitions: () => this.#partitions.all(),

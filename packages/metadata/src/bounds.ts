@@ -244,12 +244,12 @@ export const bounds = {
     remedy: "Run the `ottla topic trim` command that `ottla cluster status` shows",
   },
   held_retention: {
-    items: "partitions that overdue jobs of share groups keep beyond the default retention",
+    items: "partitions that overdue jobs, or jobs without a share group, keep beyond the default retention",
     scope: "node",
     limit: 0,
     cost: "Disk space",
     atLimit: "the default retention deletes neither those jobs nor any later record",
-    remedy: "Start or add workers, or delete the group with the command that `ottla cluster status` shows",
+    remedy: "Start or add workers, or give up the jobs with the command that `ottla cluster status` shows",
   },
 } as const satisfies Record<string, Bound>;
 

@@ -115,7 +115,15 @@ export { needsLevel16Forms } from "./level-16.ts";
 export { gatherGroupFacts, type GroupSnapshot, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
 export { judgeGroup, limitToVisibleTopics } from "./group-verdict/judge-group.ts";
 export type { GroupVerdict } from "./group-verdict/verdict.ts";
-export { describeHold, distinctHolds, holdLine, holdNeedsAttention, type ShareHold, shareHoldReasons } from "./share-holds.ts";
+export {
+  DELAYED_JOBS_UNTIL,
+  describeHold,
+  distinctHolds,
+  holdLine,
+  holdNeedsAttention,
+  type ShareHold,
+  shareHoldReasons,
+} from "./share-holds.ts";
 export { isCacheBuster } from "./cache-buster.ts";
 export { describeOverdue } from "./overdue-schedule.ts";
 export { describeUnreplicated } from "./unreplicated.ts";

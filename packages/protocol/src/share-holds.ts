@@ -1,14 +1,22 @@
 // The words with which the command, the console and the log say what keeps a topic beyond its retention.
 import { ottlaCommand } from "./shell.ts";
 
+/** The topic setting in which brokers store until when the topic's delayed jobs are due. */
+export const DELAYED_JOBS_UNTIL = "delayed.jobs.until.ms";
+
+/** JavaScript cannot format a later time. */
+const LAST_DATE_MS = 8.64e15;
+
 /** Why a topic is kept beyond its retention, the most pressing first. */
-export const shareHoldReasons = ["no-workers", "other-topics", "behind", "paused", "delayed-jobs"] as const;
+export const shareHoldReasons = ["no-workers", "other-topics", "behind", "no-group", "paused", "delayed-jobs"] as const;
 
 export interface ShareHold {
   /** Empty if no share group is the cause. */
   readonly group: string;
   readonly topic: string;
   readonly reason: (typeof shareHoldReasons)[number];
+  /** The topic's {@link DELAYED_JOBS_UNTIL}, if that is the cause. */
+  readonly dueMs?: number;
 }
 
 /** Delayed jobs are old by design, and a pause ends by itself. */
@@ -28,7 +36,18 @@ export function distinctHolds(holds: readonly ShareHold[]): ShareHold[] {
 }
 
 /** @returns a text, and the command with which it ends, if there is one */
-export function describeHold({ group, topic, reason }: ShareHold, flags: readonly string[] = []): { text: string; command: string | null } {
+export function describeHold(
+  { group, topic, reason, dueMs }: ShareHold,
+  flags: readonly string[] = [],
+): { text: string; command: string | null } {
+  if (dueMs !== undefined) {
+    // oxlint-disable-next-line no-restricted-globals -- This formats a given time, and reads no clock.
+    const due = new Date(Math.min(dueMs, LAST_DATE_MS)).toISOString();
+    return {
+      text: `Topic ${topic} is kept beyond the default retention for delayed jobs that are due by ${due}, and no worker reads it. Start a worker. To give up those jobs instead:`,
+      command: ottlaCommand("topic alter", [topic], ["--delete", DELAYED_JOBS_UNTIL, ...flags]),
+    };
+  }
   const keeps = `Share group "${group}" keeps topic ${topic} beyond the default retention`;
   switch (reason) {
     case "no-workers":
@@ -51,13 +70,9 @@ export function describeHold({ group, topic, reason }: ShareHold, flags: readonl
         text: `The retention of topic ${topic} is paused until the time in its setting retention.paused.until.ms, which a restore sets. Then its expired records are deleted. To end the pause now:`,
         command: ottlaCommand("topic alter", [topic], ["--delete", "retention.paused.until.ms", ...flags]),
       };
+    case "no-group":
     case "delayed-jobs":
-      return group === ""
-        ? {
-            text: `Topic ${topic} is kept beyond the default retention for delayed jobs, and no worker has subscribed to it.`,
-            command: null,
-          }
-        : { text: `${keeps} for its delayed jobs.`, command: null };
+      return { text: `${keeps} for its delayed jobs.`, command: null };
   }
 }
 

@@ -1,4 +1,4 @@
-import { didYouMean, isMirrorSetting, ProtocolError } from "@ottla/protocol";
+import { DELAYED_JOBS_UNTIL, didYouMean, isMirrorSetting, ProtocolError } from "@ottla/protocol";
 import { brokerSettingRows, checkBrokerConfig, isBrokerConfig } from "./broker-settings.ts";
 import { settingNames } from "./setting-entries.ts";
 import { checkTopicConfig, topicConfigNames, topicSetting } from "./topic.ts";
@@ -8,7 +8,8 @@ import { checkTopicConfig, topicConfigNames, topicSetting } from "./topic.ts";
  * @throws ProtocolError INVALID_CONFIG when there is no such setting, it is a static node setting, or the value is invalid */
 export function checkAllBrokersConfig(name: string, value: string): void {
   if (isBrokerConfig(name)) return checkBrokerConfig(name, value);
-  if (isMirrorSetting(name)) throw new ProtocolError("INVALID_CONFIG", `"${name}" can be set only for a topic`);
+  if (isMirrorSetting(name) || name === DELAYED_JOBS_UNTIL)
+    throw new ProtocolError("INVALID_CONFIG", `"${name}" can be set only for a topic`);
   if (topicSetting(name) !== undefined) return checkTopicConfig(name, value);
   throw new ProtocolError(
     "INVALID_CONFIG",

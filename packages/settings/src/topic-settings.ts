@@ -51,6 +51,12 @@ export const topicSettingTable = {
     minMeans: "no pause",
     doc: "Until this time, in milliseconds since 1970, retention.ms and retention.bytes delete nothing. `ottla restore` sets it. Not in Kafka.",
   }),
+  delayedJobsUntilMs: long({
+    default: -1,
+    min: -1,
+    minMeans: "no such jobs",
+    doc: "The time, in milliseconds since 1970, by which all jobs are due that are delayed beyond the default retention. Brokers raise it. In a partition without a share group, the default retention deletes nothing until seven days after this time. Its source is always shown as the default, so that tools that manage topic configs leave it alone. Not in Kafka.",
+  }),
   remoteStorageEnable: bool({
     default: false,
     doc: "Whether the topic is tiered: the brokers keep only what local.retention.ms and local.retention.bytes say, and read older records from the object store. Needs remote.storage.url. Not for compacted topics.",
@@ -185,6 +191,7 @@ export function inheritedSettings(config: NodeConfig): TopicSettings {
     hasDefaultDeleteRetention: config.hasDefaultDeleteRetention,
     retentionBytes: config.logRetentionBytes,
     retentionPausedUntilMs: topicSettingTable.retentionPausedUntilMs.default,
+    delayedJobsUntilMs: topicSettingTable.delayedJobsUntilMs.default,
     remoteStorageEnable: topicSettingTable.remoteStorageEnable.default,
     localRetentionMs: config.logLocalRetentionMs,
     localRetentionBytes: config.logLocalRetentionBytes,

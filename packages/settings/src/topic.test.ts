@@ -32,6 +32,7 @@ test("a topic uses the settings of its node unless it has its own", () => {
     hasDefaultRetention: false,
     hasDefaultDeleteRetention: true,
     retentionPausedUntilMs: -1,
+    delayedJobsUntilMs: -1,
     cleanupPolicy: ["delete"],
     remoteStorageEnable: false,
     localRetentionMs: -2,

@@ -44,6 +44,12 @@ export interface ShareGroupHolds {
    * @param expiredTo the offset up to which retention is about to delete
    */
   heldFrom(leader: Leader, expiredTo: number): Promise<number>;
+  /**
+   * Makes the default retention keep the topic for a job that is due at `dueMs`.
+   * @returns false if the active controller is too old for that, and no share group keeps the job
+   * @throws if the controllers cannot be reached
+   */
+  keepJobsUntil(leader: Leader, dueMs: number): Promise<boolean>;
 }
 
 /** How a replica that is elected gets back the uploaded records that it lacks. */

@@ -18,6 +18,7 @@ export const noTiering: PartitionEnvironment["tiering"] = {
 
 export const noShareGroups: PartitionEnvironment["shareHolds"] = {
   heldFrom: () => Promise.resolve(Infinity),
+  keepJobsUntil: () => Promise.resolve(true),
 };
 
 export const topicId = "000102030405060708090a0b0c0d0e0f" as Uuid;

@@ -137,6 +137,19 @@ test(
   },
 );
 
+test("a restored topic is kept for its delayed jobs, even if the backup does not say when they are due", { tags: "slow" }, async () => {
+  const admin = node.ottla.admin();
+  const deliverAt = Date.now() + 14 * 86_400_000;
+  await createWith("reminders", [{ value: "later", deliverAt }]);
+  await admin.alterConfigs([{ resource: { topic: "reminders" }, set: { "delayed.jobs.until.ms": null } }]);
+  await node.ottla.producer().send("reminders", { value: "now" });
+  await backedUp("reminders", 2);
+  await admin.deleteTopics(["reminders"]);
+  expect((await restore("reminders", "reminders")).code).toBe(0);
+  const [described] = await admin.describeConfigs([{ topic: "reminders" }], { names: ["delayed.jobs.until.ms"] });
+  expect(described?.configs).toMatchObject([{ value: String(deliverAt) }]);
+});
+
 test("deleted records, and those of aborted and open transactions, are left out", { tags: "slow" }, async () => {
   await createWith("payments", [{ value: "deleted" }, { value: "plain" }]);
   await node.ottla.admin().deleteRecords([{ topic: "payments", partition: 0, before: 1 }]);

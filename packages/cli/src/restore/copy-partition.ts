@@ -23,7 +23,7 @@ export interface PartitionCopy {
   producerFor(codec: Chunk["codec"]): Producer;
   save(checkpoint: Checkpoint): Promise<void>;
   /** Called for each chunk, also if an earlier run has copied it. */
-  onCopied(last: SourceRecord, bytes: number): void;
+  onCopied(last: SourceRecord, chunk: Chunk): void;
 }
 
 /** @returns the number of records in the new partition
@@ -34,7 +34,8 @@ export async function copyPartition(copy: PartitionCopy, signal: AbortSignal): P
   let unsaved: Checkpoint | null = null;
   let unsavedBytes = 0;
 
-  const write = async ({ records, bytes, codec }: Chunk, offset: number): Promise<void> => {
+  const write = async (chunk: Chunk, offset: number): Promise<void> => {
+    const { records, bytes, codec } = chunk;
     const present = Math.max(0, endOffset - offset);
     const lastPresent = records[present - 1];
     if (lastPresent !== undefined && !(await hasRecordAt(copy, endOffset - 1, lastPresent, signal)))
@@ -44,7 +45,7 @@ export async function copyPartition(copy: PartitionCopy, signal: AbortSignal): P
     const lastOffset = offset + records.length - 1;
     const written = (await copy.producerFor(codec).sendAll(topic, records.slice(present))).at(-1)?.offset ?? -1;
     if (written !== -1 && written !== lastOffset) throw new ForeignRecordsError(`a record got offset ${written}, not ${lastOffset}`);
-    copy.onCopied(last, bytes);
+    copy.onCopied(last, chunk);
     // The checkpoint is before the last record, which a later run compares.
     unsaved = { partition, records: lastOffset, sourceOffset: last.sourceOffset };
     unsavedBytes += bytes;

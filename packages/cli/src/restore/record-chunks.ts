@@ -19,6 +19,8 @@ export interface SourceRecord {
 export interface Chunk {
   readonly records: SourceRecord[];
   bytes: number;
+  /** When the last of its delayed jobs is due; 0 if it has none. */
+  dueMs: number;
   /** That of the batch with its last record. */
   codec: BatchHeader["codec"];
 }
@@ -28,7 +30,7 @@ export async function* recordChunks(
   extents: AsyncIterable<Iterable<StoredBatch>>,
   { partition, from, codecs }: { readonly partition: number; readonly from: number; readonly codecs: Codecs },
 ): AsyncGenerator<Chunk, void, undefined> {
-  let chunk: Chunk = { records: [], bytes: 0, codec: "none" };
+  let chunk: Chunk = { records: [], bytes: 0, dueMs: 0, codec: "none" };
   for await (const batches of extents) {
     for (const batch of batches) {
       const cursor = await openBatch(batch.bytes, 0, codecs);
@@ -38,10 +40,11 @@ export async function* recordChunks(
         const size = cursor.until - cursor.from + OVERHEAD_BYTES * (1 + headers.length);
         if (chunk.bytes + size > CHUNK_BYTES && chunk.records.length > 0) {
           yield chunk;
-          chunk = { records: [], bytes: 0, codec: "none" };
+          chunk = { records: [], bytes: 0, dueMs: 0, codec: "none" };
         }
         const key = keyFrom < 0 ? null : view(bytes, keyFrom, keyUntil);
         const value = valueFrom < 0 ? null : view(bytes, valueFrom, valueUntil);
+        chunk.dueMs = Math.max(chunk.dueMs, cursor.deliverAtMs);
         chunk.records.push({ partition, sourceOffset: offset, key, value, headers, timestamp });
         chunk.bytes += size;
         chunk.codec = batch.header.codec;

@@ -1,6 +1,6 @@
 import { type Admin, type Ottla, ProduceError, type Producer, ProtocolError } from "@ottla/client";
 import { forEachConcurrently, getOrCreate, messageOf, nodeHost } from "@ottla/host";
-import type { pb } from "@ottla/protocol";
+import { DELAYED_JOBS_UNTIL, type pb } from "@ottla/protocol";
 import {
   BackupError,
   blobReader,
@@ -93,10 +93,10 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
     await checkpoints.save(origin, { partition: 0, records: 0, sourceOffset: 0 });
   }
 
-  let records: number;
+  let copied: Copied;
   try {
     const copy = { ...restore, source: { ...source, store: salvage?.store ?? source.store } };
-    records = await copyTopic(copy, point, topic, unfinished?.checkpoints ?? [], (checkpoint) => checkpoints.save(origin, checkpoint));
+    copied = await copyTopic(copy, point, topic, unfinished?.checkpoints ?? [], (checkpoint) => checkpoints.save(origin, checkpoint));
   } catch (error) {
     if (error instanceof ForeignRecordsError) {
       await checkpoints.remove();
@@ -114,7 +114,11 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
     throw error;
   }
   const pause = keepsRetention ? retentionPause(topic.configs, nodeHost().clock.wallMs()) : null;
-  await admin.alterConfigs([{ resource: { topic: as }, set: { ...configs.afterwards, ...(pause && { [pause.name]: pause.value }) } }]);
+  const set = { ...configs.afterwards, ...(pause && { [pause.name]: pause.value }) };
+  // The backup of an older release does not say until when the topic's delayed jobs are due.
+  if (keepsRetention && copied.dueMs > Math.max(name.timeMs, Number(topic.configs.get(DELAYED_JOBS_UNTIL) ?? -1)))
+    set[DELAYED_JOBS_UNTIL] = String(copied.dueMs);
+  await admin.alterConfigs([{ resource: { topic: as }, set }]);
   await checkpoints.remove();
   const partitions = topic.partitions.length;
   return {
@@ -124,7 +128,7 @@ export async function restoreTopic(restore: TopicRestore): Promise<RestoredTopic
     resumed: exists,
     partitions,
     replicationFactor,
-    records,
+    records: copied.records,
     changedConfigs: pause === null ? configs.changed : [pause, ...configs.changed],
     earlierTopicMs,
     missing,
@@ -177,14 +181,20 @@ async function acceptsConfigs(
   }
 }
 
-/** @returns the number of records in the new topic */
+interface Copied {
+  /** The number of records in the new topic. */
+  readonly records: number;
+  /** When the last delayed job that this run has copied is due; 0 if there is none. */
+  readonly dueMs: number;
+}
+
 async function copyTopic(
   { ottla, source: { store, codecs }, as, context }: TopicRestore,
   point: pb.RestorePoint,
   topic: PointTopic,
   checkpoints: readonly Checkpoint[],
   save: (checkpoint: Checkpoint) => Promise<void>,
-): Promise<number> {
+): Promise<Copied> {
   const stop = new AbortController();
   const signal = AbortSignal.any([context.signal, stop.signal]);
   const read = blobReader(store, signal);
@@ -211,12 +221,14 @@ async function copyTopic(
   };
 
   const counts = new Map<number, number>();
+  let dueMs = 0;
   try {
     await forEachConcurrently(partitions, CONCURRENT_PARTITIONS, async ({ partition, stored, checkpoint, from }) => {
       let next = from;
       const chunks = recordChunks(committedBatches(read, stored, isCommitted, from), { partition, from, codecs });
-      const onCopied = ({ sourceOffset }: { sourceOffset: number }, bytes: number): void => {
-        progress.add(sourceOffset + 1 - next, bytes);
+      const onCopied = ({ sourceOffset }: { sourceOffset: number }, chunk: Chunk): void => {
+        dueMs = Math.max(dueMs, chunk.dueMs);
+        progress.add(sourceOffset + 1 - next, chunk.bytes);
         next = sourceOffset + 1;
       };
       const endOffset = ends.get(partition) ?? 0;
@@ -246,5 +258,5 @@ async function copyTopic(
       throw new ForeignRecordsError(`${as}-${partition}: it ends at offset ${endOffset}, and the backup has only ${copied} records`);
     records += copied;
   }
-  return records;
+  return { records, dueMs };
 }

@@ -1,4 +1,4 @@
-import { isMirrorSetting, pb, ProtocolError } from "@ottla/protocol";
+import { DELAYED_JOBS_UNTIL, isMirrorSetting, pb, ProtocolError } from "@ottla/protocol";
 import { splitList } from "@ottla/settings";
 import { type ConfigTarget, findTarget } from "./config-target.ts";
 import type { Context } from "../commands/context.ts";
@@ -24,7 +24,10 @@ export function alterConfigs(context: Context, call: pb.AlterConfigsCall): pb.Al
       throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${resource.name}": the request names it twice`);
     // The target is the topic, group or broker whose settings change, or the cluster-wide defaults.
     const target = findTarget(context, resource);
-    const changes = resolveChanges(target, resource);
+    // The leaders of a topic's partitions store the due times of their jobs independently, so a broker may only raise that time.
+    const isOutdated = ({ name, value }: Change): boolean =>
+      name === DELAYED_JOBS_UNTIL && context.requester === undefined && Number(value) < Number(target.configs.get(name));
+    const changes = resolveChanges(target, resource).filter((change) => !isOutdated(change));
     target.checkTogether?.(withChanges(target.configs, changes));
     if (!call.validateOnly) write(context, target, changes);
   };
@@ -47,8 +50,9 @@ function resolveChanges(target: ConfigTarget, { name, changes: requested, replac
   if (changedNames.size !== changes.length)
     throw new ProtocolError("INVALID_REQUEST", `Cannot alter the settings of "${name}": the request names a setting twice`);
   // With `replace`, as in Kafka's non-incremental AlterConfigs, the settings that the request does not name are deleted.
-  // That must not make a mirror writable.
-  const omitted = replace ? [...target.configs.keys()].filter((each) => !changedNames.has(each) && !isMirrorSetting(each)) : [];
+  // That must not make a mirror writable, or give up delayed jobs.
+  const stays = (each: string): boolean => changedNames.has(each) || isMirrorSetting(each) || each === DELAYED_JOBS_UNTIL;
+  const omitted = replace ? [...target.configs.keys()].filter((each) => !stays(each)) : [];
   return [...changes, ...omitted.map((each) => ({ name: each, value: target.fallback(each) }))];
 }
 

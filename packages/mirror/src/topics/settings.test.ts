@@ -20,14 +20,18 @@ function topic({ explicit = {}, defaults = {} }: { explicit?: Settings; defaults
   return { ...info, settings: new Map(Object.entries({ ...defaults, ...explicit })), explicit: Object.keys(explicit) };
 }
 
-test.each(["retention.ms", "max.compaction.lag.ms", "segment.ms", "compression.type", "message.timestamp.before.max.ms"])(
-  "the source's default for %s is copied if it differs",
-  (name) => {
-    const source = topic({ defaults: { [name]: "1", "segment.bytes": "1024", "vendor.setting": "1" } });
-    const target = topic({ defaults: { [name]: "2", "segment.bytes": "1024" } });
-    expect(differingSettings(source, target)).toEqual([{ name, value: "1", whyLeftOut: null }]);
-  },
-);
+test.each([
+  "retention.ms",
+  "max.compaction.lag.ms",
+  "segment.ms",
+  "compression.type",
+  "message.timestamp.before.max.ms",
+  "delayed.jobs.until.ms",
+])("the source's default for %s is copied if it differs", (name) => {
+  const source = topic({ defaults: { [name]: "1", "segment.bytes": "1024", "vendor.setting": "1" } });
+  const target = topic({ defaults: { [name]: "2", "segment.bytes": "1024" } });
+  expect(differingSettings(source, target)).toEqual([{ name, value: "1", whyLeftOut: null }]);
+});
 
 test.each(["min.insync.replicas", "local.retention.ms"])("the source's default for %s is reported, but not copied", (name) => {
   const [source, target] = [topic({ defaults: { [name]: "1" } }), topic({ defaults: { [name]: "2" } })];

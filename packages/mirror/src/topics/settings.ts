@@ -1,10 +1,10 @@
 // Which topic settings are copied.
-import { isMirrorSetting, mirrorSettings, ProtocolError } from "@ottla/protocol";
+import { DELAYED_JOBS_UNTIL, isMirrorSetting, mirrorSettings, ProtocolError } from "@ottla/protocol";
 import { MirrorError } from "../errors.ts";
 import type { Side, Topic } from "../side.ts";
 
 /** The settings that must be copied. If the target had another value for one of them, it could delete records that the source keeps. */
-const VITAL = ["cleanup.policy", "retention.ms", "retention.bytes"];
+const VITAL = ["cleanup.policy", "retention.ms", "retention.bytes", DELAYED_JOBS_UNTIL];
 /** The settings of tiered storage. They are copied only if they are set on the topic itself, and not if they are defaults of the source. */
 const TIERING = /^(?:remote|local)\./;
 

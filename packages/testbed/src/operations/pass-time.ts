@@ -1,6 +1,6 @@
 import type { ConfigEntry, TopicDescription } from "@ottla/client";
 import { getOrCreate } from "@ottla/host";
-import { DELIVER_AT } from "@ottla/protocol";
+import { DELAYED_JOBS_UNTIL } from "@ottla/protocol";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 
 const MINUTE_MS = 60_000;
@@ -33,7 +33,7 @@ export class TimeSkipper {
     const admin = this.#cluster.ottla.admin();
     const topics = (await admin.describeTopics()).filter(({ name }) => !name.startsWith("__"));
     this.#jumps.push({ atMs: Date.now(), ms, ends: await this.#endsOf(topics) });
-    await Promise.all([this.#expireRecords(topics), this.#expireOffsets(), this.#expireTransactions()]);
+    await Promise.all([this.#expireRecords(topics, ms), this.#expireOffsets(), this.#expireTransactions()]);
   }
 
   /** The age of something with this timestamp, including the time that `pass` has added since. */
@@ -54,14 +54,17 @@ export class TimeSkipper {
    * Deletes the records that are older than their topic's `retention.ms`. Unlike a broker, this does not wait until a whole segment has
    * expired.
    */
-  async #expireRecords(topics: readonly TopicDescription[]): Promise<void> {
+  async #expireRecords(topics: readonly TopicDescription[], ms: number): Promise<void> {
     const admin = this.#cluster.ottla.admin();
     const described = await admin.describeConfigs(topics.map(({ name }) => ({ topic: name })));
     const limitsMs = new Map(topics.map(({ name }, at) => [name, retentionMs(described[at]?.configs ?? [])]));
-    const hasDefault = (at: number): boolean => described[at]?.configs.find(({ name }) => name === "retention.ms")?.source === "default";
-    const keepingJobs = new Set(topics.flatMap(({ name }, at) => (hasDefault(at) && !this.#cluster.isImitation ? name : [])));
     const expiring = topics.filter(({ name }) => Number.isFinite(limitsMs.get(name)));
     if (expiring.length === 0) return;
+    // The time until which a topic is kept for its delayed jobs comes closer too.
+    for (const { resource, configs } of described) {
+      const dueMs = Number(valueOf(configs, DELAYED_JOBS_UNTIL) ?? -1);
+      if (dueMs >= 0) await admin.alterConfigs([{ resource, set: { [DELAYED_JOBS_UNTIL]: String(Math.max(-1, Math.ceil(dueMs - ms))) } }]);
+    }
     // A frozen broker would never answer, so only the leaders are asked.
     const leaders = new Set(expiring.flatMap(({ partitions }) => partitions.map(({ leader }) => leader)));
     const held = this.#cluster.brokers.flatMap((broker) => (leaders.has(broker.nodeId) ? broker.heldOffsets() : []));
@@ -75,17 +78,13 @@ export class TimeSkipper {
     // Records can be deleted only from the start of a partition. So `before`, the offset below which to delete, stops at the first
     // unexpired record.
     const deletions = new Map<string, { topic: string; partition: number; before: number; foundUnexpired: boolean }>();
-    for await (const { topic, partition, offset, timestamp, headers } of consumer) {
+    for await (const { topic, partition, offset, timestamp } of consumer) {
       const partitionKey = `${topic} ${partition}`;
       const deletion = getOrCreate(deletions, partitionKey, () => ({ topic, partition, before: offset, foundUnexpired: false }));
       // Each call of `pass` ages the records that existed then: those below the end offset that it noted.
       const passedMs = this.#jumps.reduce((sum, { ms, ends }) => sum + (offset < (ends.get(partitionKey) ?? 0) ? ms : 0), 0);
-      const keptFrom = heldFrom.get(partitionKey) ?? Infinity;
-      // Until a topic has a share group, the default retention counts the age of a delayed job from the time at which it is due.
-      const dueMs =
-        keptFrom === Infinity && keepingJobs.has(topic) ? Number(String(headers.find(({ key }) => key === DELIVER_AT)?.value)) : 0;
-      const ageMs = Date.now() - Math.max(timestamp, dueMs || 0) + passedMs;
-      if (ageMs <= (limitsMs.get(topic) ?? Infinity) || offset >= keptFrom) deletion.foundUnexpired = true;
+      const ageMs = Date.now() - timestamp + passedMs;
+      if (ageMs <= (limitsMs.get(topic) ?? Infinity) || offset >= (heldFrom.get(partitionKey) ?? Infinity)) deletion.foundUnexpired = true;
       else if (!deletion.foundUnexpired) deletion.before = offset + 1;
     }
     const partitions = [...deletions.values()].map(({ topic, partition, before }) => ({ topic, partition, before }));

@@ -1,14 +1,21 @@
 import { type Admin, AdminError, type TopicDescription, type TopicPartition } from "@ottla/client";
+import { DELAYED_JOBS_UNTIL } from "@ottla/protocol";
 import { pollUntil } from "../operations/waiting.ts";
 
 /** How long the leaders may take to learn of a changed `cleanup.policy`. */
 const POLICY_MS = 10_000;
 
-/** Deletes all records of these topics. A compacted topic permits that only while its policy includes `delete`. */
+/**
+ * Deletes all records of these topics, and the due time of their delayed jobs.
+ * A compacted topic permits that only while its policy includes `delete`.
+ */
 export async function emptyTopics(admin: Admin, topics: readonly TopicDescription[]): Promise<void> {
   const all = topics.flatMap(({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition })));
   if (all.length === 0) return;
   if (!(await tryDelete(admin, all))) await emptyCompacted(admin, all);
+  const resources = topics.map(({ name }) => ({ topic: name }));
+  for (const { resource, configs } of await admin.describeConfigs(resources, { names: [DELAYED_JOBS_UNTIL] }))
+    if (configs.some(({ value }) => value !== "-1")) await admin.alterConfigs([{ resource, set: { [DELAYED_JOBS_UNTIL]: null } }]);
 }
 
 async function emptyCompacted(admin: Admin, partitions: readonly TopicPartition[]): Promise<void> {

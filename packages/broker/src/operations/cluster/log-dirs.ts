@@ -39,7 +39,7 @@ export async function describeLogDirs(
     // The answer also reports when the first of this node's TLS certificates expires, and which of its limits are near.
     certificateEndsMs: components.certificateEndsMs() ?? undefined,
     nearLimits: components.nearLimits(),
-    shareGroupHolds: components.retentionHolds.all(),
+    shareGroupHolds: components.retentionHolds.all().map((hold) => ({ ...hold, dueMs: hold.dueMs })),
     directory: components.directory.path,
     lastScrubMs: components.directory.lastScrubMs ?? undefined,
     diskWaitMs: Math.floor(components.diskWaitMs()) || undefined,

@@ -1,6 +1,6 @@
 import { getOrCreate } from "@ottla/host";
 import { majority, replicationFactor, requiredRights } from "@ottla/metadata";
-import { pb, ProtocolError } from "@ottla/protocol";
+import { DELAYED_JOBS_UNTIL, pb, ProtocolError } from "@ottla/protocol";
 import {
   brokerSettingName,
   describeBrokerConfig,
@@ -91,6 +91,8 @@ export function topicConfigEntries(
   const effective = topicConfigs.size === 0 ? [...nodeValues.values()] : describeTopicConfig(inheriting(), topicConfigs);
   return effective.map((row): ConfigEntry => {
     const { name } = row;
+    // Tools that manage topics remove the topic's own settings that their files lack, which would give up the delayed jobs.
+    if (name === DELAYED_JOBS_UNTIL) return entryOf(row, [{ name, value: row.value ?? null, source: configSource.default }]);
     const brokerName = brokerSettingName(name);
     const synonyms: ConfigSynonym[] = [];
     if (row.source === pb.ConfigSource.SOURCE_TOPIC) synonyms.push({ name, value: row.value ?? null, source: configSource.topic });

@@ -217,7 +217,7 @@ function withSchemasChecked(partition: Partition, prepared: PreparedBatch, scan:
   return error === null ? prepared : { ...prepared, schemaError: withoutStack(error) };
 }
 
-function leadershipEnded({ index, topicName }: Partition): ProtocolError {
+export function leadershipEnded({ index, topicName }: Partition): ProtocolError {
   const text = `Cannot append to partition ${index} of topic ${topicName}: its leader changed while the batch was being checked; send it again`;
   return new ProtocolError("NOT_LEADER_OR_FOLLOWER", text, { notAppended: true });
 }

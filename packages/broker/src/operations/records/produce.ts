@@ -1,14 +1,15 @@
-import { isReleasable, releaseBuffer } from "@ottla/host";
+import { isReleasable, messageOf, releaseBuffer } from "@ottla/host";
 import { requiredRights } from "@ottla/metadata";
 import { type pb, ProtocolError, recordCountOf, type Uuid } from "@ottla/protocol";
 import type { AppendedBatch } from "../../partition/environment.ts";
+import { UnstoredDueTimeError } from "../../partition/leader/delivery-time.ts";
 import type { Partition } from "../../partition/partition.ts";
 import type { ProducedBatch } from "../../partition/producers/producers.ts";
 import { authorizationError, topicAuthorizer } from "../../access/checks.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { asProtocolError, findPartition, leaderHint, isNotLeaderError } from "../find-partition.ts";
-import type { PreparedBatch } from "./batch-preparation.ts";
+import { leadershipEnded, type PreparedBatch } from "./batch-preparation.ts";
 import { withoutStackTracesIfMany } from "../../bulk.ts";
 import { clientKey } from "../topics/topic-clients.ts";
 import { isTransactional, type ProducerOfBatch } from "../transactions/transaction-starts.ts";
@@ -164,6 +165,7 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
     clients.record(topicId, clientKey(context, "write"), nowMs, recordCountOf(records), records.length);
     return { baseOffset, appendTimeMs, acknowledged, logStartOffset: partition.startOffset };
   } catch (cause) {
+    if (cause instanceof UnstoredDueTimeError && refusal === null) return appendOnceKept(call, batch, transaction, prepared, cause);
     refusedBatches.add(topic, index, records);
     // A producer whose batches are rejected, or forwarded to the leader, uses the topic too.
     clients.record(topicId, clientKey(context, "write"), nowMs, 0, 0);
@@ -176,6 +178,26 @@ function append(call: ProduceCall, batch: ProducePartition, transaction: number 
     const outcome = error.error === "KAFKA_STORAGE_ERROR" && !error.notAppended ? "unknown" : "not-appended";
     return { error, outcome, leader: isNotLeaderError(error) ? leaderHint(components, topicId, index) : undefined };
   }
+}
+
+/** Appends a job that is due beyond the default retention, after the controllers have stored that the topic must be kept for it. */
+async function appendOnceKept(
+  call: ProduceCall,
+  batch: ProducePartition,
+  transaction: number | null,
+  prepared: PreparedBatch | null,
+  unstored: UnstoredDueTimeError,
+): Promise<ProducedPartition> {
+  const partition = findPartition(call.components, batch.topicId, batch.partition);
+  const leader = partition.requireLeader();
+  let refusal: ProtocolError | null;
+  try {
+    refusal = (await leader.replica.environment.shareHolds.keepJobsUntil(leader, unstored.dueMs)) ? null : unstored;
+  } catch (error) {
+    const text = `Cannot append to ${leader.replica.name} until the controllers have stored when its delayed jobs are due; try again: ${messageOf(error)}`;
+    refusal = new ProtocolError("NOT_ENOUGH_REPLICAS", text, { notAppended: true });
+  }
+  return append(call, { ...batch, refusal: partition.leader === leader ? refusal : leadershipEnded(partition) }, transaction, prepared);
 }
 
 /**

@@ -73,8 +73,8 @@ export class Leader {
   hasProposedTiering = false;
   /** Whether this leader has appended anything but transaction markers, which any later leader would write again. */
   hasTakenRecords = false;
-  /** Whether this leader may have appended a delayed job. If not, retention need not search the records from {@link startOffset} on. */
-  mayHaveTakenDelayedJobs = false;
+  /** Stands in for the topic's `delayedJobsUntilMs` if the active controller is too old to store it, and a share group keeps the jobs. */
+  unstoredJobsUntilMs = -1;
   /** The appended batches that wait for their acknowledgement. */
   readonly #acknowledgements: Acknowledgements;
   readonly #streams = new Set<FollowerStream>();
@@ -226,7 +226,8 @@ export class Leader {
       checkTimestamps(batch, times, settings, nowMs);
       this.#warnIfExpired(times.latest, nowMs);
     }
-    checkDeliveryTime(times, appendTimeMs, settings, nowMs);
+    const keptUntilMs = settings.hasDefaultRetention ? Math.max(settings.delayedJobsUntilMs, this.unstoredJobsUntilMs) : -1;
+    if (times.latestDeliverAtMs > keptUntilMs) checkDeliveryTime(times, appendTimeMs, settings, nowMs);
     this.#requireSpace();
     if (acks === -1 && this.#hasTooFewInSync)
       throw tooFewInSync(name, this.inSync.committed.length, this.#record.replicas.length, this.minInSync);
@@ -243,11 +244,9 @@ export class Leader {
     else correctMaxTimestamp(batch, times.latest);
     const { baseOffset, lastOffset } = log.append(batch, this.epoch);
     this.hasTakenRecords = true;
-    const isUnchecked = header.codec !== "none" && checked === null;
-    if (times.latestDeliverAtMs > 0 || isUnchecked) this.mayHaveTakenDelayedJobs = true;
     producers.record(header, baseOffset, nowMs, appendTimeMs, this.epoch);
     metrics.recordAppend(header.recordCount, batch.length);
-    if (isUnchecked) metrics.uncheckedBatches++;
+    if (header.codec !== "none" && checked === null) metrics.uncheckedBatches++;
     return {
       baseOffset,
       appendTimeMs,
@@ -269,7 +268,6 @@ export class Leader {
       for (const { header, bytes } of batches) {
         log.append(bytes, this.epoch);
         this.hasTakenRecords = true;
-        this.mayHaveTakenDelayedJobs = true;
         producers.record(header, header.baseOffset, nowMs, -1, this.epoch);
         metrics.recordAppend(header.recordCount, bytes.length);
         appendedBytes += bytes.length;

@@ -1,9 +1,8 @@
-import { ManualClock, memoryHost, silentLogger } from "@ottla/host";
-import { pb, ProtocolError, UUID_BYTES, uuidFromBytes } from "@ottla/protocol";
+import { ManualClock, silentLogger } from "@ottla/host";
+import { errorFields, pb, ProtocolError, UUID_BYTES, uuidFromBytes } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import type { ControllerLink } from "../../membership/link.ts";
 import type { Leader } from "../../partition/leader/leader.ts";
-import type { Partition } from "../../partition/partition.ts";
 import { RetentionHolds } from "./retention-holds.ts";
 
 const [JOBS, EVENTS] = [new Uint8Array(UUID_BYTES).fill(1), new Uint8Array(UUID_BYTES).fill(2)];
@@ -14,6 +13,7 @@ function broker() {
   const clock = new ManualClock();
   const controllers = { state: "current" as "current" | "older" | "down", commands: 0 };
   const older = {
+    alterConfigs: { resources: [errorFields(new ProtocolError("INVALID_CONFIG", "Topics have no such setting"))] },
     listGroups: { groups: [{ group: "workers", type: pb.GroupType.SHARE }] },
     describeShareOffsets: { partitions: [{ topicId: JOBS }] },
   };
@@ -25,21 +25,19 @@ function broker() {
     if (reply === undefined) throw new ProtocolError("UNSUPPORTED_VERSION", `Unknown command ${kind}`);
     return reply;
   };
-  let leader: Leader;
   const holds = new RetentionHolds({
     clock,
     logger: silentLogger,
     controllerLink: () => ({ command, contact: { throwIfLost() {} } }) as unknown as ControllerLink,
     partitions: () => [],
-    codecs: memoryHost({ seed: 1 }).codecs,
-    partition: () => ({ leader, startOffset: 0 }) as Partition,
   });
-  const mayDelete = async (topicId: Uint8Array, index = 0): Promise<boolean> => {
-    const replica = { topicId: uuidFromBytes(topicId), index, settings: { hasDefaultRetention: true, retentionMs: 1 } };
-    leader = { replica, startOffset: 0 } as unknown as Leader;
-    return (await holds.heldFrom(leader, 1)) > 0;
+  const leaderOf = (topicId: Uint8Array, index = 0): Leader => {
+    const settings = { hasDefaultRetention: true, retentionMs: 1, delayedJobsUntilMs: -1 };
+    return { replica: { topicId: uuidFromBytes(topicId), index, settings } } as unknown as Leader;
   };
-  return { clock, controllers, mayDelete };
+  const mayDelete = async (topicId: Uint8Array, index = 0): Promise<boolean> => (await holds.heldFrom(leaderOf(topicId, index), 1)) > 0;
+  const keepsJob = (topicId: Uint8Array): Promise<boolean> => holds.keepJobsUntil(leaderOf(topicId), MINUTE_MS);
+  return { clock, controllers, mayDelete, keepsJob };
 }
 
 test("one request to the controllers serves all partitions that have no share group", async () => {
@@ -52,6 +50,14 @@ test("under an active controller of an older release, only topics with share gro
   const { controllers, mayDelete } = broker();
   controllers.state = "older";
   expect([await mayDelete(EVENTS), await mayDelete(JOBS)]).toEqual([true, false]);
+});
+
+test("under an active controller of an older release, a long delay needs a share group, and without controllers it fails", async () => {
+  const { controllers, keepsJob } = broker();
+  controllers.state = "older";
+  expect([await keepsJob(EVENTS), await keepsJob(JOBS)]).toEqual([false, true]);
+  controllers.state = "down";
+  await expect(keepsJob(EVENTS)).rejects.toThrow("No controller answers");
 });
 
 test("the default retention waits for the controllers however long they are away, since any topic may have got a share group", async () => {

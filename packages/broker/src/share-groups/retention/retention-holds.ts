@@ -1,13 +1,21 @@
 import { setMaxListeners } from "node:events";
-import { type Logger, messageOf } from "@ottla/host";
+import { type Clock, type Logger, messageOf } from "@ottla/host";
 import { type BoundUsage, usageOfFixed } from "@ottla/metadata";
-import { distinctHolds, holdLine, holdNeedsAttention, type pb, type ShareHold, uuidToBytes } from "@ottla/protocol";
+import {
+  DELAYED_JOBS_UNTIL,
+  distinctHolds,
+  errorName,
+  holdLine,
+  holdNeedsAttention,
+  pb,
+  type ShareHold,
+  uuidToBytes,
+} from "@ottla/protocol";
 import { ClientWarnings } from "../../client-warnings.ts";
 import type { ControllerLink } from "../../membership/link.ts";
 import type { ShareGroupHolds } from "../../partition/environment.ts";
 import type { Leader } from "../../partition/leader/leader.ts";
 import type { Partition } from "../../partition/partition.ts";
-import { DelayedJobs, type SearchComponents } from "./delayed-jobs.ts";
 import { ShareTopics } from "./share-topics.ts";
 import { survivingEnd } from "../progress/starting-point.ts";
 
@@ -16,8 +24,14 @@ const WARN_EVERY_MS = 600_000;
 /** Limits on the holds that are remembered for one partition, and that are reported for the broker. */
 const HOLDS_PER_PARTITION_MAX = 10;
 const HOLDS_MAX = 100;
+const DAY_MS = 86_400_000;
+/** A job that is due later than this probably has a wrong time. */
+const PLAUSIBLE_DELAY_MS = 366 * DAY_MS;
+/** How long expired records may wait for a first worker before that needs attention. */
+const FIRST_WORKER_MS = 30 * DAY_MS;
 
-interface HoldComponents extends SearchComponents {
+interface HoldComponents {
+  readonly clock: Clock;
   readonly logger: Logger;
   controllerLink(): Pick<ControllerLink, "command" | "contact">;
   partitions(): readonly Partition[];
@@ -40,7 +54,6 @@ export class RetentionHolds implements ShareGroupHolds {
   readonly #warnings: ClientWarnings;
   readonly #held = new WeakMap<Leader, Held>();
   readonly #topics: ShareTopics;
-  readonly #delayedJobs: DelayedJobs;
   readonly #closed = new AbortController();
 
   constructor(components: HoldComponents) {
@@ -49,7 +62,6 @@ export class RetentionHolds implements ShareGroupHolds {
     this.#components = components;
     this.#warnings = new ClientWarnings(components.clock, components.logger, WARN_EVERY_MS);
     this.#topics = new ShareTopics(components.clock, () => components.controllerLink(), this.#closed.signal);
-    this.#delayedJobs = new DelayedJobs(components, this.#closed.signal);
   }
 
   /** Refreshes the list of topics with share groups, so that a retention check uses no list from before it began. */
@@ -61,16 +73,15 @@ export class RetentionHolds implements ShareGroupHolds {
     const { settings, topicId, topicName: topic, name } = leader.replica;
     if (!settings.hasDefaultRetention) return Infinity;
     let backlogs: pb.ShareBacklog[];
-    let from: number;
     try {
       backlogs = (await this.#topics.has(topicId)) ? await this.#read(leader) : [];
-      from = backlogs.length > 0 ? Infinity : await this.#delayedJobs.firstKept(leader, expiredTo);
     } catch (error) {
       const text = `The default retention deletes nothing of ${name} until it is known which of its records are unfinished jobs: ${messageOf(error)}`;
       if (!this.#closed.signal.aborted) this.#warnings.warn("read", { partition: name }, text);
       return 0;
     }
-    const holds: ShareHold[] = from < expiredTo ? [{ group: "", topic, reason: "delayed-jobs" }] : [];
+    const holds = backlogs.length === 0 ? this.#holdsWithoutGroup(leader, expiredTo) : [];
+    let from = holds.length > 0 ? 0 : Infinity;
     for (const { progress, startOffset, firstOverdueOffset, hasMembers, hasSubscribers } of backlogs) {
       if (progress === undefined) continue;
       // After an unclean election, new records may have offsets that the group has stored as finished.
@@ -85,6 +96,24 @@ export class RetentionHolds implements ShareGroupHolds {
     if (holds.length === 0) this.#held.delete(leader);
     else this.#held.set(leader, { from, expiredTo, holds: distinctHolds(holds).slice(0, HOLDS_PER_PARTITION_MAX) });
     return from;
+  }
+
+  async keepJobsUntil(leader: Leader, dueMs: number): Promise<boolean> {
+    const { topicId, topicName: name } = leader.replica;
+    // With whole days, a steady stream of jobs with the same delay needs the controllers once a day.
+    const untilMs = Math.min(Math.ceil(dueMs / DAY_MS) * DAY_MS, Number.MAX_SAFE_INTEGER);
+    const changes = [{ name: DELAYED_JOBS_UNTIL, operation: pb.AlterOperation.ALTER_SET, value: String(untilMs) }];
+    const command = { resources: [{ type: pb.ResourceType.RESOURCE_TOPIC, name, changes, replace: false }], validateOnly: false };
+    const link = this.#components.controllerLink();
+    link.contact.throwIfLost();
+    const [result] = (await link.command("alterConfigs", command, TIMEOUT_MS, { signal: this.#closed.signal })).resources;
+    if (leader.replica.settings.delayedJobsUntilMs >= dueMs) return true;
+    if (result === undefined || errorName(result.errorCode) !== "INVALID_CONFIG")
+      throw new Error(result?.errorMessage || `${DELAYED_JOBS_UNTIL} has not risen`);
+    // The active controller is of an older release, which does not know the setting.
+    if (!(await this.#topics.has(topicId))) return false;
+    leader.unstoredJobsUntilMs = untilMs;
+    return true;
   }
 
   /** What share groups kept of a partition at the last check; undefined if nothing, or if this broker does not lead it. */
@@ -113,6 +142,17 @@ export class RetentionHolds implements ShareGroupHolds {
 
   close(): void {
     this.#closed.abort(new Error("the broker is shutting down"));
+  }
+
+  /** The hold of a partition that has no share group, until its topic's delayed jobs have been due for the retention time. */
+  #holdsWithoutGroup({ replica: { settings, log, topicName: topic } }: Leader, expiredTo: number): ShareHold[] {
+    const { delayedJobsUntilMs: dueMs, retentionMs } = settings;
+    const nowMs = this.#components.clock.wallMs();
+    if (dueMs < 0 || nowMs >= dueMs + retentionMs) return [];
+    // While new jobs keep raising the time, it never passes. Then only the age of the records shows that no worker is coming.
+    const hasWaitedLong = log.startAfterRetention(nowMs - FIRST_WORKER_MS, expiredTo) > log.startOffset;
+    const isExpected = nowMs < dueMs && dueMs < nowMs + PLAUSIBLE_DELAY_MS && !hasWaitedLong;
+    return [{ group: "", topic, reason: isExpected ? "delayed-jobs" : "no-group", dueMs }];
   }
 
   async #read({ replica: { topicId, index, settings } }: Leader): Promise<pb.ShareBacklog[]> {

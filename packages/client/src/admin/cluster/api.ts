@@ -69,10 +69,13 @@ export interface ShareGroupHold {
   readonly group: string;
   readonly topic: string;
   /**
-   * The group has no workers, its workers read only other topics, or they are behind. The other two need no attention: with `delayed-jobs`
-   * nothing is overdue, and `paused` ends at the topic's `retention.paused.until.ms`, which a restore sets.
+   * The group has no workers, its workers read only other topics, or they are behind. With `no-group`, delayed jobs have no share group,
+   * and are overdue, a month past the retention, or due in more than a year. The other two need no attention: with `delayed-jobs` nothing
+   * is overdue, and `paused` ends at the topic's `retention.paused.until.ms`, which a restore sets.
    */
-  readonly reason: "no-workers" | "other-topics" | "behind" | "paused" | "delayed-jobs";
+  readonly reason: "no-workers" | "other-topics" | "behind" | "no-group" | "paused" | "delayed-jobs";
+  /** In a topic without a share group, the time by which all delayed jobs are due, in milliseconds since the Unix epoch. */
+  readonly dueMs?: number;
 }
 
 /** Something that grows, and has reached 80 % of its limit or more. */

@@ -42,8 +42,8 @@ export async function describeLogDirs(
 }
 
 /** A reason from a later release counts as "behind", which suggests deleting nothing. */
-function describeShareGroupHold({ group, topic, reason }: pb.ShareGroupHold): ShareGroupHold {
-  return { group, topic, reason: shareHoldReasons.find((known) => known === reason) ?? "behind" };
+function describeShareGroupHold({ group, topic, reason, dueMs }: pb.ShareGroupHold): ShareGroupHold {
+  return { group, topic, reason: shareHoldReasons.find((known) => known === reason) ?? "behind", ...(dueMs !== undefined && { dueMs }) };
 }
 
 function describeGap({ from, until, lost, givenUp, file }: pb.LogGap): NonNullable<LogDirPartition["gaps"]>[number] {

@@ -121,7 +121,7 @@ export const clientFields: Readonly<Record<string, Readonly<Record<string, strin
   DescribeLogDirsCall: { partitions: "TopicPartition[]", withSegments: "SegmentsWanted?" },
   SegmentsWanted: {  },
   DescribeLogDirsAnswer: { directory: "string", totalBytes: "uint64", freeBytes: "uint64", partitions: "LogDirPartition[]", certificateEndsMs: "uint64?", nearLimits: "NearLimit[]", segments: "SegmentListing?", shareGroupHolds: "ShareGroupHold[]", lastScrubMs: "uint64?", diskWaitMs: "uint64?", failedLogs: "uint32?" },
-  ShareGroupHold: { group: "string", topic: "string", reason: "string" },
+  ShareGroupHold: { group: "string", topic: "string", reason: "string", dueMs: "uint64?" },
   SegmentListing: { partitions: "PartitionSegments[]" },
   PartitionSegments: { topicId: "bytes", partition: "uint32", segments: "LogSegment[]", heldFrom: "uint64?" },
   LogSegment: { baseOffset: "uint64", endOffset: "uint64", sizeBytes: "uint64", ageMs: "sint64", active: "bool" },

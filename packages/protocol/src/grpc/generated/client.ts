@@ -5225,11 +5225,13 @@ export interface ShareGroupHold {
   /** Empty if no share group is the cause. */
   group: string;
   topic: string;
-  /** "no-workers", "other-topics" (its workers read only other topics), "behind", or "paused" and "delayed-jobs", which need no attention. */
+  /** "no-workers", "other-topics" (its workers read only other topics), "behind", "no-group", or "paused" and "delayed-jobs", which need no attention. */
   reason: string;
+  /** For delayed jobs in a topic without a share group: the time by which all of them are due. */
+  dueMs: number | undefined;
 }
 export const ShareGroupHold: MessageType<ShareGroupHold> = messageType<ShareGroupHold>({
-  empty: () => ({ group: "", topic: "", reason: "" }),
+  empty: () => ({ group: "", topic: "", reason: "", dueMs: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("ShareGroupHold");
@@ -5243,12 +5245,16 @@ export const ShareGroupHold: MessageType<ShareGroupHold> = messageType<ShareGrou
         case 26:
           m.reason = r.string("ShareGroupHold.reason");
           break;
+        case 32:
+          m.dueMs = r.uint64("ShareGroupHold.dueMs");
+          break;
         default:
           r.skip(tag, "ShareGroupHold");
       }
     }
   },
   write: (w, m) => {
+    if (m.dueMs !== undefined) w.uint64(m.dueMs, "ShareGroupHold.dueMs").tag(32);
     if (m.reason !== "") w.string(m.reason).tag(26);
     if (m.topic !== "") w.string(m.topic).tag(18);
     if (m.group !== "") w.string(m.group).tag(10);
