@@ -82,3 +82,34 @@ test("after its entry broker has stopped, one fetch of a consumer fails, so that
   const connection = await at.connect(at.nodes.program, await at.entryBrokerOf(at.nodes.program, (stopped % 3) + 1));
   expect([await at.fetch(connection), await at.fetch(connection)]).toEqual(["NOT_LEADER_OR_FOLLOWER", "NONE"]);
 });
+
+test.for([
+  { partitions: "all partitions", assignments: [[1, 2]] },
+  {
+    partitions: "some partitions",
+    assignments: [
+      [1, 2],
+      [2, 1],
+    ],
+  },
+])(
+  "at a broker that leads $partitions, one fetch fails when another broker stops, which may be the coordinator",
+  slow,
+  async ({ assignments }) => {
+    await using at = await start(assignments);
+    const connection = await at.connect(at.nodes.program, 1);
+    expect(await at.fetch(connection)).toBe("NONE");
+    await at.nodes.stop(3);
+    expect([await at.fetch(connection), await at.fetch(connection)]).toEqual(["NOT_LEADER_OR_FOLLOWER", "NONE"]);
+  },
+);
+
+test("a consumer that is busy when its broker begins to stop still gets the failed fetch, and no closed connection", slow, async () => {
+  await using at = await start(rotated);
+  const connection = await at.connect(at.nodes.program, 1);
+  await at.fetch(connection);
+  const stopped = at.nodes.running.get(1)?.close() as Promise<void>;
+  await at.nodes.clock.advance(300);
+  expect(await at.fetch(connection)).toBe("NOT_LEADER_OR_FOLLOWER");
+  await at.nodes.clock.run(stopped);
+});

@@ -1,3 +1,4 @@
+import type { DialledConnection } from "@ottla/host";
 import type { Settings } from "@ottla/node";
 import { countRecords, errorName, kafka } from "@ottla/protocol";
 import { RACK_AWARE_SELECTOR } from "@ottla/settings";
@@ -28,13 +29,12 @@ async function start(assignments: number[][], settings: Settings = {}) {
   const admin = ottla.admin();
   await clock.run(admin.createTopic({ name: topic, assignments, configs: { "min.insync.replicas": "1" } }));
   const producer = ottla.producer();
+  const limits = { maxFrameBytes: 64 << 20, signal: new AbortController().signal };
+  let dialled: Promise<DialledConnection> | undefined;
   async function ask<Written, Read>(api: kafka.Api<unknown, never, Written, Read>, version: number, request: Written): Promise<Read> {
-    const options = { maxFrameBytes: 64 << 20, signal: new AbortController().signal };
-    const connection = await program.network.dialFramed({ host: "node-1", port: 9092 }, options);
+    const connection = await (dialled ??= program.network.dialFramed({ host: "node-1", port: 9092 }, limits));
     await connection.send(kafka.encodeRequest(api, version, { correlationId: 1, clientId, unknownTags: [] }, request));
-    const { value } = await connection.frames[Symbol.asyncIterator]().next();
-    connection.close();
-    return kafka.decodeResponse(api, version, value as Uint8Array).body;
+    return kafka.decodeResponse(api, version, (await connection.frames[Symbol.asyncIterator]().next()).value as Uint8Array).body;
   }
   let lastThrottleMs = 0;
   return {
@@ -181,6 +181,8 @@ test("a transaction in doubt is reported to a consumer whose entry broker follow
   expect(await clock.run(admin.describeTopics([topic]))).toMatchObject([
     { partitions: [{ leader: 2, inSyncReplicas: expect.arrayContaining([1, 2]) }] },
   ]);
+  // Node 3 is down, so the first fetch only sends the consumer to its coordinator.
+  await clock.run(at.fetch());
   expect(await clock.run(at.fetch())).toEqual(["KAFKA_STORAGE_ERROR"]);
 });
 
@@ -232,6 +234,8 @@ test("an idle consumer asks the other leaders only a few times while one of its 
       .find(({ name }) => name === "kafka_network_requestmetrics_requests_total");
     return requests?.type === "counter" ? (requests.values.find(({ labels }) => labels?.["request"] === "Fetch")?.value ?? 0) : NaN;
   };
+  // The first fetch after a broker has stopped only sends the consumer to its coordinator.
+  await at.clock.run(at.fetch());
   const before = fetchesAtLeader();
   expect(await at.clock.run(at.fetch())).toEqual([0, "NOT_LEADER_OR_FOLLOWER"]);
   expect(fetchesAtLeader() - before).toBeGreaterThan(0);

@@ -158,6 +158,7 @@ export class ClientConnections {
   async drain(): Promise<void> {
     this.#closed = true;
     this.#closeUnauthenticated();
+    await this.#broker.kafkajs.letConsumersLeave(this.#connections);
     await Promise.all([...this.#connections].map((connection) => connection.drain()));
   }
 

@@ -7,8 +7,8 @@ import { brokerFor } from "../kafka/rendezvous.ts";
 type EntryComponents = Components<"config" | "controllerLink" | "image" | "nodeId">;
 
 /**
- * Chooses the entry broker of each client, by its address and its client id. Behind a proxy two brokers may see different addresses, and so
- * choose differently. That does no harm, because every broker serves a client that takes it for its entry broker.
+ * Chooses the entry broker of each client, by its address and its client id. Behind a proxy two brokers may see different addresses, and
+ * choose differently. So every broker serves a client that takes it for its entry broker.
  */
 export class EntryBrokers {
   readonly #components: EntryComponents;
@@ -31,20 +31,20 @@ export class EntryBrokers {
     return brokerFor(keyOf(context), this.#candidates(context));
   }
 
-  /** The node id of the broker that would be chosen if no broker had failed or were stopping. */
-  withoutFailures(context: RequestContext): number | undefined {
-    const failed = this.#components.image.brokers.values().filter(({ fenced, shuttingDown }) => fenced || shuttingDown);
-    return brokerFor(keyOf(context), [...this.#candidates(context), ...failed])?.nodeId;
+  /** The node ids of the brokers that have failed or are stopping. This broker is one of them while it is cut off from the controllers. */
+  lost(): Set<number> {
+    const { image, nodeId, controllerLink } = this.#components;
+    const lost = new Set(controllerLink.contact.lost ? [nodeId] : []);
+    for (const broker of image.brokers.values()) if (broker.fenced || broker.shuttingDown) lost.add(broker.nodeId);
+    return lost;
   }
 
   #candidates(context: RequestContext): pb.BrokerEndpoint[] {
-    const { image, nodeId, controllerLink } = this.#components;
-    const healthy = image.brokers
+    const lost = this.lost();
+    const healthy = this.#components.image.brokers
       .values()
-      .filter(
-        (broker) => !broker.shuttingDown && broker.demotion === undefined && !(broker.nodeId === nodeId && controllerLink.contact.lost),
-      )
-      .map((broker) => broker.nodeId);
+      .filter(({ nodeId, demotion }) => !lost.has(nodeId) && demotion === undefined)
+      .map(({ nodeId }) => nodeId);
     const endpoints = endpointsOf(this.#components, context, healthy);
     // No other client needs a broker that leads nothing, so clients may be unable to reach it, for example because it has just joined.
     const leaders = this.#currentLeaders();

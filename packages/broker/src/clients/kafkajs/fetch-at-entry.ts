@@ -20,13 +20,13 @@ const PAUSE_MAX_MS = 1000;
 /**
  * Fetch for a client whose entry broker this is. A change of leaders is hidden from the client unless it outlasts the fetch, because kafkajs
  * would rejoin its group.
- * @param hasEntryBrokerChanged true once after each change. The fetch then fails, because only that makes kafkajs find its new coordinator
+ * @param mayHaveLostCoordinator asked before and after each wait; if it returns true, the fetch fails
  */
 export async function fetchAtEntry(
   broker: RelayComponents,
   context: RequestContext,
   asked: FetchRequest,
-  hasEntryBrokerChanged: () => boolean,
+  mayHaveLostCoordinator: () => boolean,
 ): Promise<FetchAnswer> {
   const { clock, config } = broker.components;
   // The client's rack is ignored if it is this broker's own, because the leader would redirect the client here, in a loop.
@@ -38,14 +38,14 @@ export async function fetchAtEntry(
   const leftMs = (): number => (context.draining.aborted ? 0 : Math.max(0, Math.floor(untilMs - clock.monotonicMs())));
   const failedHere = new Set<FetchPartition>();
   for (;;) {
-    if (hasEntryBrokerChanged()) return entryBrokerChanged(asked);
+    if (mayHaveLostCoordinator()) return failedFetch(asked);
     const { answer, hasWaited } = await readAndWait(broker, context, request, failedHere, leftMs);
     if (answer.partitions.some(hasNews))
       return { ...answer, partitions: answer.partitions.map((each) => (isChangingLeader(each) ? NOTHING_FETCHED : each)) };
-    const hasChanged = hasEntryBrokerChanged();
-    if (!hasChanged && (leftMs() === 0 || (hasWaited && !answer.partitions.some(isChangingLeader)))) return answer;
+    const mustFail = mayHaveLostCoordinator();
+    if (!mustFail && (leftMs() === 0 || (hasWaited && !answer.partitions.some(isChangingLeader)))) return answer;
     answer.release(true);
-    if (hasChanged) return entryBrokerChanged(asked);
+    if (mustFail) return failedFetch(asked);
     request.onWait?.();
     // The leaders are asked again after a pause. It grows, because many consumers may be idle.
     await delay(clock, Math.min(Math.max(PAUSE_MIN_MS, waitMs - leftMs()), PAUSE_MAX_MS, leftMs()), context.signal);
@@ -85,8 +85,8 @@ async function readAndWait(
 }
 
 /** A response that makes kafkajs refresh its metadata and look for its coordinator. */
-function entryBrokerChanged({ partitions }: FetchRequest): FetchAnswer {
-  const error = new ProtocolError("NOT_LEADER_OR_FOLLOWER", "The entry broker of this client has changed: refresh the metadata");
+export function failedFetch({ partitions }: FetchRequest): FetchAnswer {
+  const error = new ProtocolError("NOT_LEADER_OR_FOLLOWER", "A broker has failed or is stopping: refresh the metadata");
   return { partitions: partitions.map(() => ({ ...NOTHING_FETCHED, error })), bytes: 0, release: () => {} };
 }
 

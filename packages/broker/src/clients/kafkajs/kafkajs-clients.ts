@@ -3,7 +3,7 @@
  * the records that now belong to them. So kafkajs is told that one broker, its entry broker, leads all partitions. Each send is then one
  * request, which is retried whole. The entry broker passes the requests on to the real leaders (ADR 0036).
  */
-import { getOrCreate } from "@ottla/host";
+import { delay, getOrCreate } from "@ottla/host";
 import type { ClientWarnings } from "../../client-warnings.ts";
 import type { ClientConnection } from "../client-connection.ts";
 import type { HandlerComponents } from "../client-protocol.ts";
@@ -13,6 +13,9 @@ import { KafkajsConnection, type KafkajsComponents } from "./kafkajs-connection.
 import { LeaderRequests } from "./leader-requests.ts";
 import { looksLikeKafkajs, type Requests } from "./recognize.ts";
 import { StandstillWatch } from "./standstill.ts";
+
+/** Enough for a consumer to finish and commit a batch, fetch once more, and ask for metadata. */
+const LEAVING_MS = 1000;
 
 /** The connections of a broker on which kafkajs was recognized. */
 export class KafkajsClients {
@@ -33,6 +36,15 @@ export class KafkajsClients {
   /** Call this when the broker begins to serve clients. */
   open(): void {
     this.#broker.standstill.start();
+  }
+
+  /**
+   * Call this before a stopping broker closes its connections. A consumer whose fetch fails moves to its next entry broker after one pause.
+   * If it finds its connection closed instead, it pauses twice.
+   */
+  async letConsumersLeave(connections: Iterable<ClientConnection>): Promise<void> {
+    const hasConsumer = Iterator.from(connections).some((connection) => this.#connections.get(connection)?.hasFetched);
+    if (hasConsumer) await delay(this.#broker.components.clock, LEAVING_MS);
   }
 
   close(): void {

@@ -7,7 +7,7 @@ import type { HandlerComponents } from "../client-protocol.ts";
 import type { KafkaRequest } from "../kafka/api.ts";
 import { deleteRecordsAtEntry, listOffsetsAtEntry } from "./calls-at-entry.ts";
 import type { EntryBrokers } from "./entry-broker.ts";
-import { fetchAtEntry } from "./fetch-at-entry.ts";
+import { failedFetch, fetchAtEntry } from "./fetch-at-entry.ts";
 import { Forwarder } from "./forwarder.ts";
 import { leaderOf, type PartitionId, type RelayComponents } from "./leader-requests.ts";
 import { PRODUCE_VERSION } from "./recognize.ts";
@@ -28,11 +28,15 @@ export class KafkajsConnection {
   #hasProduced = false;
   /** Whether the client has asked for a partition that another broker leads, and so seems to take this broker for its entry broker. */
   #usesEntryBroker = false;
-  /** The node id of the client's entry broker at the previous fetch. */
-  #entryAtLastFetch: number | undefined;
+  /** The brokers that had failed or were stopping at the previous fetch; null before the first. */
+  #lostBrokers: ReadonlySet<number> | null = null;
 
   constructor(broker: KafkajsComponents) {
     this.#broker = broker;
+  }
+
+  get hasFetched(): boolean {
+    return this.#lostBrokers !== null;
   }
 
   /**
@@ -40,7 +44,7 @@ export class KafkajsConnection {
    * allows topics to be created, while producers and consumers do by default.
    */
   metadata({ body, context }: KafkaRequest<kafka.MetadataRequest>, response: kafka.MetadataResponse): kafka.MetadataResponse {
-    const { components, clientWarnings } = this.#broker;
+    const { clientWarnings, entryBrokers } = this.#broker;
     const entry = this.entryBroker(context)?.nodeId;
     if (entry === undefined) return response;
     if (!body.allowAutoTopicCreation) {
@@ -49,12 +53,11 @@ export class KafkajsConnection {
       if (this.#hasProduced) clientWarnings.warn("unprotected kafkajs", { peer: context.peer, clientId: context.clientId }, text);
       return response;
     }
+    const lost = entryBrokers.lost();
     return {
       ...response,
-      // A consumer would keep connecting to a fenced coordinator, and would pause once more when that broker disappears from the list.
-      brokers: response.brokers.filter(
-        ({ nodeId }) => nodeId === components.nodeId || components.image.brokers.get(nodeId)?.fenced === false,
-      ),
+      // A consumer would keep connecting to a stopped coordinator, and would pause once more when that broker disappears from the list.
+      brokers: response.brokers.filter(({ nodeId }) => !lost.has(nodeId)),
       topics: response.topics.map((topic) => ({
         ...topic,
         partitions: topic.partitions.map((partition) => ({ ...partition, errorCode: 0, leaderId: entry })),
@@ -62,10 +65,7 @@ export class KafkajsConnection {
     };
   }
 
-  /**
-   * The entry broker is the client's coordinator too. A kafkajs consumer looks for a new coordinator only after a fetch has failed. If its
-   * coordinator were another broker and stopped, its fetches would still succeed, and it would not notice.
-   */
+  /** The entry broker is the client's coordinator too, so that the client depends on only one broker. */
   entryBroker(context: RequestContext): pb.BrokerEndpoint | undefined {
     const { entryBrokers } = this.#broker;
     return entryBrokers.isEnabled ? entryBrokers.of(context) : undefined;
@@ -84,9 +84,11 @@ export class KafkajsConnection {
   fetch(clientContext: RequestContext, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
     const { entryBrokers, operations } = this.#broker;
     const context = this.#withQuotaOfLeaders(clientContext, "consumer_byte_rate", request.partitions);
-    // A client that asks only for partitions which this broker leads may know the real leaders. It gets the responses that Kafka would give.
-    if (!entryBrokers.isEnabled || this.#leadsAll(request.partitions)) return operations.call("fetch", context, request);
-    return fetchAtEntry(this.#broker, context, request, () => this.#hasEntryBrokerChanged(context));
+    if (!entryBrokers.isEnabled) return operations.call("fetch", context, request);
+    if (!this.#leadsAll(request.partitions)) return fetchAtEntry(this.#broker, context, request, () => this.#mayHaveLostCoordinator());
+    // This client may know the real leaders, so nothing suggests that it has come here because another broker has failed.
+    this.#lostBrokers ??= entryBrokers.lost();
+    return this.#mayHaveLostCoordinator() ? failedFetch(request) : operations.call("fetch", context, request);
   }
 
   async listOffsets({ context, pending }: KafkaRequest<unknown>, call: pb.ListOffsetsCall): Promise<pb.ListOffsetsAnswer> {
@@ -103,12 +105,14 @@ export class KafkajsConnection {
     return this.#broker.entryBrokers.isEnabled ? deleteRecordsAtEntry(this.#broker, context, call, here) : here;
   }
 
-  /** True once for each change. On a new connection it is true if the client has come here because its usual entry broker has failed. */
-  #hasEntryBrokerChanged(context: RequestContext): boolean {
-    const { entryBrokers } = this.#broker;
-    const previous = this.#entryAtLastFetch ?? entryBrokers.withoutFailures(context);
-    this.#entryAtLastFetch = entryBrokers.of(context)?.nodeId ?? previous;
-    return this.#entryAtLastFetch !== previous;
+  /**
+   * True once after each broker that fails or stops. A kafkajs consumer looks for a new coordinator only after a fetch has failed, and would
+   * otherwise keep dialling the old one until it crashes. Any broker may be its coordinator, because its entry broker may have changed since.
+   */
+  #mayHaveLostCoordinator(): boolean {
+    const before = this.#lostBrokers ?? new Set();
+    this.#lostBrokers = this.#broker.entryBrokers.lost();
+    return !this.#lostBrokers.isSubsetOf(before);
   }
 
   #leadsAll(partitions: readonly PartitionId[]): boolean {
