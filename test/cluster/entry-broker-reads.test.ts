@@ -30,11 +30,13 @@ async function start(assignments: number[][], settings: Settings = {}) {
   await clock.run(admin.createTopic({ name: topic, assignments, configs: { "min.insync.replicas": "1" } }));
   const producer = ottla.producer();
   const limits = { maxFrameBytes: 64 << 20, signal: new AbortController().signal };
-  let dialled: Promise<DialledConnection> | undefined;
+  let connection: DialledConnection | undefined;
+  let frames: AsyncIterator<Uint8Array> | undefined;
   async function ask<Written, Read>(api: kafka.Api<unknown, never, Written, Read>, version: number, request: Written): Promise<Read> {
-    const connection = await (dialled ??= program.network.dialFramed({ host: "node-1", port: 9092 }, limits));
+    connection ??= await program.network.dialFramed({ host: "node-1", port: 9092 }, limits);
+    frames ??= connection.frames[Symbol.asyncIterator]();
     await connection.send(kafka.encodeRequest(api, version, { correlationId: 1, clientId, unknownTags: [] }, request));
-    return kafka.decodeResponse(api, version, (await connection.frames[Symbol.asyncIterator]().next()).value as Uint8Array).body;
+    return kafka.decodeResponse(api, version, (await frames.next()).value as Uint8Array).body;
   }
   let lastThrottleMs = 0;
   return {

@@ -102,8 +102,8 @@ test("the changes of format 17-changes are still known", async () => {
   expect(changes).toContainEqual(expect.objectContaining({ user: "User:ANONYMOUS", item: "alterBalance", after: "rate=123456" }));
 });
 
-test("a reader of format 17-markers is told of no removed tombstones where only markers were removed", async () => {
-  await using copy = await copyOf("17-markers");
+test("a reader of format 18 is told of no removed tombstones where only markers were removed", async () => {
+  await using copy = await copyOf("18");
   await using node = await startNode(copy.path);
   const response = await fetch(`http://${httpOf(node)}/api/topics/totals/records?from=1`);
   expect([response.status, response.headers.get("ottla-missed-tombstones")]).toEqual([200, null]);

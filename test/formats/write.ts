@@ -43,6 +43,7 @@ await fill(node.bootstrap);
 await joinGroups(node);
 await transact(node);
 await removeMarkers(node);
+await keepRecords(node);
 await admit(node);
 await share(node);
 await addSharedPartition(node);
@@ -248,6 +249,15 @@ async function removeMarkers({ bootstrap, kafkaBootstrap }: NodeProcess): Promis
     .alterConfigs([
       { resource: { topic: "totals" }, set: { "min.cleanable.dirty.ratio": "1", "delete.retention.ms": "9223372036854775807" } },
     ]);
+}
+
+/** Leaves a topic with an empty cleanup.policy, and the settings that hold retention back. */
+async function keepRecords({ bootstrap }: NodeProcess): Promise<void> {
+  await using ottla = new Ottla({ bootstrap });
+  const until = String(Date.UTC(2020, 3, 1));
+  const configs = { "cleanup.policy": "", "retention.paused.until.ms": until, "delayed.jobs.until.ms": until };
+  await ottla.admin().createTopic({ name: "ledger", partitions: 1, configs });
+  await ottla.producer().send("ledger", { value: "kept", timestamp: Date.UTC(2020, 2, 1) });
 }
 
 /** Leaves users, rules about who may do what, and quotas. */
