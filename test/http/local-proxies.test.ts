@@ -1,29 +1,39 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import fs from "node:fs";
 import { chmod, copyFile, mkdtemp, rm } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LocalProxies, nodeHost } from "@ottla/host";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 
-// A node that has a user of its own cannot list the sockets of other users' processes.
-vi.mock("node:fs/promises", async (original) => ({
-  ...(await original<object>()),
-  readdir: () => Promise.reject(new Error("EACCES")),
-}));
-// Other proxies may run on the machine.
-vi.mock("node:fs", async (original) => {
-  const fs = await original<typeof import("node:fs")>();
-  const isOwn = (pid: string): boolean => {
-    try {
-      return fs.readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("ottla-proxy-");
-    } catch {
-      return false;
-    }
+function isOwnProcess(pid: string): boolean {
+  try {
+    return fs.readFileSync(`/proc/${pid}/cmdline`, "utf8").includes("ottla-proxy-");
+  } catch {
+    return false;
+  }
+}
+
+/** Test files share their modules, which `vi.mock` would not reach, so this replaces Node's own functions until the result is disposed. */
+function limitViewOfProcesses(): Disposable {
+  const pids = fs.readdirSync("/proc").filter(isOwnProcess);
+  const spies = [
+    // Other proxies may run on the machine.
+    vi.spyOn(fs, "readdirSync").mockReturnValue(pids as never),
+    // A node that has a user of its own cannot list the sockets of other users' processes.
+    vi.spyOn(fs.promises, "readdir").mockRejectedValue(new Error("EACCES")),
+  ];
+  syncBuiltinESMExports();
+  return {
+    [Symbol.dispose]() {
+      for (const spy of spies) spy.mockRestore();
+      syncBuiltinESMExports();
+    },
   };
-  return { ...fs, readdirSync: (path: string) => fs.readdirSync(path).filter(isOwn) };
-});
+}
 
 const OTHER_USER = "setpriv --reuid 54322";
 
@@ -51,6 +61,7 @@ async function proxyOfOwnConnection({ halfCloses = false } = {}): Promise<string
     client.end();
     await once(socket.resume(), "end");
   }
+  using _view = limitViewOfProcesses();
   const name = await new LocalProxies(nodeHost().clock).nameAt(socket);
   socket.destroy();
   client.destroy();
