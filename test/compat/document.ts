@@ -162,7 +162,7 @@ Two kinds of late request have the same effect as on Kafka, with any client. A l
 
 On Kafka, kafkajs 2.2.4 can silently drop records: if one \`send\` goes to several brokers and one of them fails, its retry skips the others, even if the records now belong to them. Ottla prevents that. It tells each kafkajs producer and consumer that one broker leads all partitions. A send is then a single request, which is retried whole, and that *entry broker* passes requests on to the real leaders. kafkajs's admin sees the real leaders.
 
-The client's address and \`clientId\` decide which broker that is. The extra hop [costs some speed](../internals/adr/0036-kafkajs-sees-one-leader.md#cost), and a consumer pauses for some seconds when a broker stops or returns. The [drop-in](../guides/kafkajs.md) talks to the leaders directly. To let the original kafkajs do that too, and risk the loss, set \`kafkajs.entry.broker.enable=false\` on all brokers. While only some brokers have that setting, sends can fail.
+The client's address and \`clientId\` decide which broker that is. The extra hop [costs some speed](../internals/adr/0036-kafkajs-sees-one-leader.md#cost), and a consumer pauses for some seconds when a broker stops or returns. When a broker stops or fails, each consumer also rejoins its group, and continues at its committed offsets. The [drop-in](../guides/kafkajs.md) talks to the leaders directly. To let the original kafkajs do that too, and risk the loss, set \`kafkajs.entry.broker.enable=false\` on all brokers. While only some brokers have that setting, sends can fail.
 
 These faults of kafkajs remain, as on Kafka. The drop-in has none of them.
 

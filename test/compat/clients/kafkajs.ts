@@ -216,6 +216,11 @@ async function readAsMember(
         if (each.partition !== partition || Number(each.message.offset) < (offset ?? 0) || found.length === count) return;
         if (found.push(stored(each.message)) === count) resolve();
       };
+      // kafkajs rejoins its group after a failed fetch, and would continue at the committed offset.
+      consumer.on(consumer.events.GROUP_JOIN, () => {
+        const last = found.at(-1);
+        if (last !== undefined) consumer.seek({ topic, partition, offset: String(last.offset + 1) });
+      });
       consumer.run({ autoCommit: false, eachMessage }).catch(reject);
       if (offset !== undefined) consumer.seek({ topic, partition, offset: String(offset) });
     });
