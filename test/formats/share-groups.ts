@@ -30,7 +30,7 @@ export async function leaveShareProgress({ bootstrap }: NodeProcess): Promise<vo
   const copy = { ...place, endOffset: 8, blocks: [encodeShareBlock(0, runs, 16)], seenReset: 0 };
   for (const value of [
     { group: "repairing", partitions: [], copies: [copy] },
-    { group: "resetting", partitions: [{ ...place, startOffset: 7 }], copies: [] },
+    { group: "resetting", partitions: [{ ...place, startOffset: 7, mode: 0 }], copies: [] },
   ])
     await ottla.context.cluster.call("alterShareOffsets", { case: "alterShareOffsets", value });
 }

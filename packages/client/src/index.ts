@@ -58,6 +58,7 @@ export type {
   PartitionOwner,
   PartitionToReset,
   PlannedOffset,
+  ResetJobs,
   ResetOptions,
   ResetTarget,
   ShareProgress,

@@ -4,6 +4,7 @@ export { binaryText, type BinaryType, binaryTypes, guessBinaryType } from "./bin
 export { deletesMore, type DeletionEstimate, describeDeletion } from "./deletion-estimate.ts";
 export { acceptedForms, inUnit, plainSettingValue, type Unit, unitOfSetting } from "./units.ts";
 export { describeHold, holdNeedsAttention } from "./share-holds.ts";
+export { describeResetJobs } from "./reset-jobs.ts";
 export { gatherGroupFacts, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
 export { judgeGroup, limitToVisibleTopics } from "./group-verdict/judge-group.ts";
 export { describeOverdue } from "./overdue-schedule.ts";

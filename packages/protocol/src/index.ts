@@ -111,6 +111,7 @@ export {
   shareBlockForMirror,
   type ShareRun,
 } from "./share-blocks.ts";
+export { describeResetJobs } from "./reset-jobs.ts";
 export { needsLevel16Forms } from "./level-16.ts";
 export { gatherGroupFacts, type GroupSnapshot, isRebalancing, jobCounts, memberName, partitionName } from "./group-verdict/facts.ts";
 export { judgeGroup, limitToVisibleTopics } from "./group-verdict/judge-group.ts";

@@ -141,7 +141,7 @@ describeConsole("what is confirmed is what happens", (served) => {
     await worker.run({ signal: stop.signal, eachRecord: () => stop.abort() });
     await worker.close();
     await write(topic, 2);
-    const dialog = await previewReset(group, "would skip 2 offsets");
+    const dialog = await previewReset(group, "would drop 2 unfinished jobs");
     await write(topic, 5);
     await confirm(dialog, "Reset offsets");
     expect(await refusalOf(dialog)).toBeNull();

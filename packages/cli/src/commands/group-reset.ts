@@ -1,5 +1,6 @@
 import { writeFile } from "node:fs/promises";
 import type { Admin, GroupMember, PartitionToReset, PlannedOffset, Protocol, ResetTarget } from "@ottla/client";
+import { describeResetJobs } from "@ottla/protocol";
 import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { offsetsCsv, readOffsetsFile } from "../groups/offsets-file.ts";
@@ -59,7 +60,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
     .addOption(new Option("--dry-run", "only show the new offsets, and do not ask").default(false))
     .option(
       "--force",
-      "also where it replays nothing (@ottla/sql), or may count records twice (@ottla/streams, dead letters that were sent back)",
+      "also where it drops or repeats jobs of a share group, replays nothing (@ottla/sql), or may count records twice (@ottla/streams, dead letters that were sent back)",
       false,
     )
     .option("--export", "print the new offsets as CSV, as --from-file reads them", false)
@@ -87,8 +88,17 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         if (options.toFile !== undefined) await save(options.toFile, plan, context);
         if (options.export) await context.terminal.write(offsetsCsv(plan));
         else if (!cluster.json) await showTable(plan, context);
-        const executed = options.execute || (shouldPrompt(options) && (await isConfirmed(group, obstacle, context)));
-        if (executed) await admin.applyGroupReset(group, plan, reset);
+        const jobs = plan.flatMap((each) => each.jobs ?? []);
+        const needsForce = jobs.some((each) => each.needsForce);
+        const lacksForce = needsForce && !options.force;
+        if (options.execute && lacksForce)
+          throw new Error(`Group ${group} was not reset, because that would ${describeResetJobs(jobs)}. If you want that, add --force`);
+        if (jobs.length > 0) context.terminal.error(`The reset ${options.execute ? "will" : "would"} ${describeResetJobs(jobs)}
+`);
+        if (jobs.length > 0 && (options.export || options.toFile !== undefined)) await warnOfUnsavedJobs(admin, group, plan, context);
+        const flags = lacksForce ? "--execute --force" : "--execute";
+        const executed = options.execute || (shouldPrompt(options) && (await isConfirmed(group, obstacle, flags, context)));
+        if (executed) await admin.applyGroupReset(group, plan, { ...reset, force: options.force || needsForce });
         // The JSON says whether the offsets were set, so unlike the table it comes last.
         if (cluster.json && !options.export)
           await showJson(
@@ -166,6 +176,15 @@ async function save(path: string, plan: readonly PlannedOffset[], { terminal }: 
   terminal.error(`Wrote ${plan.length} offsets to ${path}\n`);
 }
 
+/** A file has one offset for each partition, which cannot say that later jobs are finished. */
+async function warnOfUnsavedJobs(admin: Admin, group: string, plan: readonly PlannedOffset[], context: CommandContext): Promise<void> {
+  const saved = plan.map(({ topic, partition, offset }) => ({ topic, partition, offset }));
+  const restored = await admin.planGroupReset(group, saved, "given", { force: true, signal: context.signal });
+  if (restored.every((each, at) => each.jobs?.repeated === plan[at]?.jobs?.repeated)) return;
+  const effect = describeResetJobs(restored.flatMap(({ jobs }) => jobs ?? []));
+  context.terminal.error(`The saved offsets do not say which later jobs are finished, so --from-file would ${effect}\n`);
+}
+
 interface Row extends Omit<PlannedOffset, "offset" | "committed" | "topicId"> {
   /** The committed offset. */
   readonly now: number | null;
@@ -178,6 +197,9 @@ function rowOf({ offset, committed: now, topicId: _, ...rest }: PlannedOffset): 
 }
 
 async function showTable(plan: readonly PlannedOffset[], { terminal }: CommandContext): Promise<void> {
+  const hasJobs = plan.some(({ jobs }) => jobs !== undefined);
+  // The difference of two offsets says little about a share group.
+  const effects = hasJobs ? ["DROPPED", "REPEATED", "KEPT"] : ["DIFFERENCE"];
   await printTable(terminal, plan.map(rowOf), {
     emptyMessage: "There is nothing to reset",
     columns: [
@@ -185,7 +207,7 @@ async function showTable(plan: readonly PlannedOffset[], { terminal }: CommandCo
       { title: "PARTITION", align: "right" },
       { title: "NOW", align: "right" },
       { title: "NEW", align: "right" },
-      { title: "DIFFERENCE", align: "right" },
+      ...effects.map((title) => ({ title, align: "right" as const })),
       { title: "" },
     ],
     row: (one) => [
@@ -193,7 +215,9 @@ async function showTable(plan: readonly PlannedOffset[], { terminal }: CommandCo
       one.partition,
       one.now,
       one.new,
-      one.difference !== null && one.difference > 0 ? `+${one.difference}` : one.difference,
+      ...(hasJobs
+        ? [one.jobs?.dropped ?? null, one.jobs?.repeated ?? null, one.jobs?.kept ?? null]
+        : [one.difference !== null && one.difference > 0 ? `+${one.difference}` : one.difference]),
       one.outside === null ? "" : `${one.outside} is ${one.outside > one.new ? "beyond the end" : "before the first record"}`,
     ],
   });
@@ -205,11 +229,11 @@ function shouldPrompt(options: Options): boolean {
 }
 
 /** Asks the user to confirm, or says why nothing is changed. */
-async function isConfirmed(group: string, obstacle: string | null, { terminal, signal }: CommandContext): Promise<boolean> {
+async function isConfirmed(group: string, obstacle: string | null, flags: string, { terminal, signal }: CommandContext): Promise<boolean> {
   const { ask } = terminal;
   if (obstacle === null && ask !== undefined) {
     if (isYes(await ask(`Set these offsets of group ${group}? [y/N] `, signal))) return true;
     terminal.error("Nothing is changed\n");
-  } else terminal.error(obstacle !== null ? `Nothing is changed. ${obstacle}\n` : "Nothing is changed yet; do it with --execute\n");
+  } else terminal.error(obstacle !== null ? `Nothing is changed. ${obstacle}\n` : `Nothing is changed yet; do it with ${flags}\n`);
   return false;
 }

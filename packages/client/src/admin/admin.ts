@@ -66,12 +66,13 @@ import type {
   ResetTarget,
   ShareProgress,
 } from "./groups/api.ts";
-import { resetShareGroup, fetchShareProgress } from "./groups/share-progress.ts";
+import { fetchShareProgress } from "./groups/share-progress.ts";
+import { alterShareOffsets, requireNoSurprise } from "./groups/share-reset.ts";
 import { computeGroupLag } from "./groups/group-lag.ts";
 import { commitGroupOffsets, deleteGroupOffsets, fetchGroupOffsets } from "./groups/group-offsets.ts";
 import { deleteGroups, describeGroups, groupHistory, listGroups } from "./groups/groups.ts";
 import { fetchLagHistory } from "./groups/lag-history.ts";
-import { isShareGroup, planGroupReset } from "./groups/reset-group.ts";
+import { isShareGroup, planGroupReset, restartShareGroup } from "./groups/reset-group.ts";
 import { describeTopicClients } from "./groups/topic-clients.ts";
 import { requireSamePlan } from "./groups/same-plan.ts";
 import type { ApplyOptions, Setup, SetupOptions, SetupPlan } from "./setup/api.ts";
@@ -362,13 +363,19 @@ export class Admin {
   /**
    * Resets a consumer group or share group without members to exactly the offsets of a plan from {@link planGroupReset}.
    * @throws ProtocolError POLICY_VIOLATION if, since the plan was made, the group's offsets have changed, a topic was created again, or
-   *   the record at a planned offset was deleted; and the errors of {@link commitGroupOffsets} and {@link resetShareGroup}
+   *   the record at a planned offset was deleted; also if the `jobs` of a share group need force; and the errors of {@link commitGroupOffsets} and {@link resetShareGroup}
    */
   async applyGroupReset(group: string, plan: readonly PlannedOffset[], options: ResetOptions = {}): Promise<void> {
-    requireSamePlan(group, plan, await this.planGroupReset(group, plan, "given", options));
+    const current = await this.planGroupReset(group, plan, "given", options);
+    requireSamePlan(group, plan, current);
+    if (options.force !== true)
+      requireNoSurprise(
+        group,
+        current.flatMap(({ jobs }) => jobs ?? []),
+      );
     const limits = callLimits(options);
-    const offsets = plan.map(({ topic, partition, offset, topicId }) => ({ topic, partition, offset, ifTopicId: topicId }));
-    if (await isShareGroup(this.#cluster, group, limits)) await resetShareGroup(this.#cluster, group, offsets, limits);
+    const offsets = current.map(({ topic, partition, offset, topicId, jobs }) => ({ topic, partition, offset, jobs, ifTopicId: topicId }));
+    if (await isShareGroup(this.#cluster, group, limits)) await alterShareOffsets(this.#cluster, group, offsets, limits);
     else await commitGroupOffsets(this.#cluster, group, offsets, { force: options.force === true }, limits);
   }
 
@@ -381,13 +388,13 @@ export class Admin {
 
   /**
    * Resets a share group without members to these offsets: all records from there on are delivered, even those that were acknowledged
-   * before.
-   * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; POLICY_VIOLATION: see {@link ResetOptions.force}
+   * before, and no earlier ones. To keep earlier unfinished jobs, use {@link planGroupReset} and {@link applyGroupReset}.
+   * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; POLICY_VIOLATION if unfinished jobs would be dropped: see {@link ResetOptions.force}
    */
   async resetShareGroup(group: string, offsets: readonly TopicPartitionOffset[], options: ResetOptions = {}): Promise<void> {
     await requireExtensions(this.#cluster, "resetShareGroup", callLimits(options));
     if (options.force !== true) await this.#checkReplay?.(group, offsets, options);
-    await resetShareGroup(this.#cluster, group, offsets, callLimits(options));
+    await restartShareGroup(this.#cluster, group, offsets, { force: options.force === true }, callLimits(options));
   }
 
   /**

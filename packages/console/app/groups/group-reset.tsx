@@ -1,3 +1,4 @@
+import { describeResetJobs } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type AdminResult, callAdmin } from "../api.ts";
@@ -67,9 +68,11 @@ export function ResetOffsetsDialog({
     JSON.stringify([chosen, to, refreshes]),
   );
   const plan = preview.value ?? null;
+  // The preview names the jobs that are dropped or repeated, so the button confirms that.
+  const force = plan?.some(({ jobs }) => jobs?.needsForce) === true;
   const refresh = (): void => setRefreshes((before) => before + 1);
   const run = async (): Promise<void> => {
-    await callAdmin("applyGroupReset", group, plan ?? []).catch((error: unknown) => {
+    await callAdmin("applyGroupReset", group, plan ?? [], { force }).catch((error: unknown) => {
       refresh();
       throw error;
     });
@@ -88,7 +91,7 @@ export function ResetOffsetsDialog({
     <Dialog
       title={`Reset the offsets of ${group}`}
       action="Reset offsets"
-      command={npxCommand("group reset-offsets", [group], [...scope, ...flag, "--execute"])}
+      command={npxCommand("group reset-offsets", [group], [...scope, ...flag, "--execute", ...(force ? ["--force"] : [])])}
       isBlocked={plan === null}
       run={run}
       close={close}
@@ -148,10 +151,12 @@ function Preview({ plan }: { plan: AdminResult<"planGroupReset"> }): JSX.Element
     ...(again > 0 ? [`read ${plural(again, "offset")} again`] : []),
     ...(skipped > 0 ? [`skip ${plural(skipped, "offset")}`] : []),
   ];
+  const jobs = plan.flatMap((each) => each.jobs ?? []);
+  const ofOffsets = effects.length === 0 ? "No committed offset would change." : `The group would ${effects.join(" and ")}.`;
   return (
     <>
       <p>
-        <b>{effects.length === 0 ? "No committed offset would change." : `The group would ${effects.join(" and ")}.`}</b>
+        <b>{jobs.length === 0 ? ofOffsets : `The reset would ${describeResetJobs(jobs)}.`}</b>
       </p>
       <ul tabIndex={0} aria-label="New offsets">
         {plan.slice(0, SHOWN_MAX).map((each) => (

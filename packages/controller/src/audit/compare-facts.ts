@@ -1,5 +1,5 @@
 import { type AuditedChange, type Change, type Fact, groupSettingOf, quotaEntityText, topicOfSubject } from "@ottla/metadata";
-import { aclAsCommandArguments, mirrorSettings, pb, resourceTypes, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { aclAsCommandArguments, decodeShareBlock, mirrorSettings, pb, resourceTypes, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { shownSetting } from "@ottla/settings";
 import type { State } from "../state/state.ts";
 
@@ -26,8 +26,12 @@ export function compareFacts(state: State, changes: readonly Change[]): AuditedC
   };
   for (const [side, value] of topics.partitionCounts()) add(side, value);
   // A fact may have changed several times, and only its first and last value count.
-  for (const steps of Map.groupBy(changes, ({ key }) => key).values()) {
-    const [before = null, after = null] = [steps[0]?.before, steps.at(-1)?.after];
+  const facts = Array.from(Map.groupBy(changes, ({ key }) => key).values(), (steps) => ({
+    before: steps[0]?.before ?? null,
+    after: steps.at(-1)?.after ?? null,
+  }));
+  for (const value of droppedJobs(facts, topics)) add("after", value);
+  for (const { before, after } of facts) {
     const isPair = before !== null && after !== null;
     for (const value of before ? valuesOf(before, topics, isPair) : []) add("before", value);
     // A password has no value that could differ in the history.
@@ -41,6 +45,25 @@ export function compareFacts(state: State, changes: readonly Change[]): AuditedC
     .map(({ about, before, after }) => ({ ...about, before: differing(before, after), after: differing(after, before) }))
     // A group gets a record by itself when its last offset is removed, and a mirror saves its progress all the time.
     .filter(({ item, before, after }) => before !== after && !(item === "group" && before === "") && item !== mirrorSettings.syncedMs);
+}
+
+/** The unfinished jobs that the reset of a share group has dropped. Its offsets do not show them, and may even have gone back. */
+function droppedJobs(facts: readonly Record<Side, Fact | null>[], topics: ChangedTopics): Value[] {
+  const keyOf = ({ topicId, partition }: pb.TopicPartition): string => `${uuidFromBytes(topicId)}-${partition}`;
+  const blocks = Map.groupBy(facts, ({ before }) => (before?.case === "shareBlock" ? keyOf(before.value) : null));
+  return facts.flatMap(({ before, after }) => {
+    if (before?.case !== "shareProgress" || after?.case !== "shareProgress" || before.value.end < 0) return [];
+    const { group, topicId, partition, end } = after.value;
+    const jobsBeforeEnd = (fact: Fact | null): number =>
+      (fact?.case === "shareBlock" ? decodeShareBlock(fact.value) : []).reduce(
+        (sum, { offset, length }) => sum + Math.max(0, Math.min(length, end - offset)),
+        0,
+      );
+    let count = Math.max(0, end - before.value.end);
+    for (const block of blocks.get(keyOf(after.value)) ?? []) count += jobsBeforeEnd(block.before) - jobsBeforeEnd(block.after);
+    const topic = topics.nameOf(uuidFromBytes(topicId));
+    return count === 0 ? [] : { resourceType: "group", resource: group, topic, item: "dropped jobs", part: partition, text: String(count) };
+  });
 }
 
 /** @param isPair whether the fact exists both before and after the change */

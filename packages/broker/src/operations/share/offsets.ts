@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { errorName, type pb, ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
+import { errorName, pb, ProtocolError, uuidFromBytes, errorFields } from "@ottla/protocol";
 import {
   runForAuthorized,
   mayList,
@@ -93,7 +93,7 @@ export async function deleteShareOffsets(
   const offsetsToDelete = known.filter((each) => each.startOffset >= 0 && outcomes.get(nameOf(each)) === null);
   const answer = await relay(components, context, "alterShareOffsets", {
     group,
-    partitions: offsetsToDelete.map(({ topicId, partition }) => ({ topicId, partition, startOffset: -1 })),
+    partitions: offsetsToDelete.map(({ topicId, partition }) => ({ topicId, partition, startOffset: -1, mode: pb.ShareResetMode.SHARE_RESET_RESTART })),
     copies: [],
   });
   const deletedTopics = new Set(offsetsToDelete.map(nameOf));

@@ -157,6 +157,8 @@ export type PartitionToReset = string | (TopicPartition & { readonly offset?: nu
 
 export interface ResetOptions extends CallOptions {
   /**
+   * Resets a share group even if that drops or repeats jobs: see {@link ResetJobs.needsForce}.
+   *
    * Changes the committed offsets even if they are only a copy of those in a database of `@ottla/sql`. That replays nothing: use
    * `Database.rewind` for that. Also moves the offsets of a stream application back, although its state may then count records twice,
    * and moves a group back before a dead letter that was sent back to it, although it then reads both the original and the copy.
@@ -170,6 +172,26 @@ export interface PlannedOffset extends TopicPartitionOffset {
   readonly committed: number | null;
   /** The requested offset if it is outside the log; `offset` is then clamped to the log's start or end. Otherwise null. */
   readonly outside: number | null;
+  /** Present for a share group that has begun in the partition. `committed` is then its first unfinished job. */
+  readonly jobs?: ResetJobs;
+}
+
+/** What a reset does with the jobs of a share group in one partition. The counts are of offsets, so they include transaction markers. */
+export interface ResetJobs {
+  /**
+   * `rewind`: all jobs from the new offset on are delivered, and older unfinished jobs are kept. `skip`: the unfinished jobs before the
+   * offset are dropped, and none is repeated. `restart`: exactly the jobs from the offset on are delivered. Below metadata.version 18,
+   * every reset is a restart.
+   */
+  readonly mode: "rewind" | "skip" | "restart";
+  /** The unfinished jobs that will never be delivered. */
+  readonly dropped: number;
+  /** The finished jobs that will be delivered again. */
+  readonly repeated: number;
+  /** The unfinished jobs before the new offset that stay, with their delivery times and attempts. */
+  readonly kept: number;
+  /** Whether the reset drops jobs, or its target is a number and it repeats more jobs than the offset goes back. */
+  readonly needsForce: boolean;
 }
 
 /** The progress of a share group in a partition. */

@@ -8,24 +8,25 @@ import type { TopicPartitionOffset } from "../../records.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
 import { requireResponses, throwFailures } from "../results.ts";
 import { resolvedTopic, withTopics } from "../topics/resolve.ts";
-import type { PartitionToReset, PlannedOffset, ResetTarget } from "./api.ts";
+import type { PartitionToReset, PlannedOffset, ResetJobs, ResetTarget } from "./api.ts";
 import { fetchStoredOffsets } from "./group-offsets.ts";
 import { listGroups } from "./groups.ts";
 import { Reset } from "./reset-rules.ts";
-import { fetchShareProgress } from "./share-progress.ts";
+import { alterShareOffsets, countJobs, fetchJobStates, type JobMove, planJobs, requireNoSurprise } from "./share-reset.ts";
 
 interface SelectedPartition {
   readonly topic: TopicInfo;
   readonly partition: number;
   /** The offset that the caller gave for this partition. Used only if the reset target is `"given"`. */
   readonly offset: number | undefined;
+  /** Present if the caller has passed a row of an earlier plan. Used only if the reset target is `"given"`. */
+  readonly jobs?: ResetJobs | undefined;
 }
 
 /** The offsets of a partition before a reset. */
 interface PartitionOffsets {
   readonly start: number;
   readonly end: number;
-  readonly committed: number | null;
   /** The first record at or after the target's time; null if there is none. */
   readonly atTime: number | null;
 }
@@ -47,24 +48,32 @@ export function planGroupReset(
   const action = `reset group "${group}" on`;
   return withTopics(cluster, action, wanted, limits, async (topics) => {
     const chosen = new Map<string, SelectedPartition>();
-    for (const { topic: name, partition, offset } of wanted.map((each) => ({ offset: undefined, ...each }))) {
+    for (const { topic: name, partition, offset, jobs } of wanted.map((each) => ({ offset: undefined, jobs: undefined, ...each }))) {
       const topic = resolvedTopic(topics, name);
       for (const each of topic.partitions)
         if (partition === null || partition === each.partition)
-          chosen.set(`${name}-${each.partition}`, { topic, partition: each.partition, offset });
+          chosen.set(`${name}-${each.partition}`, { topic, partition: each.partition, offset, jobs });
     }
     const current = await fetchStoredOffsets(cluster, group, [], limits);
-    const offsetsOf = await findOffsets(cluster, await orShareOffsets(cluster, group, current, limits), [...chosen.values()], to, limits);
+    const offsetsOf = await findOffsets(cluster, [...chosen.values()], to, limits);
+    const isShare = current.length === 0 && (await isShareGroup(cluster, group, limits));
+    // After the end offsets, so that no job before them is missing from the states.
+    const jobStates = isShare ? await fetchJobStates(cluster, group, [...chosen.values()], limits) : null;
+    const committedOffsets = new Map(current.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
+    const moves = new Map<string, JobMove>();
     const failures: Failure[] = [];
     const planned = [...chosen].flatMap(([item, one]) => {
-      const { start, end, committed, atTime } = offsetsOf(one);
-      const offset = to === "given" ? one.offset : offsetFor(to, { start, end, committed, atTime });
+      const { start, end, atTime } = offsetsOf(one);
+      const states = jobStates?.get(item);
+      const committed = states?.start ?? committedOffsets.get(item) ?? null;
+      const offset = to === "given" ? one.offset : offsetFor(to, { start, end, atTime }, committed);
       if (offset === undefined || offset === null) {
         const message = to === "given" ? "no offset is given" : "the group has committed no offset there that could be shifted";
         failures.push({ item, error: "INVALID_REQUEST", message });
         return [];
       }
       const clamped = Math.min(Math.max(offset, start), end);
+      if (states) moves.set(item, { states, logStart: start, logEnd: end, offset: clamped, planned: to === "given" ? one.jobs : undefined });
       const topicPartition = { topic: one.topic.name, partition: one.partition };
       return {
         ...topicPartition,
@@ -76,14 +85,14 @@ export function planGroupReset(
     });
     throwFailures(action, failures);
     new Reset(group, current, wanted, options).check(planned);
-    return planned;
+    const jobs = planJobs(moves, to);
+    return planned.map((each) => ({ ...each, ...jobs.get(`${each.topic}-${each.partition}`) }));
   });
 }
 
-/** Finds the start, end and committed offset of each partition, and the offset at the target's time. */
+/** Finds the start and end offset of each partition, and the offset at the target's time. */
 async function findOffsets(
   cluster: Cluster,
-  offsets: readonly TopicPartitionOffset[],
   chosen: readonly SelectedPartition[],
   to: ResetTarget,
   limits: CallLimits,
@@ -106,31 +115,48 @@ async function findOffsets(
     listed(EARLIEST_TIMESTAMP),
     hasTime ? listed(to.timestamp) : new Map<SelectedPartition, number>(),
   ]);
-  const committed = new Map(offsets.map((each) => [`${each.topic}-${each.partition}`, each]));
   return (one) => {
     const atTime = times.get(one) ?? -1;
     return {
       start: starts.get(one) ?? 0,
       // The record at the target's time may have been written after the end was listed, and must not be clamped to that end.
       end: Math.max(ends.get(one) ?? 0, atTime),
-      committed: committed.get(`${one.topic.name}-${one.partition}`)?.offset ?? null,
       atTime: atTime < 0 ? null : atTime,
     };
   };
 }
 
-/**
- * Returns the group's committed offsets. A share group commits none, so its start offsets (the first unfinished records) are returned
- * instead.
- */
-async function orShareOffsets(
+/** Lets a share group restart at these offsets, which may be outside the log.
+ * @throws ProtocolError POLICY_VIOLATION if that drops unfinished jobs and is not forced */
+export async function restartShareGroup(
   cluster: Cluster,
   group: string,
-  committed: TopicPartitionOffset[],
+  offsets: readonly TopicPartitionOffset[],
+  options: { readonly force: boolean },
   limits: CallLimits,
-): Promise<TopicPartitionOffset[]> {
-  if (committed.length > 0 || !(await isShareGroup(cluster, group, limits))) return committed;
-  return (await fetchShareProgress(cluster, [group], limits)).map(({ topic, partition, start }) => ({ topic, partition, offset: start }));
+): Promise<void> {
+  if (!options.force && (await isShareGroup(cluster, group, limits)))
+    await withTopics(cluster, `reset share group "${group}" on`, offsets, limits, async (topics) => {
+      const chosen = offsets.map((each) => ({ ...each, topic: resolvedTopic(topics, each.topic) }));
+      const all = await fetchJobStates(cluster, group, chosen, limits);
+      const forward = chosen.flatMap((one) => {
+        const states = all.get(`${one.topic.name}-${one.partition}`);
+        return states !== undefined && one.offset > states.start ? { ...one, states } : [];
+      });
+      const offsetsOf = await findOffsets(cluster, forward, "given", limits);
+      const jobs = forward.map((one) => {
+        const { start: logStart, end: logEnd } = offsetsOf(one);
+        const counts = countJobs({ ...one, logStart, logEnd }, "restart");
+        return { ...counts, needsForce: counts.dropped > 0 };
+      });
+      requireNoSurprise(group, jobs);
+    });
+  await alterShareOffsets(
+    cluster,
+    group,
+    offsets.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
+    limits,
+  );
 }
 
 export async function isShareGroup(cluster: Cluster, group: string, limits: CallLimits): Promise<boolean> {
@@ -138,7 +164,7 @@ export async function isShareGroup(cluster: Cluster, group: string, limits: Call
 }
 
 /** @returns null if the target shifts the committed offset and there is none */
-function offsetFor(to: Exclude<ResetTarget, "given">, { start, end, committed, atTime }: PartitionOffsets): number | null {
+function offsetFor(to: Exclude<ResetTarget, "given">, { start, end, atTime }: PartitionOffsets, committed: number | null): number | null {
   if (typeof to === "number") return to;
   if (to === "beginning") return start;
   if (to === "end") return end;

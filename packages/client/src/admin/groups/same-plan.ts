@@ -19,6 +19,8 @@ function changeOf(label: string, before: PlannedOffset, now: PlannedOffset): str
   if (now.topicId !== before.topicId) return `topic "${now.topic}" was deleted and created again`;
   if (now.committed !== before.committed)
     return `its offset in ${label} has changed from ${before.committed ?? "none"} to ${now.committed ?? "none"}`;
+  if (now.jobs && before.jobs && (now.jobs.dropped > before.jobs.dropped || now.jobs.repeated > before.jobs.repeated))
+    return `its jobs in ${label} have changed`;
   // A consumer would not start there but follow its `offsetReset`, which may skip all records.
   return now.outside === null ? null : `the record at offset ${now.outside} of ${label} was deleted`;
 }

@@ -2,9 +2,7 @@ import { type pb, ProtocolError, uuidFromBytes, uuidToBytes } from "@ottla/proto
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { listOffsets } from "../../connection/list-offsets.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
-import type { TopicPartitionOffset } from "../../records.ts";
 import { LATEST_TIMESTAMP } from "../../transport/timestamps.ts";
-import { requireSuccess } from "../results.ts";
 import { byTopicAndPartition, resolvedTopic, topicNames, withTopics } from "../topics/resolve.ts";
 import type { ShareProgress } from "./api.ts";
 
@@ -122,27 +120,4 @@ async function activityOf(
     }),
   );
   return found;
-}
-
-/** Resets the start offsets of a share group that has no members. */
-export async function resetShareGroup(
-  cluster: Cluster,
-  group: string,
-  offsets: readonly TopicPartitionOffset[],
-  limits: CallLimits,
-): Promise<void> {
-  await withTopics(cluster, `reset share group "${group}" on`, offsets, limits, async (topics) => {
-    const partitions = offsets.map(({ topic, partition, offset }) => ({
-      topicId: uuidToBytes(resolvedTopic(topics, topic).id),
-      partition,
-      startOffset: offset,
-    }));
-    const names = new Map(offsets.map(({ topic }) => [resolvedTopic(topics, topic).id, topic]));
-    const answer = await cluster.call("alterShareOffsets", { case: "alterShareOffsets", value: { group, partitions, copies: [] } }, limits);
-    requireSuccess(
-      `reset share group "${group}" on`,
-      answer.partitions,
-      ({ topicId, partition }) => `${names.get(uuidFromBytes(topicId)) ?? ""}-${partition}`,
-    );
-  });
 }

@@ -4,16 +4,16 @@ import {
   ProtocolError,
   shareBlockForMirror,
   shareProgressOrigin,
-  shareProgressOriginFields,
   uuidFromBytes,
 } from "@ottla/protocol";
+import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";
 import type { PartitionProgress } from "../../state/share-progress.ts";
-import { findPartition } from "../../topics/find-topic.ts";
 import { checkGroupId } from "../group-id.ts";
 import { copyProgress, isOwnProgress } from "./copied-progress.ts";
 import { createShareGroup, requireShareGroup, shareGroupExists } from "./group.ts";
+import { LEVEL_WITH_RESET_MODES, resetProgress } from "./reset.ts";
 import { requireNoShareMembers } from "./stored-members.ts";
 import { allProgress, progressIn, updateSubscriptionAfterReset } from "./subscriptions.ts";
 
@@ -39,12 +39,13 @@ export function describeShareOffsets(
       );
     return Array.from(blocks.values(), shareBlockForMirror).sort((one, other) => one.block - other.block);
   };
+  const level = metadataVersionOf(entry.state);
   const described =
     partitions.length === 0
-      ? allProgress(entry.state, group).flatMap((each) => describe(each, list(each)) ?? [])
+      ? allProgress(entry.state, group).flatMap((each) => describe(each, list(each), level) ?? [])
       : partitions.map(({ topicId, partition }) => {
           const progress = progressIn(entry.state, { group, topicId, partition });
-          return (progress && describe(progress, list(progress))) ?? { topicId, partition, ...NOT_BEGUN };
+          return (progress && describe(progress, list(progress), level)) ?? { topicId, partition, ...NOT_BEGUN };
         });
   return { partitions: described, supportsCopies: true };
 }
@@ -53,7 +54,7 @@ export function describeShareOffsets(
  * The group's offsets in one partition. Null if there is no `record`, the metadata record that holds the end offset of the group's
  * progress.
  */
-function describe({ record, blocks }: PartitionProgress, listed: pb.ShareBlock[]): pb.ShareOffset | null {
+function describe({ record, blocks }: PartitionProgress, listed: pb.ShareBlock[], level: number): pb.ShareOffset | null {
   if (!record) return null;
   // Each block covers a fixed range of offsets and lists the runs of unfinished records in it, all below `record.end`. The group's start
   // offset is that of the first unfinished record.
@@ -67,6 +68,7 @@ function describe({ record, blocks }: PartitionProgress, listed: pb.ShareBlock[]
     own: isOwnProgress(record),
     leaderEpoch: shareProgressOrigin(record).epoch,
     blocks: listed,
+    supportsResetModes: level >= LEVEL_WITH_RESET_MODES,
   };
   return {
     topicId: record.topicId,
@@ -87,19 +89,10 @@ export function alterShareOffsets(context: Context, { group, partitions, copies 
   checkGroupId(group);
   if (!shareGroupExists(entry, group)) createShareGroup(context, { group, topics: [], initialConfigs: [] });
   requireNoShareMembers(shareMembers, group, `change the offsets of share group "${group}"`);
-  const outcomes = partitions.map(({ topicId, partition, startOffset }) => ({
-    topicId,
-    partition,
-    ...outcomeOf(() => {
-      const origin = shareProgressOriginFields("reset", findPartition(entry.state, topicId, partition).leaderEpoch);
-      const before = entry.state.shareProgress.get({ group, topicId, partition })?.record;
-      if (before) entry.write({ case: "removeShareProgress", value: { group, topicId, partition } });
-      // Counts the resets by administrators, so that progress which a partition leader computed before this one is refused.
-      const reset = (before?.reset ?? 0) + 1;
-      // A start offset of -1 deletes the progress: the group then starts like a new one. The record is still written, so that the
-      // partition's leader notices the reset.
-      entry.write({ case: "shareProgress", value: { group, topicId, partition, end: startOffset, reset, ...origin } });
-    }),
+  const outcomes = partitions.map((each) => ({
+    topicId: each.topicId,
+    partition: each.partition,
+    ...outcomeOf(() => resetProgress(entry, group, each)),
   }));
   for (const copy of copies)
     outcomes.push({ topicId: copy.topicId, partition: copy.partition, ...outcomeOf(() => copyProgress(entry, group, copy)) });

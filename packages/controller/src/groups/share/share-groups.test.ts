@@ -1,4 +1,4 @@
-import { errorName, type pb } from "@ottla/protocol";
+import { errorName, pb } from "@ottla/protocol";
 import { beforeEach, expect, test } from "vitest";
 import { Decisions } from "../../commands/decisions.test.kit.ts";
 
@@ -106,7 +106,7 @@ test("a share group's offsets can be altered only without members, and the leade
   const { leader = -1 } = cluster.partitions("emails")[0] ?? {};
   write(leader);
   const alter = (startOffset: number): pb.CommandReply => {
-    const partitions = [{ topicId: cluster.topicId("emails"), partition: 0, startOffset }];
+    const partitions = [{ topicId: cluster.topicId("emails"), partition: 0, startOffset, mode: 0 }];
     return cluster.command(1, { case: "alterShareOffsets", value: { group: "senders", partitions, copies: [] } });
   };
   expect(errorName(alter(3).errorCode)).toBe("NON_EMPTY_GROUP");
@@ -116,8 +116,25 @@ test("a share group's offsets can be altered only without members, and the leade
   expect(offsets()).toMatchObject([{ startOffset: 3, endOffset: 3, unfinished: 0 }]);
 });
 
+test.each([
+  { job: "a finished job follows", offset: 6, notBeforeMs: [], error: "NONE", progress: { startOffset: 2, endOffset: 6, unfinished: 2 } },
+  { job: "none follows", offset: 8, notBeforeMs: [], error: "NONE", progress: { startOffset: 8, endOffset: 8, unfinished: 0 } },
+  { job: "none follows, but one waits", offset: 10, notBeforeMs: [5e12, 0], error: "POLICY_VIOLATION", progress: { unfinished: 4 } },
+])("a reset by Kafka's tools drops older jobs only if it cannot be a rewind: $job", ({ offset, notBeforeMs, error, progress }) => {
+  heartbeat("one");
+  const { leader = -1 } = cluster.partitions("emails")[0] ?? {};
+  const place = { topicId: cluster.topicId("emails"), partition: 0 };
+  const runs = { starts: [2, 8], lengths: [2, 2], deliveries: [0, 0], notBeforeMs, pausedUntilMs: [], pauseMs: [], states: [] };
+  write(leader, {}, [{ group: "senders", ...place, block: 0, ...runs }]);
+  heartbeat("one", { memberEpoch: -1 });
+  const partitions = [{ ...place, startOffset: offset, mode: pb.ShareResetMode.SHARE_RESET_INFERRED }];
+  const { reply } = cluster.command(1, { case: "alterShareOffsets", value: { group: "senders", partitions, copies: [] } });
+  expect(reply.case === "alterShareOffsets" && reply.value.partitions.map(({ errorCode }) => errorName(errorCode))).toEqual([error]);
+  expect(offsets()).toMatchObject([progress]);
+});
+
 test("an administrator says where a group begins before anybody has joined it", () => {
-  const partitions = [{ topicId: cluster.topicId("emails"), partition: 0, startOffset: 7 }];
+  const partitions = [{ topicId: cluster.topicId("emails"), partition: 0, startOffset: 7, mode: 0 }];
   const alter = (group: string): string =>
     errorName(cluster.command(1, { case: "alterShareOffsets", value: { group, partitions, copies: [] } }).errorCode);
   expect(alter("senders")).toBe("NONE");

@@ -8762,7 +8762,7 @@ export const ShareOffset: MessageType<ShareOffset> = messageType<ShareOffset>({
   },
 });
 
-/** What a mirror needs to copy the progress. */
+/** What a mirror needs to copy the progress, and a tool to plan a reset. */
 export interface StoredShareProgress {
   /** Rises with each reset and each copy. */
   reset: number;
@@ -8772,9 +8772,11 @@ export interface StoredShareProgress {
   leaderEpoch: number;
   /** Ascending. Only for `with_blocks`. */
   blocks: ShareBlock[];
+  /** Whether all nodes follow NewShareOffset.mode. Since metadata.version 18. */
+  supportsResetModes: boolean;
 }
 export const StoredShareProgress: MessageType<StoredShareProgress> = messageType<StoredShareProgress>({
-  empty: () => ({ reset: 0, own: false, leaderEpoch: 0, blocks: [] }),
+  empty: () => ({ reset: 0, own: false, leaderEpoch: 0, blocks: [], supportsResetModes: false }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("StoredShareProgress");
@@ -8791,12 +8793,16 @@ export const StoredShareProgress: MessageType<StoredShareProgress> = messageType
         case 34:
           r.push(m.blocks, r.message(ShareBlock, "StoredShareProgress.blocks"), "StoredShareProgress.blocks", 4);
           break;
+        case 40:
+          m.supportsResetModes = r.bool("StoredShareProgress.supportsResetModes");
+          break;
         default:
           r.skip(tag, "StoredShareProgress");
       }
     }
   },
   write: (w, m) => {
+    if (m.supportsResetModes) w.bool(m.supportsResetModes).tag(40);
     w.messages(m.blocks, ShareBlock, 34, "StoredShareProgress.blocks");
     if (m.leaderEpoch !== 0) w.sint32(m.leaderEpoch, "StoredShareProgress.leaderEpoch").tag(24);
     if (m.own) w.bool(m.own).tag(16);
@@ -8933,7 +8939,7 @@ export const ShareActivity: MessageType<ShareActivity> = messageType<ShareActivi
   },
 });
 
-/** Lets a group without members begin anew at these offsets. */
+/** Resets a group without members to these offsets. */
 export interface AlterShareOffsetsCall {
   group: string;
   partitions: NewShareOffset[];
@@ -9018,9 +9024,10 @@ export interface NewShareOffset {
   partition: number;
   /** -1: forgets what the group has done there. */
   startOffset: number;
+  mode: ShareResetMode;
 }
 export const NewShareOffset: MessageType<NewShareOffset> = messageType<NewShareOffset>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, startOffset: 0 }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, startOffset: 0, mode: 0 }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("NewShareOffset");
@@ -9034,17 +9041,34 @@ export const NewShareOffset: MessageType<NewShareOffset> = messageType<NewShareO
         case 24:
           m.startOffset = r.sint64("NewShareOffset.startOffset");
           break;
+        case 32:
+          m.mode = r.int32("NewShareOffset.mode");
+          break;
         default:
           r.skip(tag, "NewShareOffset");
       }
     }
   },
   write: (w, m) => {
+    if (m.mode !== 0) w.int32(m.mode, "NewShareOffset.mode").tag(32);
     if (m.startOffset !== 0) w.sint64(m.startOffset, "NewShareOffset.startOffset").tag(24);
     if (m.partition !== 0) w.uint32(m.partition, "NewShareOffset.partition").tag(16);
     if (m.topicId.length !== 0) w.bytes(m.topicId).tag(10);
   },
 });
+
+export type ShareResetMode = number;
+export const ShareResetMode = {
+  /** A rewind if a finished record follows the offset, and otherwise a restart. That fails with POLICY_VIOLATION if it would drop records
+   * that wait for their delivery time or a retry. */
+  SHARE_RESET_INFERRED: 0,
+  /** All records from the offset on are delivered. Unfinished records before it stay unfinished. */
+  SHARE_RESET_REWIND: 1,
+  /** Unfinished records before the offset are dropped. Finished records after it stay finished. */
+  SHARE_RESET_SKIP: 2,
+  /** Exactly the records from the offset on are delivered. */
+  SHARE_RESET_RESTART: 3,
+} as const;
 
 export interface AlterShareOffsetsAnswer {
   partitions: OffsetOutcome[];

@@ -1,5 +1,5 @@
 import { requiredRights } from "@ottla/metadata";
-import { kafka, type pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
+import { kafka, pb, ProtocolError, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import { messageOf, pushTo } from "@ottla/host";
 import { authorizationError } from "../../../../access/checks.ts";
 import { defineApi, type KafkaComponents, type KafkaRequest } from "../../api.ts";
@@ -124,7 +124,7 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
     try {
       // If no partition of the request has passed the checks above, the controllers are not asked.
       const isEveryPartitionRefused = wanted.length === 0 && topics.length > 0;
-      const call = { group: groupId, partitions: wanted, copies: [] };
+      const call = { group: groupId, partitions: wanted.map((each) => ({ ...each, mode: pb.ShareResetMode.SHARE_RESET_INFERRED })), copies: [] };
       const answer = isEveryPartitionRefused
         ? { partitions: [] }
         : await operations.call("alterShareOffsets", groupContext(components, context), call);
