@@ -216,13 +216,15 @@ test("a field that is left out gets its default", () => {
   });
 });
 
-test("a misspelled optional field is warned of once, or rejected", () => {
+test("a misspelled optional field is rejected, or on request warned of once", () => {
   const warnings = collectWarnings();
   const schema = record({ id: "int", note: ["null", "string"] });
   const value = { id: 1, ntoe: "hello", unset: undefined };
-  const [warning, rejecting] = [avro(schema), avro(schema, { unknownFields: "reject" })];
+  const [warning, rejecting] = [avro(schema, { unknownFields: "warn" }), avro(schema)];
   for (const codec of [warning, warning, avro(schema, { unknownFields: "ignore" })]) expect(codec.encode(value)).toEqual(hex("0200"));
   expect(() => rejecting.encode(value)).toThrow('field "ntoe" is not in R, which has id, note');
+  const nested = avro(record({ lines: { type: "array", items: ["null", { ...schema, name: "Line" }] } }));
+  expect(() => nested.encode({ lines: [value] })).toThrow('field "lines[0].ntoe" is not in Line');
   expect(rejecting.stored?.upgrade({ id: 1, removed: 2 })).toEqual({ id: 1, note: null });
   expect(warnings).toEqual([expect.stringContaining('"ntoe" is not in R, which has id, note')]);
 });

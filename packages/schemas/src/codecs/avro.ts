@@ -4,7 +4,7 @@ import { rejectUnknownOptions } from "@ottla/client/internal";
 import { applyAliases } from "../formats/avro/aliases.ts";
 import type { ValueOptions } from "../formats/avro/cursor.ts";
 import { createDecoder } from "../formats/avro/decoder.ts";
-import { createEncoder, notAFieldOf, rejectUnknownField } from "../formats/avro/encoder.ts";
+import { createEncoder, notAFieldOf } from "../formats/avro/encoder.ts";
 import { type Json, stringifyExactJson } from "../formats/avro/exact-json.ts";
 import { abbreviate, describeType, type RecordType, type UnionType } from "../formats/avro/model.ts";
 import { isPlainBytes, withoutLength } from "../formats/avro/plain-bytes.ts";
@@ -13,6 +13,7 @@ import { namesIn } from "../formats/avro/used-names.ts";
 import { warnsOnce } from "../formats/avro/warns-once.ts";
 import { SchemaError } from "../formats/errors.ts";
 import { checkSchemaLimits } from "../formats/limits.ts";
+import { Misfit } from "../formats/misfit.ts";
 import type { SchemaSource } from "../formats/schema.ts";
 import { REGISTRY_CODEC_OPTIONS, registryCodec, type RegistryCodecOptions } from "./registry-codec.ts";
 import { jsonOfFile } from "../formats/schema-file-text.ts";
@@ -32,9 +33,9 @@ export interface AvroOptions extends RegistryCodecOptions {
    * `{ $type: "long", value: 5 }`. Both can always be sent.
    */
   readonly unions?: "plain" | "tagged";
-  /** What a send does with a property that is no field of its record, such as a misspelled one. `"warn"`, the default, and `"ignore"` leave it
-   * out, the first with one process warning for each of the first 20 names. */
-  readonly unknownFields?: "warn" | "reject" | "ignore";
+  /** What a send does with a property that is no field of its record, such as a misspelled one. `"reject"`, the default, fails.
+   * `"warn"` and `"ignore"` leave it out, the first with one process warning for each of the first 20 names. */
+  readonly unknownFields?: "reject" | "warn" | "ignore";
 }
 
 /**
@@ -61,8 +62,8 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
       () =>
         `The property "${abbreviate(name)}" ${notAFieldOf(record)}, so it is not sent. Correct its name, or give avro() the option unknownFields: "reject" or "ignore"`,
     );
-  const unknownFields = choice("unknownFields", options.unknownFields, ["warn", "reject", "ignore"]);
-  const onUnknownField = { warn: warnOfField, reject: rejectUnknownField, ignore: undefined }[unknownFields];
+  const unknownFields = choice("unknownFields", options.unknownFields, ["reject", "warn", "ignore"]);
+  const onUnknownField = { warn: warnOfField, reject: rejectField, ignore: undefined }[unknownFields];
   const values: ValueOptions = {
     json: false,
     logicalTypes,
@@ -107,6 +108,11 @@ export function avro<T, Input = T>(schema: string | object, options: AvroOptions
   if (!tagsBranches || codec.stored === undefined) return codec;
   // Values that were stored without the option have another shape, and need `upgrade`.
   return { ...codec, stored: { ...codec.stored, schemaVersion: `${codec.stored.schemaVersion}-tagged` } };
+}
+
+function rejectField(name: string, record: RecordType): never {
+  const advice = 'Add it to the schema, or give avro() the option unknownFields: "ignore" to send values without it';
+  throw Misfit.within(new Misfit(`${notAFieldOf(record)}. ${advice}`), `.${name}`);
 }
 
 /** An invalid name or default may be the program's mistake, or come from another registry, whose records must stay readable. */
