@@ -7,6 +7,7 @@ import { inOneLine, jsonParts, jsonTypeOf } from "./json-parts.ts";
 import { fieldsOf, jsonRecordParser, jsonValuesHint, shown } from "./json-record.ts";
 import { shapeOf } from "./json-shape.ts";
 import { type Line, lineFeedsIn, lineLocation, tooLongError } from "./lines.ts";
+import { toolExportOf } from "./tool-exports.ts";
 import { advice, option } from "./advice.ts";
 
 type Reading = "values" | "records" | "guessed-records";
@@ -30,15 +31,16 @@ export function jsonReader(format: "json" | "json-records" | "json-values", opti
   const parseRecord = jsonRecordParser(options);
   /** The place of a skipped value that has decided, until the next value is parsed. */
   let skippedPlace: string | null = null;
+  const hasValidEncoding = (json: Buffer): boolean => isUtf8(json) || (decided !== "values" && toolExportOf(json)?.tool === "kcat");
   const skip = (json: Buffer, place: () => string): void => {
     // A value that would have been rejected decides nothing.
-    if (decided !== undefined || json.length > maxRecordBytes || !isUtf8(json) || shapeOf(json).kind === "ambiguous") return;
+    if (decided !== undefined || json.length > maxRecordBytes || !hasValidEncoding(json) || shapeOf(json).kind === "ambiguous") return;
     skippedPlace = place();
     decided = readingOf(json, skippedPlace, { ...options, warnOnce: () => {} });
   };
   const parse = (json: Buffer, place: string): ParsedRecord | null => {
     if (json.length > maxRecordBytes) throw tooLongError(place, maxRecordBytes);
-    if (!isUtf8(json))
+    if (!hasValidEncoding(json))
       throw new InputError(
         advice`${place} is not UTF-8, which JSON requires; name the encoding of the text, such as ${option("encoding", "windows-1252")}, or write bytes as {"base64": …}`,
       );

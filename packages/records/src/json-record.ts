@@ -6,6 +6,7 @@ import { InputError } from "./errors.ts";
 import type { Notation, ParsedRecord, ReaderOptions } from "./input.ts";
 import { inOneLine, jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
 import { isJson } from "./json-syntax.ts";
+import { parseToolExport, toolExportOf } from "./tool-exports.ts";
 import { type Advice, advice, option } from "./advice.ts";
 
 /** All fields that a record may have. */
@@ -45,6 +46,10 @@ export function jsonRecordParser({
 }: ReaderOptions): (json: Buffer, place: string, isGuessed: boolean) => ParsedRecord | null {
   return (json, place, isGuessed) => {
     const { fields, unknown } = fieldsOf(json);
+    // This spares the records of our own export a second pass.
+    const mayBeFromTool = fields.has("offset") && (unknown !== null || [...fields.keys()].at(-1) === "offset" || hasHeaderObjects(fields));
+    const exported = mayBeFromTool ? toolExportOf(json) : null;
+    if (exported !== null) return parseToolExport(exported, place, encodes);
     const value = fields.get("value");
     if (value === undefined && fields.has("capturedSchema")) return null;
     if (value === undefined)
@@ -101,6 +106,10 @@ export function fieldsOf(json: Buffer): { fields: Map<string, Buffer>; unknown: 
     else unknown ??= name;
   }
   return { fields, unknown };
+}
+
+function hasHeaderObjects(fields: ReadonlyMap<string, Buffer>): boolean {
+  return fields.get("headers")?.includes('"key"') === true;
 }
 
 function notationOf(part: "key" | "value", fields: ReadonlyMap<string, Buffer>, place: string): Notation {

@@ -1,9 +1,10 @@
 // Tells a whole record from a row of a plain file, whose fields may have the same names by chance.
 import { jsonParts, jsonString, jsonTypeOf } from "./json-parts.ts";
 import { fieldsOf, isExported, isLikelySeconds } from "./json-record.ts";
+import { toolExportOf } from "./tool-exports.ts";
 
 export type JsonShape =
-  /** `exported`: as Ottla prints a record. */
+  /** `exported`: as Ottla, kcat or rpk prints a record. */
   | { readonly kind: "exported" | "record" }
   /** `despite` names the field without which the object might be a record. */
   | { readonly kind: "value"; readonly despite?: string }
@@ -23,7 +24,8 @@ const TOPIC_NAME = /^[\w.-]+$/;
 export function shapeOf(json: Buffer): JsonShape {
   if (jsonTypeOf(json) !== "object") return { kind: "value" };
   const { fields, unknown } = fieldsOf(json);
-  if (fields.has("capturedSchema") || (isExported(fields) && hasTopicName(fields))) return { kind: "exported" };
+  if (fields.has("capturedSchema") || (isExported(fields) && hasTopicName(fields)) || toolExportOf(json) !== null)
+    return { kind: "exported" };
   const value = fields.get("value");
   // An empty object is most likely a mistake, which the parser of records explains.
   if (value === undefined) return { kind: fields.size === 0 && unknown === null ? "record" : "value" };
