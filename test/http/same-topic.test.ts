@@ -1,4 +1,5 @@
 import { Ottla } from "@ottla/client";
+import { partitionOfKey } from "@ottla/protocol";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ShownNode } from "../console/browsing.test.kit.ts";
 
@@ -51,4 +52,29 @@ test("a write with topic-id stops when the topic is replaced while its body arri
   await body.close();
   expect(await answer).toMatchObject({ status: 404, written: 2 });
   expect(await endOf("cups")).toBe(0);
+});
+
+test.each([
+  { change: "created again with fewer partitions", isDeleted: true, partitions: 2 },
+  { change: "created again with more partitions", isDeleted: true, partitions: 5 },
+  { change: "given more partitions", isDeleted: false, partitions: 4 },
+  { change: "deleted, so that the write creates it", isDeleted: true, partitions: null },
+])("a write stores every key in its partition after the topic was $change", { tags: "slow" }, async ({ isDeleted, partitions }) => {
+  const admin = ottla.admin();
+  const name = `pots-${partitions}`;
+  const keys = ["a", "b", "c", "d", "e", "f", "g"];
+  const post = async (value: string): Promise<unknown> => {
+    const body = JSON.stringify(keys.map((key) => ({ key, value })));
+    return await (await fetch(`${shown.url}/api/topics/${name}/records?format=json`, { method: "POST", body })).json();
+  };
+  await admin.createTopic({ name, partitions: 3 });
+  await post("before");
+  if (isDeleted) await admin.deleteTopics([name]);
+  if (partitions !== null) await (isDeleted ? admin.createTopic({ name, partitions }) : admin.createPartitions(name, partitions));
+  expect(await post("after")).toMatchObject({ written: keys.length });
+  const [described] = await admin.describeTopics([name]);
+  const records = await Array.fromAsync(ottla.consumer({ assign: [name], until: "end" }));
+  const placed = records.filter(({ value }) => String(value) === "after").map(({ key, partition }) => [String(key), partition]);
+  const expected = keys.map((key) => [key, partitionOfKey(Buffer.from(key), described?.partitions.length ?? 0)]);
+  expect(Object.fromEntries(placed)).toEqual(Object.fromEntries(expected));
 });

@@ -1,7 +1,7 @@
 import type { Metric, Network, ObjectStore, Service } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
 import { type Acls, type BoundUsage, ClusterImage } from "@ottla/metadata";
-import { ProtocolError, services } from "@ottla/protocol";
+import { ProtocolError, services, type Uuid } from "@ottla/protocol";
 import { openObjectStore } from "@ottla/remote";
 import { memoryBudget, replicasWithinMemory } from "@ottla/settings";
 import { type AskBroker, createAskBroker } from "./ask-broker.ts";
@@ -283,6 +283,12 @@ export class Broker implements AsyncDisposable {
   /** The ACLs in this broker's metadata image. */
   get acls(): Acls {
     return this.#image.acls;
+  }
+
+  /** The topic in this broker's metadata image; null if there is none. */
+  topicLayout(name: string): { readonly id: Uuid; readonly partitionCount: number } | null {
+    const topic = this.#image.topicByName(name);
+    return topic === undefined ? null : { id: topic.id, partitionCount: topic.partitions.length };
   }
 
   /**

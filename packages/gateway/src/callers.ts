@@ -1,5 +1,6 @@
 import { type Clock, type Host, type Network, silentLogger, type Timer } from "@ottla/host";
 import { Ottla, type OttlaOptions, type Producer, type SecurityOptions } from "@ottla/client";
+import type { Uuid } from "@ottla/protocol";
 import { ownerOf } from "./fair-shares.ts";
 import { BodyBudget, type BodyMemory } from "./http/body-budget.ts";
 
@@ -20,6 +21,8 @@ export interface Caller {
   network(): Network;
   /** Missing in a node, whose network finds the brokers and vouches for the user. */
   readonly remote?: RemoteCluster | undefined;
+  /** The topic as this node knows it now; null if it does not exist. Missing outside of a node. */
+  currentTopic?(name: string): { readonly id: Uuid; readonly partitionCount: number } | null;
   /** @throws ProtocolError TOPIC_AUTHORIZATION_FAILED */
   requirePermission(operation: "read" | "write", topic: string): void;
   /** Checks the permission on the cluster that a call of client.proto needs, if any.
@@ -42,7 +45,8 @@ export interface Caller {
 /** A client of the cluster that acts for one caller. */
 export interface ConnectedClient extends Disposable, Pick<Caller, "key" | "countWork" | "requirePermission" | "registry" | "remote"> {
   readonly ottla: Ottla;
-  readonly producer: Producer;
+  /** The producer outlives requests. This makes it place records by the partitions that the topic has now, not at an earlier request. */
+  producerFor(topic: string): Producer;
   readonly network: Network;
   /** Whose share of the node this request counts against. */
   readonly owner: string;
@@ -102,7 +106,10 @@ export class ClientPool {
     };
     return {
       ottla,
-      producer,
+      producerFor: (topic) => {
+        if (caller.currentTopic) producer.refreshTopicIfChanged(topic, caller.currentTopic(topic));
+        return producer;
+      },
       network,
       key: caller.key,
       remote: caller.remote,

@@ -45,7 +45,7 @@ async function write(client: ConnectedClient, bytes: Uint8Array, session: Sessio
   const { topic, records } = pb.WriteRequest.decode(bytes);
   client.requirePermission("write", topic);
   checkItems(records);
-  const places = await client.producer.sendAll(topic, records.map(toProducerRecord), { signal }).catch(throwWithOutcomes);
+  const places = await client.producerFor(topic).sendAll(topic, records.map(toProducerRecord), { signal }).catch(throwWithOutcomes);
   await session.send([pb.WriteResponse.encode({ places: places.map(({ partition, offset }) => ({ partition, offset })) })]);
 }
 

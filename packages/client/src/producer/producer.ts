@@ -34,7 +34,7 @@ import {
 import { SendAllCall, SingleSendCall, type SendCall, remainingBytes } from "./send-call.ts";
 import { producerSettings, type ProducerSettings } from "./settings.ts";
 import type { TopicQueue } from "./topic-queue.ts";
-import { TopicQueues } from "./topic-queues.ts";
+import { type TopicLayout, TopicQueues } from "./topic-queues.ts";
 import type { RecordSender } from "./transactions/open-transaction.ts";
 import { TransactionalId } from "./transactions/transactional-id.ts";
 import { Transactions } from "./transactions/transactions.ts";
@@ -212,6 +212,13 @@ export class Producer implements AsyncDisposable {
    * @internal */
   pinTopic(topic: string, id: string): void {
     this.#topicQueues.pinnedIds.set(topic, id);
+  }
+
+  /** For a caller that follows the cluster's metadata: if the cached topic differs, later sends wait for a refresh.
+   * @param current null if the topic does not exist
+   * @internal */
+  refreshTopicIfChanged(topic: string, current: TopicLayout | null): void {
+    this.#topicQueues.refreshIfChanged(topic, current);
   }
 
   /** Reports each producer id that this producer gets from now on, before it sends a batch with it.

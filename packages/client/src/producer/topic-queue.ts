@@ -42,6 +42,8 @@ export class TopicQueue {
    * After the refresh the waiting calls are tried once more ("fresh"), and now records may be refused. Then the state is "cached" again.
    */
   #metadata: "cached" | "refreshing" | "fresh" = "cached";
+  /** How many refreshes are running because the cached metadata is known to be outdated. No call is admitted meanwhile. */
+  #holds = 0;
   /** Set while the next record of the first call is one that needs steps. */
   #completion: RecordCompletion | null = null;
 
@@ -56,7 +58,7 @@ export class TopicQueue {
 
   /** Whether calls are waiting for a metadata refresh, which decides if their records are refused. */
   get refreshing(): boolean {
-    return this.#metadata === "refreshing";
+    return this.#metadata === "refreshing" || this.#holds > 0;
   }
 
   /** The steps for which the calls are waiting, if any. */
@@ -87,6 +89,15 @@ export class TopicQueue {
       else queue.topic = info;
     }
     this.admitWaitingCalls();
+  }
+
+  /** Lets all calls wait for a refresh, which must never reject. */
+  holdUntil(refreshed: Promise<void>): void {
+    this.#holds++;
+    void refreshed.then(() => {
+      this.#holds--;
+      this.admitWaitingCalls();
+    });
   }
 
   /** @returns whether all records of the call were appended at once; otherwise the call waits for its turn */
@@ -138,7 +149,7 @@ export class TopicQueue {
   /** Appends the remaining records of the call. Returns false if it has to wait for metadata, for a codec, or for room in the buffer. */
   #admitCall(call: SendCall): boolean {
     const info = this.#info;
-    if (info === null) return false;
+    if (info === null || this.#holds > 0) return false;
     for (; call.nextIndex < call.count; call.nextIndex++, this.#completion = null) {
       let outgoing = call.record(call.nextIndex);
       if (outgoing.pending !== null) {

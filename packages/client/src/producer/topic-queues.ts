@@ -1,4 +1,4 @@
-import { ProtocolError, uuidToText } from "@ottla/protocol";
+import { ProtocolError, type Uuid, uuidToText } from "@ottla/protocol";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { TopicCodecs } from "../topic/topic-codecs.ts";
@@ -11,6 +11,12 @@ import { missingPartitionError, unusableTopicError } from "./unsent-errors.ts";
 import type { ProducerSettings } from "./settings.ts";
 import { TopicQueue } from "./topic-queue.ts";
 
+/** What decides to which partition a key goes. */
+export interface TopicLayout {
+  readonly id: Uuid;
+  readonly partitionCount: number;
+}
+
 /** The queues of all topics that a producer has sent to. Their metadata is kept up to date until {@link TopicQueues.close}. */
 export class TopicQueues {
   readonly #cluster: Cluster;
@@ -20,6 +26,8 @@ export class TopicQueues {
   readonly #topicQueues = new Map<string, TopicQueue>();
   /** By name, the id of the only topic to which records may go. */
   readonly pinnedIds: Map<string, string> = new Map();
+  /** By name, the last difference from the cached metadata that has caused a refresh. */
+  readonly #differences = new Map<string, string>();
   readonly #unsubscribers: (() => void)[] = [];
 
   constructor({ cluster, topicCodecs }: ClientContext, settings: ProducerSettings, pipeline: Pipeline) {
@@ -69,6 +77,26 @@ export class TopicQueues {
     // Cached metadata may be older than the pinned id, so only a refresh can tell that the topic was replaced.
     if (info !== undefined && this.#replacedError(name) === null) topicQueue.update(info);
     return topicQueue;
+  }
+
+  /** @param current null if the topic does not exist */
+  refreshIfChanged(name: string, current: TopicLayout | null): void {
+    const { metadata, closing } = this.#cluster;
+    const cached = metadata.topic(name);
+    if (cached === undefined || (cached.id === current?.id && cached.partitions.length >= current.partitionCount)) return;
+    // One refresh for each difference is enough, and it may be the caller whose knowledge is outdated.
+    const difference = JSON.stringify([cached.id, cached.partitions.length, current]);
+    if (this.#differences.get(name) === difference) return;
+    this.#differences.set(name, difference);
+    // While a deleted topic may yet be created again, the cache keeps its old partitions.
+    const isSettled = (): true | undefined => metadata.lastError(name) === null || metadata.topicError(name) !== null || undefined;
+    const queue = this.getOrCreate(name);
+    queue.holdUntil(
+      metadata.refreshUntil(isSettled, closing, name).then(
+        () => {},
+        () => {}, // the client is closing, which fails the waiting calls
+      ),
+    );
   }
 
   /** Adds the records of waiting `send` calls to the producer's buffer. Called when the buffer has room again. */

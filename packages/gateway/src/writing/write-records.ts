@@ -116,7 +116,7 @@ async function write(
   const type = (request.headers["content-type"] ?? "").toLowerCase();
   const { format: chosen, encoding, isDryRun, topicId } = writeOptionsOf(query, type);
   await using ownProducer = topicId === undefined ? null : await producerForTopic(client, topic, topicId, signal);
-  const producer = ownProducer ?? client.producer;
+  const producer = ownProducer ?? client.producerFor(topic);
   if (progress !== null) ownProducer?.watchProducerIds((producerId) => progress.addProducerId(producerId));
   const filter = progress && (await beginImport(client, { topic, query, isDryRun }, progress, signal));
   const check = isDryRun ? await recordCheckOf(client.ottla.admin(), topic, { isCompressed: false, signal }) : null;

@@ -80,6 +80,7 @@ export class HttpUsers {
       user: identity?.principal ?? null,
       proof: identity?.proof ?? null,
       network: () => broker.networkFor(client),
+      currentTopic: (name) => broker.topicLayout(name),
       requirePermission: (operation, topic) => {
         const denial = this.#access.denialError(requester, operation, "topic", topic);
         if (denial !== null) throw denial;
