@@ -413,7 +413,11 @@ export function grpcRequests({ topic: name, topicId: id, batch }: Names): TestRe
     shareReclaim: [{ group: GROUP, memberId: "one", partitions: [{ ...partition, leaderEpoch: 0, locks: [] }], maxWaitMs: 0 }],
     describeShareOffsets: [{ group: GROUP, partitions: [partition], withBlocks: false }],
     alterShareOffsets: [
-      { group: GROUP, partitions: [{ ...partition, startOffset: 0, mode: 0 }], copies: [{ ...partition, endOffset: 0, blocks: [], seenReset: 0 }] },
+      {
+        group: GROUP,
+        partitions: [{ ...partition, startOffset: 0, mode: 0 }],
+        copies: [{ ...partition, endOffset: 0, blocks: [], seenReset: 0 }],
+      },
     ],
     describeCluster: [{}],
     describeLogDirs: [{ partitions: [partition] }],

@@ -47,7 +47,9 @@ describe("a share group with unfinished jobs among finished ones", { tags: "slow
     await admin.createTopic({ name, partitions: 2 });
     const reminder = { value: "reminder", timestamp: Date.now() - 60 * MINUTE_MS, deliverAt: Date.now() + 600 * MINUTE_MS };
     const recent = { value: "recent", partition: 0, timestamp: Date.now() - 5 * MINUTE_MS };
-    await ottla.producer().sendAll(name, [...[0, 0, 0, 1, 1].map((partition) => ({ ...reminder, partition })), recent, recent, recent, recent]);
+    await ottla
+      .producer()
+      .sendAll(name, [...[0, 0, 0, 1, 1].map((partition) => ({ ...reminder, partition })), recent, recent, recent, recent]);
     const left = async (): Promise<(number | null)[]> => (await admin.shareProgress(name)).map((each) => each.left);
     /** Runs a worker until only the reminders are left, and returns the offsets of its jobs. */
     const work = async (): Promise<number[]> => {
@@ -77,7 +79,7 @@ describe("a share group with unfinished jobs among finished ones", { tags: "slow
     await node.ottla.producer().send(name, { value: "unseen", partition: 1, timestamp: Date.now() - 30 * MINUTE_MS });
     expect(await run("--all-topics", "--by-duration", "10m", "--execute")).toMatchObject({
       code: 0,
-      errors: expect.stringContaining("will repeat 4 finished jobs, and keep 5 older unfinished jobs"),
+      errors: expect.stringContaining("will repeat 4 finished jobs, and keep 6 older unfinished jobs"),
     });
     expect(await left()).toEqual([7, 3]);
     expect((await work()).toSorted((a, b) => a - b)).toEqual([2, 3, 4, 5, 6]);
@@ -91,7 +93,10 @@ describe("a share group with unfinished jobs among finished ones", { tags: "slow
       code: 0,
       errors: expect.stringContaining("--from-file would repeat 4 finished jobs"),
     });
-    expect(await run("--from-file", file, "--execute")).toMatchObject({ code: 1, errors: expect.stringContaining("repeat 4 finished jobs") });
+    expect(await run("--from-file", file, "--execute")).toMatchObject({
+      code: 1,
+      errors: expect.stringContaining("repeat 4 finished jobs"),
+    });
     expect(await left()).toEqual([3, 2]);
     expect(await run("--from-file", file, "--execute", "--force")).toMatchObject({ code: 0 });
     expect(await left()).toEqual([7, 2]);
@@ -109,7 +114,9 @@ describe("a share group with unfinished jobs among finished ones", { tags: "slow
     expect(await left()).toEqual([3, 2]);
     expect(await run("--all-topics", ...target, "--execute", "--force")).toMatchObject({ code: 0 });
     expect(await left()).toEqual(after);
-    expect(JSON.stringify(await admin.describeChanges())).toMatch(new RegExp(`"${name}"[^}]*dropped jobs[^}]*0=${dropped[0]}, 1=${dropped[1]}`));
+    expect(JSON.stringify(await admin.describeChanges())).toMatch(
+      new RegExp(`"${name}"[^}]*dropped jobs[^}]*0=${dropped[0]}, 1=${dropped[1]}`),
+    );
   });
 
   test("the admin client drops jobs only with force", async () => {

@@ -93,7 +93,8 @@ export function resetOffsetsCommand(context: CommandContext): Command {
         const lacksForce = needsForce && !options.force;
         if (options.execute && lacksForce)
           throw new Error(`Group ${group} was not reset, because that would ${describeResetJobs(jobs)}. If you want that, add --force`);
-        if (jobs.length > 0) context.terminal.error(`The reset ${options.execute ? "will" : "would"} ${describeResetJobs(jobs)}
+        if (jobs.length > 0)
+          context.terminal.error(`The reset ${options.execute ? "will" : "would"} ${describeResetJobs(jobs)}
 `);
         if (jobs.length > 0 && (options.export || options.toFile !== undefined)) await warnOfUnsavedJobs(admin, group, plan, context);
         const flags = lacksForce ? "--execute --force" : "--execute";

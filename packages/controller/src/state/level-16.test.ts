@@ -56,7 +56,10 @@ class Rig extends Decisions {
   }
 
   reset(): void {
-    this.ask({ case: "alterShareOffsets", value: { group: "reset", partitions: [{ ...this.place, startOffset: 7, mode: 0 }], copies: [] } });
+    this.ask({
+      case: "alterShareOffsets",
+      value: { group: "reset", partitions: [{ ...this.place, startOffset: 7, mode: 0 }], copies: [] },
+    });
   }
 
   copy(copied: readonly ShareRun[], seenReset = 0): void {

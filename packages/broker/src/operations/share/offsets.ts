@@ -93,7 +93,12 @@ export async function deleteShareOffsets(
   const offsetsToDelete = known.filter((each) => each.startOffset >= 0 && outcomes.get(nameOf(each)) === null);
   const answer = await relay(components, context, "alterShareOffsets", {
     group,
-    partitions: offsetsToDelete.map(({ topicId, partition }) => ({ topicId, partition, startOffset: -1, mode: pb.ShareResetMode.SHARE_RESET_RESTART })),
+    partitions: offsetsToDelete.map(({ topicId, partition }) => ({
+      topicId,
+      partition,
+      startOffset: -1,
+      mode: pb.ShareResetMode.SHARE_RESET_RESTART,
+    })),
     copies: [],
   });
   const deletedTopics = new Set(offsetsToDelete.map(nameOf));

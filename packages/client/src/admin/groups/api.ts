@@ -188,7 +188,7 @@ export interface ResetJobs {
   readonly dropped: number;
   /** The finished jobs that will be delivered again. */
   readonly repeated: number;
-  /** The unfinished jobs before the new offset that stay, with their delivery times and attempts. */
+  /** The unfinished jobs before the target that stay, with their delivery times and attempts. */
   readonly kept: number;
   /** Whether the reset drops jobs, or its target is a number and it repeats more jobs than the offset goes back. */
   readonly needsForce: boolean;

@@ -73,7 +73,8 @@ export function planGroupReset(
         return [];
       }
       const clamped = Math.min(Math.max(offset, start), end);
-      if (states) moves.set(item, { states, logStart: start, logEnd: end, offset: clamped, planned: to === "given" ? one.jobs : undefined });
+      if (states)
+        moves.set(item, { states, logStart: start, logEnd: end, offset: clamped, planned: to === "given" ? one.jobs : undefined });
       const topicPartition = { topic: one.topic.name, partition: one.partition };
       return {
         ...topicPartition,

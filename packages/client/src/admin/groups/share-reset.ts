@@ -72,7 +72,10 @@ export async function fetchJobStates(
 }
 
 /** Decides what the reset does with the jobs of each partition. */
-export function planJobs(moves: ReadonlyMap<string, JobMove>, to: ResetTarget): Map<string, { readonly offset: number; readonly jobs: ResetJobs }> {
+export function planJobs(
+  moves: ReadonlyMap<string, JobMove>,
+  to: ResetTarget,
+): Map<string, { readonly offset: number; readonly jobs: ResetJobs }> {
   const isTime = typeof to === "object" && "timestamp" in to;
   const isSkip = to === "end" || to === "committed" || (typeof to === "object" && "shift" in to && to.shift >= 0);
   const repeats = (move: JobMove): boolean => countJobs(move, "rewind").repeated > 0;
@@ -109,7 +112,7 @@ export function countJobs(move: Omit<JobMove, "planned">, mode: Mode): Pick<Rese
   return {
     dropped: mode === "rewind" ? 0 : older + unseen,
     repeated: mode === "skip" ? 0 : Math.max(0, seenEnd - offset) - unfinishedIn(offset, seenEnd),
-    kept: mode === "rewind" ? older : 0,
+    kept: mode === "rewind" ? older + unseen : 0,
   };
 }
 

@@ -1,11 +1,4 @@
-import {
-  OFFSETS_PER_SHARE_BLOCK,
-  type pb,
-  ProtocolError,
-  shareBlockForMirror,
-  shareProgressOrigin,
-  uuidFromBytes,
-} from "@ottla/protocol";
+import { OFFSETS_PER_SHARE_BLOCK, type pb, ProtocolError, shareBlockForMirror, shareProgressOrigin, uuidFromBytes } from "@ottla/protocol";
 import { metadataVersionOf } from "../../cluster/metadata-version.ts";
 import type { Context } from "../../commands/context.ts";
 import { outcomeOf } from "../../commands/outcome.ts";

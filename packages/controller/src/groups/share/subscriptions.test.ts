@@ -28,7 +28,12 @@ function joinAndLeave(topics = ["emails"]): void {
 }
 
 function setOffsets(...startOffsets: number[]): void {
-  const partitions = startOffsets.map((startOffset, partition) => ({ topicId: cluster.topicId("emails"), partition, startOffset, mode: 0 }));
+  const partitions = startOffsets.map((startOffset, partition) => ({
+    topicId: cluster.topicId("emails"),
+    partition,
+    startOffset,
+    mode: 0,
+  }));
   cluster.command(1, { case: "alterShareOffsets", value: { group, partitions, copies: [] } });
 }
 

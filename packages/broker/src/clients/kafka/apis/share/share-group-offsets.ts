@@ -124,7 +124,11 @@ export const alterShareGroupOffsets = defineApi<kafka.AlterShareGroupOffsetsRequ
     try {
       // If no partition of the request has passed the checks above, the controllers are not asked.
       const isEveryPartitionRefused = wanted.length === 0 && topics.length > 0;
-      const call = { group: groupId, partitions: wanted.map((each) => ({ ...each, mode: pb.ShareResetMode.SHARE_RESET_INFERRED })), copies: [] };
+      const call = {
+        group: groupId,
+        partitions: wanted.map((each) => ({ ...each, mode: pb.ShareResetMode.SHARE_RESET_INFERRED })),
+        copies: [],
+      };
       const answer = isEveryPartitionRefused
         ? { partitions: [] }
         : await operations.call("alterShareOffsets", groupContext(components, context), call);
