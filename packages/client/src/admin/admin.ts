@@ -67,7 +67,7 @@ import type {
   ShareProgress,
 } from "./groups/api.ts";
 import { fetchShareProgress } from "./groups/share-progress.ts";
-import { alterShareOffsets, requireNoSurprise } from "./groups/share-reset.ts";
+import { alterShareOffsets, rejectUnforced } from "./groups/share-reset.ts";
 import { computeGroupLag } from "./groups/group-lag.ts";
 import { commitGroupOffsets, deleteGroupOffsets, fetchGroupOffsets } from "./groups/group-offsets.ts";
 import { deleteGroups, describeGroups, groupHistory, listGroups } from "./groups/groups.ts";
@@ -363,16 +363,14 @@ export class Admin {
   /**
    * Resets a consumer group or share group without members to exactly the offsets of a plan from {@link planGroupReset}.
    * @throws ProtocolError POLICY_VIOLATION if, since the plan was made, the group's offsets have changed, a topic was created again, or
-   *   the record at a planned offset was deleted; also if the `jobs` of a share group need force; and the errors of {@link commitGroupOffsets} and {@link resetShareGroup}
+   *   the record at a planned offset was deleted; also if the `jobs` of a share group need force; and the errors of
+   *   {@link commitGroupOffsets} and {@link resetShareGroup}
    */
   async applyGroupReset(group: string, plan: readonly PlannedOffset[], options: ResetOptions = {}): Promise<void> {
     const current = await this.planGroupReset(group, plan, "given", options);
     requireSamePlan(group, plan, current);
-    if (options.force !== true)
-      requireNoSurprise(
-        group,
-        current.flatMap(({ jobs }) => jobs ?? []),
-      );
+    const effects = current.flatMap(({ jobs }) => jobs ?? []);
+    if (options.force !== true) rejectUnforced(group, effects);
     const limits = callLimits(options);
     const offsets = current.map(({ topic, partition, offset, topicId, jobs }) => ({ topic, partition, offset, jobs, ifTopicId: topicId }));
     if (await isShareGroup(this.#cluster, group, limits)) await alterShareOffsets(this.#cluster, group, offsets, limits);
@@ -389,7 +387,8 @@ export class Admin {
   /**
    * Resets a share group without members to these offsets: all records from there on are delivered, even those that were acknowledged
    * before, and no earlier ones. To keep earlier unfinished jobs, use {@link planGroupReset} and {@link applyGroupReset}.
-   * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; POLICY_VIOLATION if unfinished jobs would be dropped: see {@link ResetOptions.force}
+   * @throws ProtocolError GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP; POLICY_VIOLATION if unfinished jobs would be dropped: see
+   *   {@link ResetOptions.force}
    */
   async resetShareGroup(group: string, offsets: readonly TopicPartitionOffset[], options: ResetOptions = {}): Promise<void> {
     await requireExtensions(this.#cluster, "resetShareGroup", callLimits(options));

@@ -10,7 +10,7 @@ import { keyOf, keyOfResponse, offsetIn, type Side } from "../side.ts";
 export const RUNS_PER_REQUEST = 100_000;
 
 /** All jobs below `endOffset` are finished, except those in `blocks`. `endOffset` is -1 if the group has not begun. */
-export interface Progress extends pb.TopicPartition, pb.StoredShareProgress {
+export interface Progress extends pb.TopicPartition, Omit<pb.StoredShareProgress, "supportsResetModes"> {
   readonly endOffset: number;
   /** Whether the cluster reports a lag of 0 for the group. It is only set over Kafka's protocol. */
   readonly drained: boolean;

@@ -12,7 +12,7 @@ import type { PartitionToReset, PlannedOffset, ResetJobs, ResetTarget } from "./
 import { fetchStoredOffsets } from "./group-offsets.ts";
 import { listGroups } from "./groups.ts";
 import { Reset } from "./reset-rules.ts";
-import { alterShareOffsets, countJobs, fetchJobStates, type JobMove, planJobs, requireNoSurprise } from "./share-reset.ts";
+import { alterShareOffsets, countJobs, fetchJobStates, type JobMove, planJobs, rejectUnforced } from "./share-reset.ts";
 
 interface SelectedPartition {
   readonly topic: TopicInfo;
@@ -150,7 +150,7 @@ export async function restartShareGroup(
         const counts = countJobs({ ...one, logStart, logEnd }, "restart");
         return { ...counts, needsForce: counts.dropped > 0 };
       });
-      requireNoSurprise(group, jobs);
+      rejectUnforced(group, jobs);
     });
   await alterShareOffsets(
     cluster,

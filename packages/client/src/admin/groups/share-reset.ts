@@ -117,7 +117,7 @@ export function countJobs(move: Omit<JobMove, "planned">, mode: Mode): Pick<Rese
 }
 
 /** @throws ProtocolError POLICY_VIOLATION if a partition needs force */
-export function requireNoSurprise(group: string, jobs: readonly Omit<ResetJobs, "mode">[]): void {
+export function rejectUnforced(group: string, jobs: readonly Omit<ResetJobs, "mode">[]): void {
   if (jobs.some(({ needsForce }) => needsForce))
     throw new ProtocolError(
       "POLICY_VIOLATION",
