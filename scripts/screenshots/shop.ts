@@ -62,7 +62,7 @@ export async function stockShop(connection: OttlaOptions, orderCount: number, pr
   for (const [at, schema] of shipmentSchemas.entries()) {
     const share = RECENT_ORDERS / shipmentSchemas.length;
     await producer.sendAll(
-      topic(named("shipments"), avro<Record<string, unknown>>(schema)),
+      topic(named("shipments"), avro<Record<string, unknown>>(schema, { unknownFields: "ignore" })),
       recent
         .slice(at * share, (at + 1) * share)
         .map(({ order, timestamp }) => ({ key: order.customer, value: shipmentOf(order), timestamp })),
