@@ -207,7 +207,7 @@ describe("in a topic without a share group", () => {
     expect(await stored()).toMatchObject({ value: String(nextMidnight(later)) });
   });
 
-  test("tools that manage a topic's configs do not see the stored time as set, and do not remove it", async () => {
+  test("tools that manage a topic's configs see delayed.jobs.until.ms as a default, and do not remove it", async () => {
     await start();
     const deliverAt = inDays(14);
     await sendOld({ deliverAt });

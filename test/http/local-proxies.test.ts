@@ -51,7 +51,7 @@ async function runAs(name: string, script: string): Promise<void> {
   await once(child.stdout, "data");
 }
 
-/** The proxy for which a connection of this process is taken. */
+/** Opens a loopback connection, and returns the name of the proxy that the node believes to have opened it, or null. */
 async function proxyOfOwnConnection({ halfCloses = false } = {}): Promise<string | null> {
   await using server = createServer({ allowHalfOpen: true }).listen(0, "127.0.0.1");
   await once(server, "listening");

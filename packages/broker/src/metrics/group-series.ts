@@ -8,7 +8,7 @@ export interface GroupPosition {
   readonly partition: Partition;
   /** The offset that the group has committed; -1 if it has committed none. */
   readonly offset: number;
-  /** Only without a commit: when the group began to read the topic. Earlier records are no lag. */
+  /** When the group began to read the topic; set only if it has no commit here. Earlier records do not count as lag. */
   readonly beganMs?: number | undefined;
   /**
    * The offset of the next record that the group can read. It is higher than the committed offset if records were deleted since the commit.

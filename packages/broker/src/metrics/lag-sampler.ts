@@ -42,7 +42,7 @@ interface Position {
    * share group, the offset up to which it has received records.
    */
   offset: number;
-  /** Only without a commit: when the group began to read the topic, if that is known. */
+  /** When the group began to read the topic; set only if that is known and the group has no commit here. */
   readonly beganMs?: number | undefined;
   /** How many records below `offset` a share group has not finished. */
   readonly unfinished: number;

@@ -199,7 +199,7 @@ function rowOf({ offset, committed: now, topicId: _, ...rest }: PlannedOffset): 
 
 async function showTable(plan: readonly PlannedOffset[], { terminal }: CommandContext): Promise<void> {
   const hasJobs = plan.some(({ jobs }) => jobs !== undefined);
-  // The difference of two offsets says little about a share group.
+  // For a share group, the difference of two offsets does not tell how many jobs are dropped or repeated.
   const effects = hasJobs ? ["DROPPED", "REPEATED", "KEPT"] : ["DIFFERENCE"];
   await printTable(terminal, plan.map(rowOf), {
     emptyMessage: "There is nothing to reset",

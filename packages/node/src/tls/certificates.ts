@@ -206,7 +206,7 @@ export class Certificates {
   }
 }
 
-/** For how long before its expiry a certificate or a revocation list is warned of. */
+/** How long before a certificate or a revocation list expires the node begins to warn. */
 function warningPeriodMs(beginsMs: number, endsMs: number): number {
   return Math.min(WARN_BEFORE_EXPIRY_MS, (endsMs - beginsMs) * WARN_FRACTION);
 }

@@ -26,7 +26,7 @@ export class EntryBrokers {
     return config.kafkajsEntryBrokerEnable && image.brokers.size > 1 && !needsLevel16Forms(image.metadataVersion);
   }
 
-  /** Undefined if no broker is fit for it. */
+  /** The client's entry broker; undefined if no healthy broker has an address for this client. */
   of(context: RequestContext): pb.BrokerEndpoint | undefined {
     return brokerFor(keyOf(context), this.#candidates(context));
   }
@@ -46,7 +46,7 @@ export class EntryBrokers {
       .filter(({ nodeId, demotion }) => !lost.has(nodeId) && demotion === undefined)
       .map(({ nodeId }) => nodeId);
     const endpoints = endpointsOf(this.#components, context, healthy);
-    // No other client needs a broker that leads nothing, so clients may be unable to reach it, for example because it has just joined.
+    // A broker that leads nothing, such as one that has just joined, may be unreachable for clients without anybody noticing.
     const leaders = this.#currentLeaders();
     const leading = endpoints.filter((broker) => leaders.has(broker.nodeId));
     return leading.length > 0 ? leading : endpoints;

@@ -7,7 +7,7 @@ import type { RequestContext } from "../context.ts";
 import { compactedKeysError } from "./compacted-keys.ts";
 import { orderedJobsError } from "./ordered-jobs.ts";
 
-/** A longer retention than a year is a way to say "never". */
+/** A retention of more than a year counts as keeping records forever. */
 const EXPIRY_MAX_MS = 366 * 86_400_000;
 
 /**

@@ -100,7 +100,7 @@ export class RetentionHolds implements ShareGroupHolds {
 
   async keepJobsUntil(leader: Leader, dueMs: number): Promise<boolean> {
     const { topicId, topicName: name } = leader.replica;
-    // With whole days, a steady stream of jobs with the same delay needs the controllers once a day.
+    // The time is rounded up to a whole day, so a steady stream of delayed jobs causes only one write at the controllers each day.
     const untilMs = Math.min(Math.ceil(dueMs / DAY_MS) * DAY_MS, Number.MAX_SAFE_INTEGER);
     const changes = [{ name: DELAYED_JOBS_UNTIL, operation: pb.AlterOperation.ALTER_SET, value: String(untilMs) }];
     const command = { resources: [{ type: pb.ResourceType.RESOURCE_TOPIC, name, changes, replace: false }], validateOnly: false };
@@ -149,7 +149,7 @@ export class RetentionHolds implements ShareGroupHolds {
     const { delayedJobsUntilMs: dueMs, retentionMs } = settings;
     const nowMs = this.#components.clock.wallMs();
     if (dueMs < 0 || nowMs >= dueMs + retentionMs) return [];
-    // While new jobs keep raising the time, it never passes. Then only the age of the records shows that no worker is coming.
+    // New jobs may keep moving the due time into the future. Then only the age of the records shows that no worker is coming.
     const hasWaitedLong = log.startAfterRetention(nowMs - FIRST_WORKER_MS, expiredTo) > log.startOffset;
     const isExpected = nowMs < dueMs && dueMs < nowMs + PLAUSIBLE_DELAY_MS && !hasWaitedLong;
     return [{ group: "", topic, reason: isExpected ? "delayed-jobs" : "no-group", dueMs }];

@@ -172,7 +172,7 @@ export interface PlannedOffset extends TopicPartitionOffset {
   readonly committed: number | null;
   /** The requested offset if it is outside the log; `offset` is then clamped to the log's start or end. Otherwise null. */
   readonly outside: number | null;
-  /** Present for a share group that has begun in the partition. `committed` is then its first unfinished job. */
+  /** Present for a share group that has stored progress in the partition. `committed` is then its first unfinished job. */
   readonly jobs?: ResetJobs;
 }
 

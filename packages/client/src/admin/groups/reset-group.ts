@@ -57,7 +57,7 @@ export function planGroupReset(
     const current = await fetchStoredOffsets(cluster, group, [], limits);
     const offsetsOf = await findOffsets(cluster, [...chosen.values()], to, limits);
     const isShare = current.length === 0 && (await isShareGroup(cluster, group, limits));
-    // After the end offsets, so that no job before them is missing from the states.
+    // The groups' states are read after the end offsets, so that they cover every job before those offsets.
     const jobStates = isShare ? await fetchJobStates(cluster, group, [...chosen.values()], limits) : null;
     const committedOffsets = new Map(current.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
     const moves = new Map<string, JobMove>();

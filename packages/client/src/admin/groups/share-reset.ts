@@ -79,7 +79,7 @@ export function planJobs(
   const isTime = typeof to === "object" && "timestamp" in to;
   const isSkip = to === "end" || to === "committed" || (typeof to === "object" && "shift" in to && to.shift >= 0);
   const repeats = (move: JobMove): boolean => countJobs(move, "rewind").repeated > 0;
-  // A time means the same in all partitions. So a rewind drops nothing in a partition that had no jobs since then.
+  // A reset to a time is a rewind in all partitions, so it drops nothing in a partition that has had no jobs since that time.
   const isRewindToTime = isTime && moves.values().some(repeats);
   const modeOf = (move: JobMove): Mode => {
     const { states, offset, planned } = move;
@@ -92,7 +92,7 @@ export function planJobs(
     Array.from(moves, ([label, move]) => {
       const mode = modeOf(move);
       const counts = countJobs(move, mode);
-      // Whoever names a time or the beginning wants all jobs since then again. A number promises only as many as it goes back.
+      // A reset to a time or to the beginning asks for all jobs since then. With a numeric target, users expect only the difference.
       const expectedRepeats = isTime || to === "beginning" ? Infinity : Math.max(0, move.states.start - move.offset);
       const needsForce = counts.dropped > 0 || (move.planned?.needsForce ?? counts.repeated > expectedRepeats);
       const offset = mode === "rewind" ? Math.max(move.logStart, Math.min(move.offset, move.states.seenEnd)) : move.offset;

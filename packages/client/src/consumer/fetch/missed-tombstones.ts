@@ -1,4 +1,4 @@
-// A reader that continues before a tombstone which compaction has removed may keep a deleted key. Only the reader knows whether it keeps
+// If compaction has removed a tombstone ahead of a reader, that reader may keep a deleted key. Only the reader knows whether it keeps
 // anything, so every such reader is told, once, and reads on.
 import { errorLogger, type Logger } from "@ottla/runtime";
 import type { pb } from "@ottla/protocol";

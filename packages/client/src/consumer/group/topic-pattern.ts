@@ -25,7 +25,7 @@ export class TopicPattern {
     const expression = this.#expression;
     if (this.leftOut.size > 0 || [...traits.internalTopics].some((name) => expression.test(name))) return true;
     if (traits.patternsSkipDeadLetters || !patternSkipsTopic(expression.source, DEAD_LETTER_TOPIC_PREFIX)) return false;
-    // These are the characters with which every match begins, as far as that is plain to see. A quantifier may make the last one optional.
+    // The pattern's leading literal characters begin every match. A quantifier after them may make the last one optional.
     const start = /^\^([\w-]+)(?![?*{])[^|]*$/.exec(expression.source)?.[1]?.toLowerCase() ?? "";
     return DEAD_LETTER_TOPIC_PREFIX.startsWith(start);
   }

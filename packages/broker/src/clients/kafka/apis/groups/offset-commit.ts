@@ -112,7 +112,7 @@ export async function commitTopics<T extends TopicToCommit>(
       const { offsets } = await operations.call("commitOffsets", context, { ...commit, offsets: chunk.map(({ offset }) => offset) });
       // Each `answer` is the same object as in `topics`, so this fills in the response. -1 is UNKNOWN_SERVER_ERROR.
       chunk.forEach(({ answer }, at) => (answer.errorCode = code(itemError(offsets[at]?.errorCode ?? -1))));
-      // The response has no field for the reason, which names the command that gets through.
+      // The response has no field for the reason, which names the command that forces the reset.
       const rejected = offsets.find(({ errorCode }) => errorCode === errors.POLICY_VIOLATION.code);
       if (rejected !== undefined)
         clientWarnings.warn("rejected commit", { peer: context.peer, group: commit.group }, rejected.errorMessage);
