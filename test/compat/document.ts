@@ -86,6 +86,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 | Retention | Deletes records whether a share group has finished them or not | [Keeps unfinished records](share-groups.md#jobs-and-retention) while nobody has set \`retention.ms\` |
 | Adding partitions | Is always possible | [Fails](share-groups.md#ordering-by-key) with \`POLICY_VIOLATION\` while a group with \`share.order=key\` has unfinished records in the topic |
 | Changing \`share.isolation.level\` | Applies from the next fetch | Applies to a partition when its leader changes, or after a minute without fetches. So does \`share.order=none\`. Ottla's own \`share.order=key\` applies from the next fetch, which waits until the partition has no locked records left. |
+| A reset of offsets | Drops all unfinished records before the new offset | [Keeps them](share-groups.md#reset-a-group) if a finished record follows that offset. Otherwise it drops them, but fails with \`POLICY_VIOLATION\` if the stored progress lists any of them as a delayed job or a retry. Only \`ottla group reset-offsets\` also counts the records that no worker has reached. |
 | Partitions per member | Can be just one | All of them, with up to eight members. In larger groups, at least three per topic, and each partition has at least eight members. |
 | Members after a controller election | Are known | Are unknown until their next heartbeat. Meanwhile the group looks empty, and can be reset or deleted. |
 
