@@ -10,6 +10,7 @@ test("a set-up is applied once, also by several programs at a time, and agrees w
   const [name, user] = [uniqueName("setup"), uniqueName("setup")];
   const setupWith = (partitions: number, retention: string): Setup => ({
     topics: [{ name, partitions, configs: { "retention.ms": retention, "cleanup.policy": ["delete"], preallocate: false } }],
+    partial: true,
     users: { [user]: { read: [name] } },
   });
   for (const setup of [setupWith(1, "1d"), setupWith(3, "2d")]) {
@@ -22,5 +23,5 @@ test("a set-up is applied once, also by several programs at a time, and agrees w
   // Other tests change their topics meanwhile.
   const topics = exported.topics?.filter((topic) => typeof topic !== "string" && topic.name === name) ?? [];
   expect(topics).toMatchObject([{ partitions: 3, configs: { "retention.ms": "2d" } }]);
-  expect((await admin.planSetup({ ...exported, topics })).changes).toEqual([]);
+  expect((await admin.planSetup({ ...exported, partial: true, topics })).changes).toEqual([]);
 });

@@ -52,6 +52,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     const orders = topic("orders", avro(record("Order", id)));
     const setup: Setup = {
       topics: [{ ...orders, partitions: 2, configs: { "retention.ms": "1d", "cleanup.policy": ["compact", "delete"], preallocate: true } }],
+      partial: true,
       users: { shop: { write: [orders], read: ["prices-*"], groups: ["shop"], transactionalIds: ["shop-*"] } },
       quotas: [{ user: "shop", limits: { producer_byte_rate: "1MB" } }],
     };
@@ -73,6 +74,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     const paid = topic("paid", avro(record("Paid", id, { name: "cents", type: "int" })));
     const setup: Setup = {
       topics: ["harmless", { ...paid, partitions: 1, replicationFactor: 3, configs: { "retention.mss": 1 } }],
+      partial: true,
       users: { ops: { all: ["*"], cluster: ["describe"] }, ann: { read: ["no such topic"] } },
     };
     const problems = ["incompatible", "replication factor 1", "retention.mss", "cannot go down", "No topic can have", "lock you out"];
@@ -112,7 +114,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     for (const setup of [shorter, wider, keyed(id, { name: "shop", type: "int", default: 0 })]) {
       await expect(admin.apply(setup)).rejects.toMatchObject({ reason: "unconfirmed" });
       const plan = await admin.planSetup(setup);
-      await expect(admin.apply({ ...setup, users: { eve: { read: ["*"] } } }, { confirm: plan })).rejects.toMatchObject({
+      await expect(admin.apply({ ...setup, partial: true, users: { eve: { read: ["*"] } } }, { confirm: plan })).rejects.toMatchObject({
         reason: "changed",
       });
       expect(await admin.apply(setup, { confirm: plan })).toEqual(plan);
@@ -121,8 +123,8 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
   });
 
   test("grants before it revokes, leaves other users alone, and is finished by a second run", async () => {
-    await admin.apply({ users: { bob: { read: ["a"] }, carl: { read: ["a"] } } });
-    const setup: Setup = { users: { bob: { read: ["a*"] } } };
+    await admin.apply({ partial: true, users: { bob: { read: ["a"] }, carl: { read: ["a"] } } });
+    const setup: Setup = { partial: true, users: { bob: { read: ["a*"] } } };
     const stop = new AbortController();
     await expect(admin.apply(setup, { signal: stop.signal, onChange: () => stop.abort(new Error("stopped")) })).rejects.toThrow("stopped");
     expect((await admin.describeSetup()).users?.["bob"]).toEqual({ read: ["a", "a*"] });
@@ -132,13 +134,15 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
 
   test("does not lock out its caller, who may still give up what it does not need", async () => {
     const denial = { operation: "alter", resourceType: "cluster", resource: "kafka-cluster", deny: true } as const;
-    await expect(admin.apply({ users: { "*": { acls: [denial] } } })).rejects.toThrow("lock you out");
-    await expect(admin.apply({ topics: ["mine"], users: { ops: { cluster: ["all"] } } })).rejects.toThrow("describe topic:mine");
-    const fromOneHost: Setup = { users: { "*": { acls: [{ ...denial, host: "10.0.0.7" }] } } };
+    await expect(admin.apply({ partial: true, users: { "*": { acls: [denial] } } })).rejects.toThrow("lock you out");
+    await expect(admin.apply({ topics: ["mine"], partial: true, users: { ops: { cluster: ["all"] } } })).rejects.toThrow(
+      "describe topic:mine",
+    );
+    const fromOneHost: Setup = { partial: true, users: { "*": { acls: [{ ...denial, host: "10.0.0.7" }] } } };
     await expect(admin.apply(fromOneHost)).rejects.toMatchObject({ reason: "unconfirmed" });
-    expect(await textsOf(admin, { users: { ops: { all: ["*"], cluster: ["alter"] } } })).toHaveLength(3);
+    expect(await textsOf(admin, { partial: true, users: { ops: { all: ["*"], cluster: ["alter"] } } })).toHaveLength(3);
     await using root = clientOf("ottla-test");
-    expect(await textsOf(root.admin(), { users: { ops: {}, "*": { acls: [denial] } } })).toHaveLength(4);
+    expect(await textsOf(root.admin(), { partial: true, users: { ops: {}, "*": { acls: [denial] } } })).toHaveLength(4);
   });
 
   test("can be compared without a warning by a user who may not apply it", async () => {
@@ -146,6 +150,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     await admin.createTopic({ name: "compared", partitions: 1 });
     const plan = await viewer.admin().planSetup({
       topics: ["wish", { name: "compared", partitions: 2, configs: { "retention.ms": "30d" } }],
+      partial: true,
       users: { eve: { read: ["wish"] } },
     });
     expect([plan.changes.map(({ kind }) => kind).join(), plan.warnings]).toEqual(["topic,setting,partitions,grant", []]);
@@ -264,7 +269,7 @@ describe("a set-up on a cluster without an authorizer", { tags: "slow" }, () => 
   });
 
   test("tells of the rights that Kafka's protocol cannot store", async () => {
-    const { skipped } = await ottla.admin().apply({ users: { ann: { read: ["a"] } } });
+    const { skipped } = await ottla.admin().apply({ partial: true, users: { ann: { read: ["a"] } } });
     expect(skipped).toEqual([expect.stringContaining("no authorizer")]);
   });
 
@@ -297,12 +302,14 @@ test("where everybody may use what has no rule, the first and the last rule need
   await using cluster = await BrokerCluster.start(1, { "allow.everyone.if.no.acl.found": true }, { ann: {} });
   const { ca = "", passwords = {} } = cluster.logins ?? {};
   await using ann = new Ottla({ bootstrap: cluster.kafkaBootstrap, user: "ann", password: passwords["ann"] ?? "", tls: { ca } });
-  await expect(ann.admin().apply({ users: { ci: { cluster: ["describe"] } } })).rejects.toMatchObject({ reason: "unconfirmed" });
+  await expect(ann.admin().apply({ partial: true, users: { ci: { cluster: ["describe"] } } })).rejects.toMatchObject({
+    reason: "unconfirmed",
+  });
 
   const admin = cluster.ottla.admin();
-  await admin.apply({ users: { bob: { read: ["wages", "news-eu"] }, carl: { read: ["news-*"] } } });
-  await admin.apply({ users: { bob: { read: ["wages"] } } });
-  await expect(admin.apply({ users: { bob: {} } })).rejects.toMatchObject({
+  await admin.apply({ partial: true, users: { bob: { read: ["wages", "news-eu"] }, carl: { read: ["news-*"] } } });
+  await admin.apply({ partial: true, users: { bob: { read: ["wages"] } } });
+  await expect(admin.apply({ partial: true, users: { bob: {} } })).rejects.toMatchObject({
     reason: "unconfirmed",
     problems: [expect.stringMatching(/topic:wages.*everybody/)],
   });

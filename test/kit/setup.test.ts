@@ -25,7 +25,7 @@ test("one broker takes the set-up of production, and a reset returns to it", { t
   });
 
   await cluster.reset();
-  await admin.apply({ users: { shop: {} }, quotas: [{ user: "shop", limits: { producer_byte_rate: null } }] });
+  await admin.apply({ partial: true, users: { shop: {} }, quotas: [{ user: "shop", limits: { producer_byte_rate: null } }] });
   await admin.deleteTopics(["orders"]);
   await cluster.reset();
   expect(await admin.describeSetup()).toEqual(started);

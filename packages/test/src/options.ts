@@ -36,7 +36,7 @@ export interface ClusterOptions extends Setup {
 }
 
 const BROKERS_MAX = 9;
-const optionNames = ["brokers", "topics", "settings", "users", "quotas", "cluster", "imitate"];
+const optionNames = ["brokers", "topics", "settings", "users", "quotas", "cluster", "partial", "imitate"];
 /** Repeated here, because the test's thread must not load the brokers. */
 const imitatedClusters = Object.keys({
   "kafka-3.6": true,

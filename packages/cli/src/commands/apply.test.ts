@@ -92,23 +92,28 @@ describe("ottla apply", { tags: "slow" }, () => {
     expect(await apply(withSchema, ["--check", "--no-schemas"])).toMatchObject({ code: 0 });
   });
 
-  test("does not say that a cluster agrees if it cannot take the file's permissions", async () => {
-    const [setup, kafka] = [{ users: { ann: { read: ["a"] } } }, ["--bootstrap", node.kafkaBootstrap.join()]];
-    expect(await apply(setup, ["--check", ...kafka])).toMatchObject({ code: 1, output: naming("no authorizer") });
-    expect(await apply(setup, kafka)).toMatchObject({ code: 0, output: naming("no authorizer"), errors: naming("still differs") });
-  });
+  test.each(["bootstrap", "kafkaBootstrap"] as const)(
+    "does not say through %s that a cluster without an authorizer agrees",
+    async (listener) => {
+      const [setup, connection] = [{ users: { ann: { read: ["a"] } } }, ["--bootstrap", node[listener].join()]];
+      expect(await apply(setup, connection)).toMatchObject({ code: 0, output: naming("no authorizer"), errors: naming("still differs") });
+      expect(await apply(setup, ["--check", ...connection])).toMatchObject({ code: 1, output: naming("no authorizer") });
+      await node.ottla.admin().deleteAcls([{}]);
+    },
+  );
 
   test("names what the cluster has and the file leaves out", async () => {
     const quotas = [{ user: "gone", limits: { producer_byte_rate: 1 } }];
     const users = { stays: { read: ["a"] }, gone: { read: ["a"] } };
     await apply({ topics: ["a-retired", { name: "a-kept", configs: { "retention.ms": "1h" } }], users, quotas });
     for (const flags of [[], ["--check"]]) {
-      const { code, errors } = await apply({ topics: ["a-kept"], users: { "User:stays": users.stays }, quotas: [] }, flags);
+      const { code, errors } = await apply({ topics: ["a-kept"], quotas: [] }, flags);
       expect(code).toBe(0);
       expect(errors).toMatch(
-        /topics: a-retired.*\n {2}settings: retention.ms of a-kept\n {2}users with permissions: gone\n {2}quotas: user:gone\n/,
+        /topics: a-retired.*\n {2}settings: retention.ms of a-kept\n {2}users with permissions: gone, stays\n {2}quotas: user:gone\n/,
       );
     }
+    expect((await apply({ partial: true, users: { "User:stays": users.stays } })).errors).toContain("users with permissions: gone\n");
     expect((await apply({ users: { stays: {}, gone: {} } })).errors).not.toContain("a-retired");
   });
 
@@ -136,15 +141,43 @@ describe("ottla apply", { tags: "slow" }, () => {
 });
 
 test("an exported file agrees with its cluster, until a line is deleted", { tags: "slow" }, async () => {
-  const registry = ["--registry", node.schemaRegistry];
+  await using secured = await TestNode.start({ "authorizer.class.name": "acl", "super.users": "User:ANONYMOUS" });
+  const connection = ["--bootstrap", secured.bootstrap.join()];
+  const registry = [...connection, "--registry", secured.schemaRegistry];
   const topics = [{ name: "refunds", configs: { "retention.ms": "2d" }, value: { type: "AVRO", schema: '"string"' } }];
   expect(await apply({ topics, users: { billing: { read: ["audit", "invoices"] } } }, registry)).toMatchObject({ code: 0 });
-  expect(await ottla(["export"])).toMatchObject({ code: 0, errors: naming("--registry") });
+  expect(await ottla(["export", ...connection])).toMatchObject({ code: 0, errors: naming("--registry") });
   const { output: file } = await ottla(["export", ...registry]);
   expect(file).toContain("AVRO");
   expect(await apply(file, ["--check", ...registry])).toMatchObject({ code: 0 });
   expect(await apply(file.replace(/.*"invoices".*\n/, ""), registry)).toMatchObject({ code: 0, errors: naming("Made 1 change") });
-  expect(await node.ottla.admin().describeAcls()).toMatchObject({ acls: [{ resource: "audit" }] });
+  expect(await secured.ottla.admin().describeAcls()).toMatchObject({ acls: [{ resource: "audit" }] });
+});
+
+test("a user who is not in the file is a difference, and loses its permissions after a confirmation", { tags: "slow" }, async () => {
+  await using secured = await TestNode.start({ "authorizer.class.name": "acl", "super.users": "User:ANONYMOUS" });
+  const connection = ["--bootstrap", secured.bootstrap.join()];
+  const { output: withoutUsers } = await ottla(["export", ...connection]);
+  const users = { shop: { write: ["payments"] } };
+  await apply({ users: { ...users, contractor: { read: ["payments"] } } }, connection);
+
+  for (const file of [{ users }, withoutUsers])
+    expect(await apply(file, ["--check", ...connection])).toMatchObject({ code: 1, output: naming("allow contractor read") });
+  expect(await apply({ users, partial: true }, ["--check", ...connection])).toMatchObject({ code: 0 });
+  expect(await apply({ users }, connection)).toMatchObject({ code: 1, output: naming("partial"), errors: naming("Nothing was changed") });
+  expect(await apply({ users }, ["--execute", ...connection])).toMatchObject({ code: 0 });
+  expect(await secured.ottla.admin().describeAcls()).toMatchObject({ acls: [{ principal: "User:shop" }] });
+});
+
+test("a topic of the file that everybody may use for lack of an ACL is a difference", { tags: "slow" }, async () => {
+  await using open = await TestNode.start({ "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": true });
+  const connection = ["--bootstrap", open.bootstrap.join()];
+  const setup = { topics: ["wages"], users: { contractor: {} } };
+  await apply(setup, connection);
+  expect(await apply(setup, ["--check", ...connection])).toMatchObject({ code: 1, output: naming('Everybody may use topic "wages"') });
+  const intended = { ...setup, users: { "*": { all: ["wages"] } } };
+  await apply(intended, connection);
+  expect(await apply(intended, ["--check", ...connection])).toMatchObject({ code: 0 });
 });
 
 test("a registry that cannot be reached does not leave the user stuck", { tags: "slow" }, async () => {

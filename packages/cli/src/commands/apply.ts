@@ -17,7 +17,11 @@ export function applyCommand(context: CommandContext): Command {
   const command = new Command("apply")
     .argument("<file>", "JSON, as ottla export prints it, or a TypeScript or JavaScript module with the set-up as its default export")
     .option("--check", "only print the differences; exit with 1 if there are any, and with 2 or 3 if the check itself fails", false)
-    .option("--execute", "do not ask before a change that deletes records, moves keys to other partitions or cuts off a client", false);
+    .option(
+      "--execute",
+      "do not ask before a change that deletes records, moves keys to other partitions, cuts off a client or revokes the permissions of a user who is not in the file",
+      false,
+    );
   return withSetupOptions(command).action(async (file: string, flags: ApplyFlags) => {
     if (flags.check && flags.execute) throw new UsageError("--check changes nothing, so it does not go together with --execute");
     const { applyFile, checkFile } = await import("../setup/apply-file.ts");

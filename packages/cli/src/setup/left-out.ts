@@ -5,7 +5,7 @@ const NAMES_MAX = 10;
 
 /**
  * Lists what a cluster has and a file does not name. Without this, "the cluster agrees" would hide a setting that was added by hand, and
- * a topic or a user that was deleted from the file but is still there. A file without `topics`, `users` or `quotas` leaves those to others.
+ * a topic that was deleted from the file but is still there. A file without `topics` or `quotas` leaves those to others.
  * @param present the cluster's own set-up
  */
 export function leftOutLines(file: Setup, present: Setup): string[] {
@@ -13,7 +13,7 @@ export function leftOutLines(file: Setup, present: Setup): string[] {
   const lines = {
     topics: file.topics && without([...existing.keys()], [...named.keys()]),
     settings: [...named].flatMap(([topic, settings]) => without(existing.get(topic) ?? [], settings).map((name) => `${name} of ${topic}`)),
-    "users with permissions": file.users && without(usersOf(present), usersOf(file)),
+    "users with permissions": file.users === undefined || file.partial ? without(usersOf(present), usersOf(file)) : [],
     quotas: file.quotas && without((present.quotas ?? []).map(targetOf), file.quotas.map(targetOf)),
   };
   return Object.entries(lines).flatMap(([kind, names = []]) => {

@@ -4,12 +4,14 @@ import type { SchemaSetup, SetupRegistry } from "../../topic/schema-setup.ts";
 import type { Acl, QuotaTarget } from "../access/api.ts";
 import type { CallOptions } from "../call-options.ts";
 
-/** What a cluster should have. `Admin.apply` and `useCluster` take it. Whatever it does not name stays as it is. */
+/** What a cluster should have. `Admin.apply` and `useCluster` take it. What a missing field would cover stays as it is. */
 export interface Setup {
   /** The id of the cluster that this set-up is for. Another cluster is refused, except a test's. */
   readonly cluster?: string;
+  /** Says that other set-ups cover the rest of the cluster, so a user whom this one does not name is no difference. */
+  readonly partial?: boolean;
   readonly topics?: readonly (string | TopicSetup)[];
-  /** By user name; `*` is everybody. A user who is named here loses every right that is not listed. */
+  /** By user name; `*` is everybody. Every right that is not listed is revoked, with `partial` only from the users who are named. */
   readonly users?: Readonly<Record<string, Rights>>;
   readonly quotas?: readonly QuotaSetup[];
 }
@@ -52,7 +54,7 @@ export interface SetupPlan {
   readonly cluster: string;
   /** In the order in which they are made. */
   readonly changes: readonly SetupChange[];
-  /** The differences that remain, because this cluster lacks a feature. */
+  /** The differences that remain, because no change of the plan can remove them. */
   readonly skipped: readonly string[];
   /** What could not be compared or checked. */
   readonly warnings: readonly string[];
@@ -64,7 +66,8 @@ export interface SetupChange {
   readonly name: string;
   /** The change as a line to print. */
   readonly text: string;
-  /** Why the change needs a confirmation: it deletes records, moves keys, or may lock out the caller or let everybody in. */
+  /** Why the change needs a confirmation: it deletes records, moves keys, revokes a right of a user whom the set-up does not name, or may
+   * lock out the caller or let everybody in. */
   readonly risk: string | null;
   readonly deletion?: DeletionEstimate;
   /** A line for each client that has read or written a topic with a right that this change revokes. Only Ottla tells. */

@@ -61,7 +61,7 @@ async function compare(
   await planSchemas(planning, topics, registry);
   await planTopics(planning, topics);
   await planQuotas(planning, setup.quotas ?? []);
-  await planUsers(planning, setup.users ?? {}, topics);
+  await planUsers(planning, setup, topics);
   const changes = planning.steps.flatMap((step) => step.changes);
   if (planning.problems.length > 0) throw new SetupError("refused", planning.problems, changes);
   return { ...planning, plan: { cluster: id, changes, skipped: planning.skipped, warnings: planning.warnings } };

@@ -33,12 +33,13 @@ export async function describeSetup(admin: Admin, cluster: Cluster, { registry, 
     const layout = { name, partitions: topic.partitions.length, replicationFactor: factors.get(name) ?? 1 };
     return [{ ...layout, ...(Object.keys(configs).length > 0 && { configs }), ...(key && { key }), ...(value && { value }) }];
   });
-  const { acls } = await admin.describeAcls({}, call);
+  const { enabled, acls } = await admin.describeAcls({}, call);
   const byUser = Map.groupBy(sortedBy(acls, keyOf), ({ principal }) => userOf(principal));
   const users = [...byUser].flatMap(([user, own]) => (user === null ? [] : [[user, rightsOf(own)]]));
   const quotas = sortedBy(await admin.listQuotas(call), describeTarget);
-  // An empty `users` would make a test's cluster demand passwords.
-  return { cluster: id, topics, ...(users.length > 0 && { users: Object.fromEntries(users) }), ...(quotas.length > 0 && { quotas }) };
+  // Only a set-up with `users` notices a new user. But that field makes a test's cluster demand passwords, which an open cluster does not.
+  const hasUsers = enabled || users.length > 0;
+  return { cluster: id, topics, ...(hasUsers && { users: Object.fromEntries(users) }), ...(quotas.length > 0 && { quotas }) };
 }
 
 /** Mirrors, restores and moves of replicas keep their progress in settings, which nobody has chosen. */

@@ -14,7 +14,7 @@ const TIMEOUT_MS = 2_000;
 /** @returns for each changed rule, a line about each client that has read or written a topic and no longer may */
 export async function findCutOff(
   { admin, cluster, call, warnings }: Planning,
-  { before, added, removed, superUsers }: Omit<RuleChange, "topics">,
+  { before, after, added, removed, superUsers }: RuleChange,
 ): Promise<Map<Rule, string[]>> {
   const found = new Map<Rule, string[]>();
   const revoking = [...removed.filter(({ deny }) => !deny), ...added.filter(({ deny }) => deny)].filter(
@@ -22,7 +22,6 @@ export async function findCutOff(
   );
   // Kafka does not report as which users a topic's clients have logged in.
   if (revoking.length === 0 || !cluster.isOttla) return found;
-  const after = [...new Set(before).difference(new Set(removed)), ...added];
   const topics = (await admin.listTopics(call)).filter((resource) =>
     revoking.some((acl) => isAbout(acl, { resourceType: "topic", resource })),
   );

@@ -3,11 +3,11 @@ import { ANONYMOUS, CLUSTER_RESOURCE, WILDCARD, WILDCARD_PRINCIPAL } from "@ottl
 import type { AccessQuestion, Acl } from "../access/api.ts";
 import { nullIfRejected } from "../configs/estimate-deletion.ts";
 import type { TopicSetup } from "./api.ts";
-import type { Planning } from "./planning.ts";
+import { describeAnyBroker, type Planning } from "./planning.ts";
 import { type Rule, wordsOf } from "./rights.ts";
 
 const ADMINISTER = { operation: "alter", resourceType: "cluster", resource: CLUSTER_RESOURCE } as const;
-const OPEN_BY_DEFAULT = "allow.everyone.if.no.acl.found";
+export const OPEN_BY_DEFAULT = "allow.everyone.if.no.acl.found";
 
 /** The operations that an ACL allows along with its own. */
 const implied: Partial<Record<Acl["operation"], Acl["operation"]>> = {
@@ -20,6 +20,7 @@ const implied: Partial<Record<Acl["operation"], Acl["operation"]>> = {
 
 export interface RuleChange {
   readonly before: readonly Rule[];
+  readonly after: readonly Rule[];
   readonly added: readonly Rule[];
   readonly removed: readonly Rule[];
   readonly superUsers: readonly string[];
@@ -27,12 +28,10 @@ export interface RuleChange {
 }
 
 /** Refuses what certainly locks out the caller, and returns the risks of the other changed rules. */
-export async function checkRuleChange(planning: Planning, change: RuleChange): Promise<Map<Rule, string>> {
-  const removed = new Set(change.removed);
-  const after = [...change.before.filter((acl) => !removed.has(acl)), ...change.added];
-  const mayBeOpen = await mayBeOpenByDefault(planning);
+export async function checkRuleChange(planning: Planning, change: RuleChange, mayBeOpen: boolean): Promise<Map<Rule, string>> {
+  const { removed, after } = change;
   const risks = new Map<Rule, string>();
-  for (const acl of await checkLockOut(planning, change, after, mayBeOpen))
+  for (const acl of await checkLockOut(planning, change, mayBeOpen))
     risks.set(acl, `Changing "${wordsOf(acl)}" may lock you out: the cluster does not tell whether it applies to you.`);
   for (const acl of mayBeOpen ? removed : []) {
     // No name has a NUL, so this one stands for those with the prefix that have no rule of their own.
@@ -43,17 +42,18 @@ export async function checkRuleChange(planning: Planning, change: RuleChange): P
   return risks;
 }
 
-/** Apache Kafka shows whether this setting is set, but not its value. */
-async function mayBeOpenByDefault({ admin, call }: Planning): Promise<boolean> {
-  const broker = (await admin.describeCluster(call)).nodes.find((node) => node.broker && !node.fenced)?.nodeId ?? "default";
-  const described = await admin.describeConfigs([{ broker }], { ...call, names: [OPEN_BY_DEFAULT] }).catch(nullIfRejected);
-  return described?.[0]?.configs.some(({ name, value }) => name === OPEN_BY_DEFAULT && value !== "false") ?? true;
+/** @returns null if the cluster does not tell. Apache Kafka shows whether this setting is set, but not its value. */
+export async function isOpenByDefault({ admin, call }: Planning): Promise<boolean | null> {
+  const entries = await describeAnyBroker(admin, call).catch(nullIfRejected);
+  if (entries === null) return null;
+  const entry = entries.find(({ name }) => name === OPEN_BY_DEFAULT);
+  return entry?.value === null ? null : entry?.value === "true";
 }
 
 /** @returns the changed rules that may take away what the caller needs to apply the set-up again */
-async function checkLockOut(planning: Planning, change: RuleChange, after: readonly Rule[], mayBeOpen: boolean): Promise<Rule[]> {
+async function checkLockOut(planning: Planning, change: RuleChange, mayBeOpen: boolean): Promise<Rule[]> {
   const { admin, cluster, user, call } = planning;
-  const { before, added, superUsers, topics } = change;
+  const { before, after, added, superUsers, topics } = change;
   const told = cluster.isOttla ? await admin.explainAccess({ principal: "", ...ADMINISTER }, { ...call, native: true }) : null;
   // A rule may know a certificate's subject in Kafka's spelling, which is not the caller's own name.
   const named = told?.acl?.principal === WILDCARD_PRINCIPAL ? undefined : told?.acl?.principal;

@@ -3,6 +3,7 @@ import type { Cluster } from "../../connection/cluster.ts";
 import type { SchemaRegistryOptions } from "../../topic/topic-codec.ts";
 import type { Admin } from "../admin.ts";
 import type { CallOptions } from "../call-options.ts";
+import type { ConfigEntry } from "../configs/api.ts";
 import type { SetupChange } from "./api.ts";
 
 /** What a set-up needs of the client's options. */
@@ -37,6 +38,12 @@ export async function validate({ problems, denied }: Planning, call: Promise<unk
     (error.error.endsWith("_AUTHORIZATION_FAILED") ? denied : problems).push(error.message);
     return false;
   }
+}
+
+/** Describes the settings of one live broker, for those that all brokers share. */
+export async function describeAnyBroker(admin: Admin, call: CallOptions): Promise<readonly ConfigEntry[]> {
+  const broker = (await admin.describeCluster(call)).nodes.find((node) => node.broker && !node.fenced)?.nodeId ?? "default";
+  return (await admin.describeConfigs([{ broker }], call)).flatMap(({ configs }) => configs);
 }
 
 /** Whether the error may come from somebody who makes the same change at the same time. */

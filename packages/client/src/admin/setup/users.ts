@@ -4,30 +4,36 @@ import { toWire } from "../access/acls.ts";
 import type { Setup, SetupChange, TopicSetup } from "./api.ts";
 import { rejectRepeated } from "./check-shape.ts";
 import { findCutOff } from "./in-use.ts";
-import { checkRuleChange } from "./lock-out.ts";
+import { checkRuleChange, isAbout, isOpenByDefault, OPEN_BY_DEFAULT } from "./lock-out.ts";
 import { type Planning, validate } from "./planning.ts";
-import { aclsOf, keyOf, principalOf, type Rule, wordsOf } from "./rights.ts";
+import { aclsOf, keyOf, principalOf, type Rule, userOf, wordsOf } from "./rights.ts";
 
 const HOST = /^(?:\*|(?:[\d.]+|.*:.*?)(?:\/\d+)?)$/;
 
-export async function planUsers(planning: Planning, users: NonNullable<Setup["users"]>, topics: readonly TopicSetup[]): Promise<void> {
+export async function planUsers(planning: Planning, { users, partial = false }: Setup, topics: readonly TopicSetup[]): Promise<void> {
+  if (users === undefined) return;
   const principals = Object.keys(users).map(principalOf);
-  if (principals.length === 0) return;
+  if (partial && principals.length === 0) return;
   rejectRepeated("users", principals);
-  const { admin, cluster, call, problems, skipped, warnings, steps } = planning;
+  const { admin, cluster, call, problems, skipped, steps } = planning;
   const { enabled, superUsers, acls: before } = await admin.describeAcls({}, call);
+  if (!enabled && principals.length > 0)
+    skipped.push("The permissions have no effect, because this cluster has no authorizer: everybody may do everything");
   // Without an authorizer, a cluster accepts new rules only over gRPC. They take effect when an authorizer is turned on.
-  if (!enabled && !cluster.traits.isAlwaysOttla)
-    return void skipped.push("Rights are left out, because this cluster has no authorizer: everybody may do everything");
-  if (!enabled) warnings.push("Rights have no effect yet, because this cluster has no authorizer");
+  if (!enabled && !cluster.traits.isAlwaysOttla) return;
 
   const wanted = new Map(Object.entries(users).flatMap(([user, rights]) => aclsOf(user, rights).map((acl) => [keyOf(acl), acl])));
   const present = new Set(before.map(keyOf));
   // Should a request succeed only in part, a rule that denies is there before those that it restricts, and stays after them.
   const added = [...wanted.values()].filter((acl) => !present.has(keyOf(acl))).toSorted((a, b) => Number(b.deny) - Number(a.deny));
-  const removed = before
-    .filter((acl) => principals.includes(acl.principal) && !wanted.has(keyOf(acl)))
-    .toSorted((a, b) => Number(a.deny) - Number(b.deny));
+  const named = new Set(principals);
+  const isCovered = ({ principal }: Rule): boolean => named.has(principal) || (!partial && userOf(principal) !== null);
+  const removed = before.filter((acl) => isCovered(acl) && !wanted.has(keyOf(acl))).toSorted((a, b) => Number(a.deny) - Number(b.deny));
+  const after = [...new Set(before).difference(new Set(removed)), ...added];
+  const isOpen = enabled ? await isOpenByDefault(planning) : false;
+  for (const { name } of isOpen === true && principals.length > 0 ? topics : [])
+    if (!after.some((acl) => isAbout(acl, { resourceType: "topic", resource: name })))
+      skipped.push(`Everybody may use topic "${name}", because it has no ACL and ${OPEN_BY_DEFAULT} is true. Grant a permission on it`);
   const [anyChanged] = [...added, ...removed];
   if (anyChanged === undefined) return;
   for (const acl of added)
@@ -39,13 +45,17 @@ export async function planUsers(planning: Planning, users: NonNullable<Setup["us
   // `createAcls` has no dry run, so a dry run of `deleteAcls`, which needs the same permission, shows whether the caller has it.
   const mayChange = await validate(planning, admin.deleteAcls([anyChanged], { ...call, validateOnly: true, force: true }));
 
-  const risks = enabled && mayChange ? await checkRuleChange(planning, { before, added, removed, superUsers, topics }) : null;
-  const cutOff = enabled ? await findCutOff(planning, { before, added, removed, superUsers }) : null;
+  const change = { before, after, added, removed, superUsers, topics };
+  const risks = enabled && mayChange ? await checkRuleChange(planning, change, isOpen ?? true) : null;
+  const cutOff = enabled ? await findCutOff(planning, change) : null;
+  // The user may belong to another team, whose own set-up has granted the permission.
+  const riskOfUnnamed = ({ principal }: Rule): string[] =>
+    named.has(principal) ? [] : [`${principal} is not in the set-up. If another set-up covers this user, add "partial": true to this one.`];
   const changeOf = (acl: Rule, isAdded: boolean): SetupChange => ({
     kind: isAdded === acl.deny ? "revoke" : "grant",
     name: acl.principal,
     text: `${isAdded ? "Add" : "Remove"} the rule: ${wordsOf(acl)}`,
-    risk: risks?.get(acl) ?? null,
+    risk: [...riskOfUnnamed(acl), risks?.get(acl) ?? []].flat().join(" ") || null,
     ...(cutOff?.has(acl) && { cutOff: cutOff.get(acl) ?? [] }),
   });
   // New rules come first, so that a user whose right is replaced is never without one.
