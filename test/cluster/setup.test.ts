@@ -203,6 +203,15 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     expect(await registry.versions("two")).toEqual([1, 2]);
   });
 
+  test("differs if its subject has a newer version, which it does not undo", async () => {
+    const withFields = (...fields: object[]): Setup => ({ topics: [topic("evolving", avro(record("Evolving", ...fields)))] });
+    const newer = withFields(id, { name: "tax", type: "int", default: 0 });
+    await admin.apply(withFields(id));
+    await admin.apply(newer);
+    expect(await admin.apply(withFields(id))).toMatchObject({ changes: [], skipped: [expect.stringMatching(/"evolving-value".*version 2/)] });
+    expect((await admin.planSetup(newer)).skipped).toEqual([]);
+  });
+
   test("finds an incompatible schema whose reference is new too", async () => {
     const options = { registry: setupRegistry(registry) };
     const withMoney = (name: string, ...fields: object[]): Setup => {
@@ -249,6 +258,74 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     expect(exported.topics).toMatchObject(names.filter((name) => name !== "ottla-dead-letters-x").map((name) => ({ name })));
     expect(exported.users).toMatchObject({ ops, "CN=odd,O=shop": { acls: expect.arrayContaining([...acls]) } });
     expect(await admin.planSetup(exported, options)).toEqual({ cluster: exported.cluster, changes: [], skipped: [], warnings: [] });
+  });
+});
+
+describe.each(["bootstrap", "kafkaBootstrap"] as const)("an export through %s", { tags: "slow" }, (listener) => {
+  const exportOf = async (admin: Admin): Promise<Setup> => {
+    const { cluster: _id, ...setup } = await admin.describeSetup();
+    return setup;
+  };
+
+  test("rebuilds the defaults, the settings of groups, and a team's topic that begins with two underscores", async () => {
+    await using original = await BrokerCluster.start(1, { "log.retention.bytes": 5_000_000_000 });
+    await using ottla = new Ottla({ bootstrap: original[listener], logger: false });
+    const admin = ottla.admin();
+    await admin.createTopics([{ name: "__ledger" }, { name: "__ottla_mirror_back" }]);
+    await admin.alterConfigs([{ resource: { broker: "default" }, set: { "log.retention.ms": "7776000000" } }]);
+    await admin.alterGroupConfigs("senders", { "share.record.lock.duration.ms": "20000" });
+    const exported = await exportOf(admin);
+    expect(exported).toMatchObject({
+      topics: [{ name: "__ledger" }],
+      defaults: { "log.retention.ms": "90d", "log.retention.bytes": "5GB" },
+      groups: { senders: { "share.record.lock.duration.ms": "20s" } },
+    });
+    expect(exported.defaults).not.toHaveProperty(["min.insync.replicas"]);
+    expect(await admin.planSetup(exported)).toMatchObject({ changes: [], skipped: [] });
+
+    await using rebuilt = await BrokerCluster.start(1, {});
+    await using other = new Ottla({ bootstrap: rebuilt[listener], logger: false });
+    await other.admin().apply(exported);
+    expect(await exportOf(other.admin())).toEqual(exported);
+  });
+
+  test("differs once a default or a group is changed by hand, but not by the settings that a worker brings", async () => {
+    await using cluster = await BrokerCluster.start(1, {});
+    await using ottla = new Ottla({ bootstrap: cluster[listener], logger: false });
+    const admin = ottla.admin();
+    await admin.apply({ topics: ["jobs"], groups: { named: { "share.record.lock.duration.ms": "20s" } } });
+    const exported = await exportOf(admin);
+    await ottla.producer().send("jobs", { value: "job" });
+    for (const shareGroup of ["named", "unnamed"]) {
+      const ran = new AbortController();
+      await cluster.ottla.consumer({ shareGroup, topics: ["jobs"] }).run({ signal: ran.signal, eachRecord: () => ran.abort() });
+    }
+    expect(await admin.planSetup(exported)).toMatchObject({ changes: [], skipped: [] });
+
+    await admin.alterConfigs([{ resource: { broker: "default" }, set: { "log.retention.ms": "3600000" } }]);
+    await admin.alterGroupConfigs("unnamed", { "share.isolation.level": "read_uncommitted" });
+    await admin.alterGroupConfigs("named", { "share.record.lock.duration.ms": null });
+    expect(await admin.planSetup(exported)).toMatchObject({
+      changes: [{ kind: "group", name: "named" }],
+      skipped: [expect.stringContaining("log.retention.ms"), expect.stringContaining('"unnamed"')],
+    });
+    expect((await admin.planSetup({ ...exported, partial: true })).skipped).toEqual([]);
+  });
+
+  test("lowers the default retention only when confirmed, and spares a topic that gets its own", async () => {
+    await using cluster = await BrokerCluster.start(1, {});
+    await using ottla = new Ottla({ bootstrap: cluster[listener], logger: false });
+    const admin = ottla.admin();
+    await ottla.producer().send("clicks", { value: "old", timestamp: Date.now() - 7_200_000 });
+    const withRetention = (ms: string | null): Setup => ({
+      topics: [{ name: "clicks", configs: { "retention.ms": ms } }],
+      defaults: { "log.retention.ms": "1h" },
+    });
+    await expect(admin.apply(withRetention(null))).rejects.toMatchObject({ reason: "unconfirmed" });
+    await expect(admin.apply({ defaults: { "retention.ms": "90d" } })).rejects.toThrow("log.retention.ms");
+    await admin.apply({ ...withRetention("30d"), defaults: { "log.retention.ms": "90min" } });
+    await admin.apply({ defaults: { "log.retention.ms": "30d" } });
+    await expect(admin.apply(withRetention(null))).rejects.toMatchObject({ reason: "unconfirmed" });
   });
 });
 

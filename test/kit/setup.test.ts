@@ -34,6 +34,17 @@ test("one broker takes the set-up of production, and a reset returns to it", { t
   expect(await cluster.received(orders, 1)).toMatchObject([{ value: { id: 1 } }]);
 });
 
+test("the defaults and the settings of groups of a set-up outlast a reset", { tags: "slow" }, async () => {
+  const groups = { senders: { "share.order": "key" } };
+  await using cluster = await startCluster({ defaults: { "log.retention.ms": "90d", "min.insync.replicas": 2 }, groups });
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap });
+  await cluster.send("jobs", { value: "job" });
+  const ran = new AbortController();
+  await ottla.consumer({ shareGroup: "senders", topics: ["jobs"] }).run({ signal: ran.signal, eachRecord: () => ran.abort() });
+  await cluster.reset();
+  expect(await ottla.admin().describeSetup()).toMatchObject({ defaults: { "log.retention.ms": "90d" }, groups });
+});
+
 test("a tiered topic needs no object store, and a user with a colon in its name can log in", { tags: "slow" }, async () => {
   await using cluster = await startCluster({
     topics: [{ name: "archive", configs: { "remote.storage.enable": true, "local.retention.ms": "1h" } }],

@@ -96,7 +96,7 @@ export const commandGroups: Record<string, Record<string, ListedCommand>> = {
     },
     export: {
       synopsis: "[options]",
-      description: "print the topics, schemas, permissions and quotas as a JSON file for ottla apply",
+      description: "print the topics, settings, schemas, permissions and quotas as a JSON file for ottla apply",
       load: async () => (await import("./commands/apply.ts")).exportCommand,
     },
   },

@@ -4,6 +4,7 @@ import type { Credentials } from "./access/credentials.ts";
 import type { Quotas } from "./access/quotas.ts";
 import { clusterFacts, ClusterTables } from "./cluster-tables.ts";
 import { Facts } from "./facts/facts.ts";
+import { areSettingsInitial } from "./facts/group-settings.ts";
 import type { Topic } from "./facts/topics.ts";
 import { ChangeCollector, type ImageChange } from "./image-change.ts";
 import { metadataVersions } from "./metadata-version.ts";
@@ -129,9 +130,9 @@ export class ClusterImage {
     return this.#content.groupConfigs.of(group);
   }
 
-  /** The groups that have settings of their own, even if they have no members yet. */
+  /** The groups whose settings an administrator has changed, even if they have no members yet. */
   groupsWithConfigs(): Iterable<string> {
-    return this.#content.groupConfigs.names();
+    return [...this.#content.groupConfigs.names()].filter((group) => !areSettingsInitial(this.#content, group));
   }
 
   topic(id: Uuid): Topic | undefined {

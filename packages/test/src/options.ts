@@ -36,7 +36,7 @@ export interface ClusterOptions extends Setup {
 }
 
 const BROKERS_MAX = 9;
-const optionNames = ["brokers", "topics", "settings", "users", "quotas", "cluster", "partial", "imitate"];
+const optionNames = ["brokers", "topics", "settings", "users", "quotas", "defaults", "groups", "cluster", "partial", "imitate"];
 /** Repeated here, because the test's thread must not load the brokers. */
 const imitatedClusters = Object.keys({
   "kafka-3.6": true,
@@ -76,20 +76,31 @@ export function newTopic(topic: AnyTopic | TopicOptions): TopicOptions {
 }
 
 /** Replaces codecs by their schemas, and typed topics in rights by their names, because functions cannot be posted to another thread. */
-function plainSetup({ topics = [], users, quotas = [] }: Setup, brokers: number, hasObjectStore: boolean): Setup {
+function plainSetup({ topics = [], users, quotas = [], defaults, groups }: Setup, brokers: number, hasObjectStore: boolean): Setup {
   const plainTopic = (topic: TopicSetup): TopicSetup => {
     const schemas = (part: "key" | "value", source = topic[part] ?? []): NonNullable<TopicSetup["key"]> =>
       typeof source === "object" && "decode" in source ? (source.registration?.schemas(topic.name, part) ?? []) : source;
     return { ...fitted(topic, brokers, hasObjectStore), key: schemas("key"), value: schemas("value") };
   };
   const named = users && JSON.parse(JSON.stringify(users, (_, value) => (typeof value?.name === "string" ? value.name : value)));
-  return { topics: topics.map((topic) => (typeof topic === "string" ? topic : plainTopic(topic))), quotas, ...(named && { users: named }) };
+  return {
+    topics: topics.map((topic) => (typeof topic === "string" ? topic : plainTopic(topic))),
+    quotas,
+    ...(named && { users: named }),
+    ...(defaults && { defaults: fittedSettings(defaults, brokers, hasObjectStore) }),
+    ...(groups && { groups }),
+  };
 }
 
 /** A set-up may have been written for a larger cluster. */
 function fitted(topic: TopicSetup, brokers: number, hasObjectStore: boolean): TopicSetup {
-  const configs = { ...topic.configs };
+  const configs = fittedSettings(topic.configs, brokers, hasObjectStore);
+  return { ...topic, configs, ...((topic.replicationFactor ?? 0) > brokers && { replicationFactor: brokers }) };
+}
+
+function fittedSettings(given: TopicSetup["configs"], brokers: number, hasObjectStore: boolean): NonNullable<TopicSetup["configs"]> {
+  const configs = { ...given };
   if (Number(configs["min.insync.replicas"]) > brokers) configs["min.insync.replicas"] = brokers;
   if (!hasObjectStore) delete configs["remote.storage.enable"];
-  return { ...topic, configs, ...((topic.replicationFactor ?? 0) > brokers && { replicationFactor: brokers }) };
+  return configs;
 }

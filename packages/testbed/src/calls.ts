@@ -46,6 +46,7 @@ export class Calls {
   readonly #answers: OrderedAnswers;
   readonly #changes: TestChanges;
   readonly #schemas: TestSchemas;
+  #groups: Setup["groups"];
   readonly #onClosed: () => void;
 
   /** @param onClosed called when the cluster finally closes, if {@link release} has returned false */
@@ -64,6 +65,7 @@ export class Calls {
   /** Applies the set-up of the cluster. Its schemas do not count as a test's, so a reset keeps them. */
   async setUp(setup: Setup): Promise<void> {
     await applySetup(this.#cluster, setup);
+    this.#groups = setup.groups;
     await this.#schemas.keepPresent();
   }
 
@@ -158,6 +160,8 @@ export class Calls {
     await healBrokers(this.#cluster);
     await this.#changes.undo();
     await Promise.all([removeData(this.#cluster), this.#loader.restoreRetention(), this.#schemas.reset()]);
+    // Removing a share group takes its settings with it.
+    if (this.#groups !== undefined) await applySetup(this.#cluster, { groups: this.#groups });
     await this.#changes.startTest();
   }
 

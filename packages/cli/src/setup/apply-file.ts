@@ -30,7 +30,7 @@ export async function checkFile(file: string, flags: SetupFlags, context: Comman
         return { changes: error.changes, problems: error.problems, skipped: [], warnings: [] };
       });
     await print(found, cluster);
-    await noteLeftOut(ottla.admin(), setup, file, context);
+    await noteLeftOut(ottla.admin(), setup, file, options, context);
     return found;
   });
   const differences = report.changes.length + report.skipped.length + (report.problems?.length ?? 0);
@@ -52,7 +52,7 @@ export async function applyFile(file: string, flags: ApplyFlags, context: Comman
     try {
       if (!flags.execute) await confirmRisks(plan, cluster);
       await ottla.admin().apply(setup, { ...options, confirm: plan, onChange: (change) => void made.push(change) });
-      await noteLeftOut(ottla.admin(), setup, file, context);
+      await noteLeftOut(ottla.admin(), setup, file, options, context);
       if (plan.skipped.length > 0) terminal.error(`Made ${counted(made.length, "change")}, but the cluster still differs from ${file}\n`);
       else terminal.error(made.length === 0 ? `The cluster agrees with ${file}\n` : `Made ${counted(made.length, "change")}\n`);
     } catch (error) {
@@ -85,14 +85,20 @@ function consequencesOf({ risk, cutOff = [] }: SetupChange): string[] {
   return [...(risk === null ? [] : [risk]), ...cutOff.map((client) => `This cuts off a client of ${client}`)];
 }
 
-async function noteLeftOut(admin: Admin, setup: Setup, file: string, { terminal, signal }: CommandContext): Promise<void> {
+async function noteLeftOut(admin: Admin, setup: Setup, file: string, options: SetupOptions, { terminal }: CommandContext): Promise<void> {
+  // The registry's address may be a guess, which only a file with schemas has proven.
+  const hasSchemas = setup.topics?.some((topic) => typeof topic !== "string" && [topic.key, topic.value].flat().some(isSchema));
   try {
-    const lines = leftOutLines(setup, await admin.describeSetup({ signal, registry: null }));
+    const lines = leftOutLines(setup, await admin.describeSetup({ ...options, registry: hasSchemas ? options.registry : null }));
     if (lines.length > 0) terminal.error(`Not in ${file}, and so neither compared nor changed:\n  ${lines.join("\n  ")}\n`);
   } catch (error) {
     // Applying a file may need fewer permissions than describing the whole cluster.
-    if (!(error instanceof ProtocolError)) throw error;
+    if (!(error instanceof ProtocolError || error instanceof SchemaRegistryError)) throw error;
   }
+}
+
+function isSchema(source: object | undefined): boolean {
+  return source !== undefined && ("schema" in source || "registration" in source);
 }
 
 /** For a broker on this machine the registry's address is a guess, and the broker may be a Kafka that has none. */
@@ -116,7 +122,13 @@ export async function exportFile(flags: SetupFlags, context: CommandContext): Pr
   const cluster = clusterOptions(flags, context);
   const options = await setupOptions(flags, cluster);
   await withClient(cluster, async (ottla) => {
-    await showJson(context.terminal, await ottla.admin().describeSetup(options).catch(rethrowWithAdvice));
+    const setup = await ottla.admin().describeSetup(options).catch(rethrowWithAdvice);
+    await showJson(context.terminal, setup);
+    if (setup.defaults === undefined) context.terminal.error("The file has no defaults, because the cluster does not describe its brokers\n");
+    if (setup.groups === undefined)
+      context.terminal.error(
+        "The file has no settings of groups. They need the permission describe-configs on the groups, and brokers that can list them\n",
+      );
     await noteHiddenTopics(ottla.admin(), context);
   });
   if (options.registry === undefined)

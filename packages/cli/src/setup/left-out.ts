@@ -10,10 +10,20 @@ const NAMES_MAX = 10;
  */
 export function leftOutLines(file: Setup, present: Setup): string[] {
   const [named, existing] = [settingsByTopic(file), settingsByTopic(present)];
+  const isOpenEnded = (field: object | undefined): boolean => field === undefined || file.partial === true;
+  const keysBeyond = (all: object = {}, own?: object): string[] => (isOpenEnded(own) ? without(Object.keys(all), Object.keys(own ?? {})) : []);
+  const namedSubjects = new Set(subjectsOf(file));
   const lines = {
+    defaults: keysBeyond(present.defaults, file.defaults),
     topics: file.topics && without([...existing.keys()], [...named.keys()]),
     settings: [...named].flatMap(([topic, settings]) => without(existing.get(topic) ?? [], settings).map((name) => `${name} of ${topic}`)),
-    "users with permissions": file.users === undefined || file.partial ? without(usersOf(present), usersOf(file)) : [],
+    schemas: subjectsOf(present).filter((subject) => named.has(subject.replace(/-(?:key|value)$/, "")) && !namedSubjects.has(subject)),
+    "groups with settings": keysBeyond(present.groups, file.groups),
+    // A worker may have set these, so they are no difference.
+    "settings of groups": Object.entries(file.groups ?? {}).flatMap(([group, own]) =>
+      without(Object.keys(present.groups?.[group] ?? {}), Object.keys(own)).map((name) => `${name} of ${group}`),
+    ),
+    "users with permissions": isOpenEnded(file.users) ? without(usersOf(present), usersOf(file)) : [],
     quotas: file.quotas && without((present.quotas ?? []).map(targetOf), file.quotas.map(targetOf)),
   };
   return Object.entries(lines).flatMap(([kind, names = []]) => {
@@ -28,6 +38,12 @@ function without(names: readonly string[], known: readonly string[]): string[] {
 
 function settingsByTopic({ topics = [] }: Setup): Map<string, string[]> {
   return new Map(topics.map((topic) => (typeof topic === "string" ? [topic, []] : [topic.name, Object.keys(topic.configs ?? {})])));
+}
+
+function subjectsOf({ topics = [] }: Setup): string[] {
+  return topics.flatMap((topic) =>
+    typeof topic === "string" ? [] : (["key", "value"] as const).flatMap((part) => (topic[part] ? `${topic.name}-${part}` : [])),
+  );
 }
 
 function usersOf({ users = {} }: Setup): string[] {

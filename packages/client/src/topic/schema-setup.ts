@@ -23,6 +23,9 @@ export interface SetupRegistry {
     signal?: AbortSignal,
   ): Promise<{ isFirst: boolean; problems: readonly string[] } | null>;
   register(subject: string, schema: SchemaSetup, signal?: AbortSignal): Promise<void>;
+  /** @param schemas all of them are versions of the subject
+   * @returns the subject's latest version if it is none of them; else null */
+  newerVersion(subject: string, schemas: readonly SchemaSetup[], signal?: AbortSignal): Promise<number | null>;
   /** The latest versions of those of the subjects that exist. */
   latest(subjects: readonly string[], signal?: AbortSignal): Promise<ReadonlyMap<string, SchemaSetup>>;
 }

@@ -15,6 +15,14 @@ export function setupRegistry(registry: SchemaRegistry): SetupRegistry {
   return {
     plan: (subject, schema, pending, signal) => plan(registry, subject, schema, pending, signal),
     register: async (subject, schema, signal) => void (await find(registry, subject, schema, { autoRegister: true, signal })),
+    async newerVersion(subject, schemas, signal) {
+      const latest = await registry.version(subject, "latest", { signal });
+      for (const schema of schemas) {
+        const found = await find(registry, subject, schema, { autoRegister: false, signal }).catch(nullIfNotRegistered);
+        if (found?.version === latest.version || meansTheSame(schema, latest)) return null;
+      }
+      return latest.version;
+    },
     async latest(subjects, signal) {
       const existing = new Set(await registry.subjects({ signal }));
       const found = new Map<string, SchemaSetup>();
@@ -71,8 +79,7 @@ async function plan(
     let messages: readonly string[];
     if (pending.length === 0 && references.length === (wanted.references ?? []).length) {
       // A codec needs its exact spelling in the registry. A schema in a file needs only the same meaning.
-      if (normalize === undefined && latest?.type === type && references.length + latest.references.length === 0)
-        if (parse(sourceOf(wanted)).normalized() === parse({ ...latest, references: [] }).normalized()) return null;
+      if (normalize === undefined && latest !== null && meansTheSame(wanted, latest)) return null;
       const named = references.map(({ subject, version }, at) => ({ name: wanted.references?.[at]?.name ?? "", subject, version }));
       const checked = await registry
         .check(subject, { type, text: textOf(wanted), references: named }, { signal })
@@ -87,6 +94,12 @@ async function plan(
     if (!(error instanceof SchemaError || (error instanceof SchemaRegistryError && error.status === INVALID_SCHEMA))) throw error;
     return { isFirst: true, problems: [`The schema for subject "${subject}" is invalid: ${error.message}`] };
   }
+}
+
+/** Schemas with references are not compared. */
+function meansTheSame(wanted: SchemaSetup, registered: RegistrySchema): boolean {
+  if (wanted.type !== registered.type || (wanted.references ?? []).length + registered.references.length > 0) return false;
+  return parse(sourceOf(wanted)).normalized() === parse({ ...registered, references: [] }).normalized();
 }
 
 /** A registry cannot check a schema whose references or predecessors it does not have yet. */

@@ -8,7 +8,7 @@ type Resource = Pick<pb.ConfigResource, "type" | "name">;
 /** A type of resources that have settings in Kafka but not here. */
 const CLIENT_METRICS: number = 16;
 
-/** Lists the topics, the brokers and their loggers, and the groups that have settings of their own.
+/** Lists the topics, the brokers and their loggers, and the groups whose settings an administrator has changed.
  * @param types Kafka's numbers of the resource types to list
  * @throws ProtocolError UNSUPPORTED_VERSION */
 export function configResources({ image }: Components<"image">, _: RequestContext, types: readonly number[]): Resource[] {

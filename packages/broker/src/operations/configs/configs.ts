@@ -3,7 +3,7 @@ import { pb, ProtocolError, errorFields } from "@ottla/protocol";
 import { alterRootLogger, isBrokerLogger } from "./broker-loggers.ts";
 import { requireCodec } from "./codec-packages.ts";
 import { configEntries, configSource } from "./config-entries.ts";
-import { runForAuthorized, authorizationError, clusterAuthorizationError } from "../../access/checks.ts";
+import { runForAuthorized, authorizationError, clusterAuthorizationError, requireClusterRight } from "../../access/checks.ts";
 import { mapInTurns } from "../../bulk.ts";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -12,7 +12,8 @@ import { relay } from "../relay.ts";
 /** The number of resources described in one turn of the event loop. Each has dozens of settings. */
 export const RESOURCES_PER_TURN = 100;
 
-/** Describes the settings of topics, groups or brokers. Each resource gets its own result or error. */
+/** Describes the settings of topics, groups or brokers. Each resource gets its own result or error.
+ * A group without a name stands for the own settings of all groups that an administrator has configured. */
 export async function describeConfigs(
   components: Components<"access" | "clock" | "config" | "image" | "loaded" | "logLevel" | "nodeId">,
   context: RequestContext,
@@ -30,7 +31,13 @@ export async function describeConfigs(
       return { type, name, ...errorFields(error), configs: [] };
     }
   };
-  return { resources: await mapInTurns(components.clock, call.resources, describe, RESOURCES_PER_TURN) };
+  const [first, ...others] = call.resources;
+  if (first?.type !== pb.ResourceType.RESOURCE_GROUP || first.name !== "" || others.length > 0)
+    return { resources: await mapInTurns(components.clock, call.resources, describe, RESOURCES_PER_TURN) };
+  requireClusterRight(components, context, requiredRights.listConfigResources);
+  const { image } = components;
+  const groups = Array.from(image.groupsWithConfigs(), (name) => ({ ...first, name, keys: [...image.groupConfigs(name).keys()] }));
+  return { resources: await mapInTurns(components.clock, groups, describe, RESOURCES_PER_TURN) };
 }
 
 /**

@@ -8,12 +8,16 @@ import type { CallOptions } from "../call-options.ts";
 export interface Setup {
   /** The id of the cluster that this set-up is for. Another cluster is refused, except a test's. */
   readonly cluster?: string;
-  /** Says that other set-ups cover the rest of the cluster, so a user whom this one does not name is no difference. */
+  /** Says that other set-ups cover the rest of the cluster, so a user, default or group that this one does not name is no difference. */
   readonly partial?: boolean;
   readonly topics?: readonly (string | TopicSetup)[];
   /** By user name; `*` is everybody. Every right that is not listed is revoked, with `partial` only from the users who are named. */
   readonly users?: Readonly<Record<string, Rights>>;
   readonly quotas?: readonly QuotaSetup[];
+  /** The settings for all brokers, such as `{ "log.retention.ms": "90d" }`. Topics inherit them. */
+  readonly defaults?: NonNullable<TopicSetup["configs"]>;
+  /** The settings of groups by their names, such as `{ senders: { "share.record.lock.duration.ms": "1min" } }`. */
+  readonly groups?: Readonly<Record<string, NonNullable<TopicSetup["configs"]>>>;
 }
 
 /** A typed topic is one too: `orders`, or `{ ...orders, partitions: 6 }`. */
@@ -61,8 +65,8 @@ export interface SetupPlan {
 }
 
 export interface SetupChange {
-  readonly kind: "schema" | "topic" | "setting" | "partitions" | "quota" | "grant" | "revoke";
-  /** The subject, the topic, the target of the quota, or the principal. */
+  readonly kind: "schema" | "topic" | "setting" | "partitions" | "defaults" | "group" | "quota" | "grant" | "revoke";
+  /** The subject, the topic, the group, the target of the quota, or the principal. Empty for the defaults. */
   readonly name: string;
   /** The change as a line to print. */
   readonly text: string;

@@ -6,6 +6,8 @@ import type { Admin } from "../admin.ts";
 import { callLimits, type CallOptions } from "../call-options.ts";
 import { type ApplyOptions, type Setup, type SetupChange, SetupError, type SetupOptions, type SetupPlan } from "./api.ts";
 import { checkShape, rejectRepeated } from "./check-shape.ts";
+import { planDefaults } from "./defaults.ts";
+import { planGroups } from "./groups.ts";
 import { isRace, type Planning, type SetupClient } from "./planning.ts";
 import { planQuotas } from "./quotas.ts";
 import { planSchemas } from "./schemas.ts";
@@ -57,9 +59,12 @@ async function compare(
   if (id !== (setup.cluster ?? id))
     throw new SetupError("mismatch", [`It is for cluster ${setup.cluster}, but this is cluster ${id}. Check the address of the brokers`]);
   const planning: Planning = { ...client, clusterId: id, call, steps: [], problems: [], denied: [], skipped: [], warnings: [] };
-  // Schemas come before the topics that may demand them, and rights last, so that the caller has its present ones until the end.
+  // Schemas come before the topics that may demand them. Topics get their own retention before the default is lowered. Rights come last,
+  // so that the caller has its present ones until the end.
   await planSchemas(planning, topics, registry);
   await planTopics(planning, topics);
+  await planDefaults(planning, setup, topics);
+  await planGroups(planning, setup);
   await planQuotas(planning, setup.quotas ?? []);
   await planUsers(planning, setup, topics);
   const changes = planning.steps.flatMap((step) => step.changes);

@@ -30,6 +30,16 @@ function list(check: Check): Check {
   };
 }
 
+function byName(check: Check): Check {
+  return (value, path) => {
+    object(value, path);
+    for (const [name, given] of Object.entries(value as object)) {
+      text(name, `a name in ${path}`);
+      check(given, `${path}.${name}`);
+    }
+  };
+}
+
 function fields(required: Record<string, Check>, optional: Record<string, Check>): Check {
   return (value, path) => {
     object(value, path);
@@ -75,18 +85,11 @@ const quota = fields(
   { limits: fields({}, each([...clientQuotaKinds, ...addressQuotaKinds], anything)) },
   each(["user", "clientId", "ip"], (value, path) => value === null || text(value, path)),
 );
-const users: Check = (value, path) => {
-  object(value, path);
-  for (const [name, given] of Object.entries(value as object)) {
-    text(name, `a name in ${path}`);
-    rights(given, `${path}.${name}`);
-  }
-};
 const topics = list((value, path) => (typeof value === "string" ? text : topic)(value, path));
 
 /** @throws OptionError */
 export function checkShape(setup: Setup): void {
-  fields({}, { cluster: text, partial: flag, topics, users, quotas: list(quota) })(setup, "setup");
+  fields({}, { cluster: text, partial: flag, topics, users: byName(rights), quotas: list(quota), defaults: object, groups: byName(object) })(setup, "setup");
   // An environment variable that is not set must not let the set-up through to any cluster.
   if ("cluster" in setup) text(setup.cluster, "setup.cluster");
 }

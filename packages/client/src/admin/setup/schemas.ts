@@ -3,7 +3,7 @@ import { SetupError, type SetupOptions, type TopicSetup } from "./api.ts";
 import type { Planning } from "./planning.ts";
 
 export async function planSchemas(planning: Planning, topics: readonly TopicSetup[], given: SetupOptions["registry"]): Promise<void> {
-  const { schemaRegistry, problems, call } = planning;
+  const { schemaRegistry, problems, skipped, call } = planning;
   const parts = topics.flatMap((topic) => (["key", "value"] as const).map((part) => ({ topic: topic.name, part, source: topic[part] })));
   const codecs = parts.map(({ source }) => (source !== undefined && "decode" in source ? source.registration : undefined));
   const wanted = parts.flatMap(({ topic, part, source = [] }) => {
@@ -19,10 +19,12 @@ export async function planSchemas(planning: Planning, topics: readonly TopicSetu
     ]);
   const distinct = new Map(wanted.map((each) => [JSON.stringify([each.subject, each.schema.schema]), each]));
   const pending = new Map<string, SchemaSetup[]>();
+  const unchanged = Map.groupBy(distinct.values(), ({ subject }) => subject);
   for (const { topic, part, schema, subject } of distinct.values()) {
     const earlier = pending.get(subject) ?? [];
     const found = await registry.plan(subject, schema, earlier, call.signal);
     if (found === null) continue;
+    unchanged.delete(subject);
     if (found.problems.length === 0) pending.set(subject, [...earlier, schema]);
     problems.push(...found.problems);
     const text = `Register ${found.isFirst ? "the first" : "a new"} version of subject "${subject}"`;
@@ -32,5 +34,10 @@ export async function planSchemas(planning: Planning, topics: readonly TopicSetu
       changes: [{ kind: "schema", name: subject, text, risk }],
       run: () => registry.register(subject, schema, call.signal),
     });
+  }
+  for (const [subject, entries] of unchanged) {
+    const schemas = entries.map(({ schema }) => schema);
+    const version = await registry.newerVersion(subject, schemas, call.signal);
+    if (version !== null) skipped.push(`Subject "${subject}" has the newer version ${version}. Copy that schema into the set-up`);
   }
 }

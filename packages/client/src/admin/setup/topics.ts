@@ -10,10 +10,10 @@ import { keepingSettings } from "../configs/kept-records.ts";
 import type { TopicDescription } from "../topics/api.ts";
 import { type SetupChange, SetupError, type TopicSetup } from "./api.ts";
 import { type Planning, validate } from "./planning.ts";
-import { isSameValue, plainValue, readableValue } from "./values.ts";
+import { describeSetting, describeSettingChanges, isSameValue, type PlainSetting, plainSettings, readableValue } from "./values.ts";
 
 const TOPICS_PER_REQUEST = 100;
-const TIERING = "remote.storage.enable";
+export const TIERING = "remote.storage.enable";
 
 export async function planTopics(planning: Planning, topics: readonly TopicSetup[]): Promise<void> {
   const { admin, cluster, call, problems } = planning;
@@ -77,8 +77,8 @@ export async function describeSettings(admin: Admin, topics: string[], call: Cal
   return entries;
 }
 
-function settingsOf({ name: topic, configs = {} }: TopicSetup): [name: string, value: string | null][] {
-  return Object.entries(configs).map(([name, value]) => [name, value === null ? null : plainValue(`topic "${topic}"`, name, value)]);
+function settingsOf({ name, configs }: TopicSetup): PlainSetting[] {
+  return plainSettings(`topic "${name}"`, configs);
 }
 
 async function planCreation(planning: Planning, missing: readonly TopicSetup[]): Promise<void> {
@@ -110,12 +110,9 @@ async function planSettings(planning: Planning, topic: TopicSetup, entries: read
   const change = [{ resource: { topic: topic.name }, set: Object.fromEntries(different) }];
   const isValid = await validate(planning, admin.alterConfigs(change, { ...call, validateOnly: true }));
   const [deletion] = isValid ? await admin.estimateDeletion(change, call) : [];
-  const parts = different.map(([name, value]) => {
-    const entry = present.get(name);
-    const old = `${readableValue(name, entry?.value || "empty")}${entry?.source === "topic" ? "" : " by default"}`;
-    return `${name} to ${value === null ? "the default" : readableValue(name, value || "empty")} (was ${old})`;
-  });
-  const text = `Change topic "${topic.name}": set ${parts.join(", ")}`;
+  const before = (name: string): string =>
+    `${describeSetting(name, present.get(name)?.value ?? "")}${present.get(name)?.source === "topic" ? "" : " by default"}`;
+  const text = `Change topic "${topic.name}": ${describeSettingChanges(different, before)}`;
   const endsTiering =
     isSameValue(present.get(TIERING)?.value ?? "", "true") &&
     different.some(([name, value]) => name === TIERING && !isSameValue(value ?? "", "true"));

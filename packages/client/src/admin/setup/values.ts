@@ -2,6 +2,7 @@
 import { acceptedForms, inUnit, unitOfSetting } from "@ottla/protocol";
 import { OptionError } from "../../errors.ts";
 import { describeValue } from "../../options.ts";
+import type { TopicSetup } from "./api.ts";
 
 const TIMES = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 };
 const SIZES = { GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6 };
@@ -15,6 +16,32 @@ export function plainValue(owner: string, name: string, value: unknown): string 
   if (plain !== null) return plain;
   const forms = unit === null ? "text, a number, a boolean or a list" : acceptedForms(unit);
   throw new OptionError(name, `Cannot use ${name}: ${describeValue(value)} for ${owner}: it must be ${forms}`);
+}
+
+/** A setting with its value as a broker takes it; null restores the default. */
+export type PlainSetting = readonly [name: string, value: string | null];
+
+export function plainSettings(owner: string, configs: TopicSetup["configs"] = {}): PlainSetting[] {
+  return Object.entries(configs).map(([name, value]) => [name, value === null ? null : plainValue(owner, name, value)]);
+}
+
+/** Leaves out the settings that already have their value.
+ * @param own the values that are set, and not inherited */
+export function differentFrom(own: ReadonlyMap<string, string>, wanted: readonly PlainSetting[]): PlainSetting[] {
+  return wanted.filter(([name, value]) => {
+    const present = own.get(name);
+    return value === null || present === undefined ? value !== (present ?? null) : !isSameValue(value, present);
+  });
+}
+
+/** @param before describes the present value of a setting */
+export function describeSettingChanges(changes: readonly PlainSetting[], before: (name: string) => string): string {
+  const parts = changes.map(([name, value]) => `${name} to ${describeSetting(name, value)} (was ${before(name)})`);
+  return `set ${parts.join(", ")}`;
+}
+
+export function describeSetting(name: string, value: string | null | undefined): string {
+  return typeof value === "string" ? readableValue(name, value || "empty") : "the default";
 }
 
 /** The reverse of {@link plainValue}: 7d for 604800000. */

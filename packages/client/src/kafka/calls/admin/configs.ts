@@ -15,8 +15,11 @@ const sources = new Map<number, pb.ConfigSource>([
 
 type Resource = Pick<pb.ConfigResource, "type" | "name">;
 
-export async function describeConfigs(attempt: KafkaAttempt, { resources }: pb.DescribeConfigsCall): Promise<pb.DescribeConfigsAnswer> {
-  requireGroupConfigs(attempt, resources);
+export async function describeConfigs(attempt: KafkaAttempt, call: pb.DescribeConfigsCall): Promise<pb.DescribeConfigsAnswer> {
+  requireGroupConfigs(attempt, call.resources);
+  const [first, ...others] = call.resources;
+  const isAllGroups = first?.type === pb.ResourceType.RESOURCE_GROUP && first.name === "" && others.length === 0;
+  const resources = isAllGroups ? await configuredGroups(attempt) : call.resources;
   const request = {
     resources: resources.map(({ type, name, keys }) => ({
       resourceType: type,
@@ -42,6 +45,13 @@ export async function describeConfigs(attempt: KafkaAttempt, { resources }: pb.D
     })),
   }));
   return { resources: inOrderOf(resources, described) };
+}
+
+async function configuredGroups(attempt: KafkaAttempt): Promise<pb.ConfigResource[]> {
+  const type = pb.ResourceType.RESOURCE_GROUP;
+  const { errorCode, configResources } = await attempt.request(kafka.apis.listConfigResources, { resourceTypes: [type] }, { minVersion: 1 });
+  attempt.check(errorCode, "Cannot list the groups that have settings");
+  return configResources.map(({ resourceName }) => ({ type, name: resourceName, keys: [] }));
 }
 
 export async function alterConfigs(
