@@ -245,8 +245,8 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     });
     const acls = [
       { operation: "write", resourceType: "topic", resource: "pay", prefixed: true, deny: true },
-      { operation: "read", resourceType: "group", resource: "ends-with-*" },
-      { operation: "read", resourceType: "group", resource: "line\n*" },
+      { operation: "read", resourceType: "group", resource: "ends-with-*", prefixed: false },
+      { operation: "read", resourceType: "group", resource: "line\n*", prefixed: false },
       { operation: "read", resourceType: "topic", resource: "words", host: "10.0.0.0/8" },
     ] as const;
     await admin.createAcls(acls.map((acl) => ({ ...acl, principal: "User:CN=odd,O=shop" })));

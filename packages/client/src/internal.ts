@@ -1,6 +1,14 @@
 // @ottla/client/internal: what Ottla's other packages need beyond the public API. It may change in any version.
 export { isDenied } from "./admin/access/is-denied.ts";
 export { missingRight } from "./admin/access/missing-right.ts";
+export {
+  formatQuotaTarget,
+  parseOperation,
+  parsePrincipal,
+  parseQuotaTarget,
+  parseResourceName,
+  parseResourceType,
+} from "./admin/access/words.ts";
 export { summarizeCluster, verdictLine } from "./admin/cluster/health-summary.ts";
 export { type ClusterView, fetchClusterView } from "./admin/cluster/health-view.ts";
 export { needsPreferredElection, troubleOf, withUnreadyLeader } from "./admin/cluster/partition-trouble.ts";

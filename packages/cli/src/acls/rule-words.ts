@@ -1,9 +1,9 @@
 import type { AccessOperation, Acl, ResourceType } from "@ottla/client";
+import { parseOperation, parsePrincipal, parseResourceName, parseResourceType } from "@ottla/client/internal";
 import {
   accessOperations,
   CLUSTER_RESOURCE,
   editDistance,
-  WILDCARD_PRINCIPAL,
   operationsOn,
   formatOperation,
   resourceTypes,
@@ -27,22 +27,6 @@ export interface AclArguments {
   readonly resources: readonly Resource[];
 }
 
-/** Operations by their normalized name, so that describe-configs, DescribeConfigs and DESCRIBE_CONFIGS are the same. */
-const operationsByWord = new Map<string, Operation>([
-  ["all", "all"],
-  ["produce", "write"],
-  ["consume", "read"],
-  ...(Object.keys(accessOperations) as AccessOperation[]).map((name): [string, Operation] => [normalize(name), name]),
-]);
-const typesByWord = new Map<string, ResourceType>([
-  ["topics", "topic"],
-  ["groups", "group"],
-  ["consumergroup", "group"],
-  ["txn", "transactionalId"],
-  ...(Object.keys(resourceTypes) as ResourceType[]).map((name): [string, ResourceType] => [normalize(name), name]),
-]);
-const everybody = ["everybody", "everyone", "anybody", "*"];
-
 /** Parses the arguments of an `ottla acl` command, in any order: alice read,write topic:orders group:billing.
  * @throws UsageError for an unknown word */
 export function parseRuleWords(words: readonly string[]): AclArguments {
@@ -52,10 +36,10 @@ export function parseRuleWords(words: readonly string[]): AclArguments {
   for (const word of words) {
     // "User:alice" is a principal, although it has the form TYPE:NAME of a resource.
     const wordResources = word.startsWith("User:") ? null : parseResources(word);
-    const wordOperations = word.split(",").map((part) => operationsByWord.get(normalize(part)));
+    const wordOperations = word.split(",").map(parseOperation);
     if (wordResources !== null) resources.push(...wordResources);
     else if (wordOperations.every((operation) => operation !== undefined)) operations.push(...wordOperations);
-    else if (principal === undefined) principal = principalOf(word);
+    else if (principal === undefined) principal = parsePrincipal(word);
     else throw new UsageError(`"${word}" is neither a right nor a resource; ${advice(word)}`);
   }
   return { principal, operations, resources };
@@ -94,17 +78,12 @@ function typeWordOf(type: ResourceType): string {
   return resourceTypeWord(resourceTypes[type]);
 }
 
-function principalOf(word: string): string {
-  if (everybody.includes(word.toLowerCase())) return WILDCARD_PRINCIPAL;
-  return word.startsWith("User:") ? word : `User:${word}`;
-}
-
 /**
  * Parses `topic:orders`, `topic:orders-*` (a prefix), `topic:*` (all topics) or `cluster`. Returns null for a word that names no resource.
  */
 function parseResources(word: string): Resource[] | null {
   const colon = word.indexOf(":");
-  const resourceType = typesByWord.get(normalize(colon < 0 ? word : word.slice(0, colon)));
+  const resourceType = parseResourceType(colon < 0 ? word : word.slice(0, colon));
   if (resourceType === "cluster") return [{ resourceType, resource: CLUSTER_RESOURCE, prefixed: false }];
   if (resourceType === undefined || colon < 0) return null;
   const rest = word.slice(colon + 1);
@@ -112,10 +91,7 @@ function parseResources(word: string): Resource[] | null {
   const names = resourceType === "topic" ? rest.split(",") : [rest];
   return names.map((name) => {
     if (name === "") throw new UsageError(`"${word}" names no ${typeWordOf(resourceType)}; write ${word}NAME, or ${word}* for all`);
-    // A backslash escapes the final *, which is then part of the name and does not make it a prefix.
-    if (name.endsWith("\\*")) return { resourceType, resource: `${name.slice(0, -2)}*`, prefixed: false };
-    const prefixed = name.length > 1 && name.endsWith("*");
-    return { resourceType, resource: prefixed ? name.slice(0, -1) : name, prefixed };
+    return { resourceType, ...parseResourceName(name) };
   });
 }
 
@@ -124,7 +100,7 @@ function advice(word: string): string {
   const rights = ["all", ...(Object.keys(accessOperations) as AccessOperation[]).map(operationName)];
   const meant = word
     .split(",")
-    .map((part) => (operationsByWord.has(normalize(part)) ? part : rights.find((right) => isMisspelt(part, right))));
+    .map((part) => (parseOperation(part) !== undefined ? part : rights.find((right) => isMisspelt(part, right))));
   if (meant.every((right) => right !== undefined)) return `did you mean ${meant.join(",")}?`;
   return `write topic:${word}, group:${word}, or one of ${rights.join(", ")}`;
 }
@@ -132,8 +108,4 @@ function advice(word: string): string {
 /** Whether `word` is `right` with at most one wrong letter in four. A word that differs more is probably the name of a topic. */
 function isMisspelt(word: string, right: string): boolean {
   return editDistance(word.toLowerCase(), right) <= right.length / 4;
-}
-
-function normalize(word: string): string {
-  return word.toLowerCase().replaceAll(/[-_]/g, "");
 }

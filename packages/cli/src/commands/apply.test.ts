@@ -117,6 +117,18 @@ describe("ottla apply", { tags: "slow" }, () => {
     expect((await apply({ users: { stays: {}, gone: {} } })).errors).not.toContain("a-retired");
   });
 
+  test("takes a number beyond 2^53 as it is written", async () => {
+    const schema = '{"type":"record","name":"Price","fields":[{"name":"id","type":"long","default":9007199254740993}]}';
+    const configs = '{"max.compaction.lag.ms":9223372036854775807}';
+    const file = `{"topics":[{"name":"prices","configs":${configs},"value":{"type":"AVRO","schema":${schema}}}]}`;
+    const registry = ["--registry", node.schemaRegistry];
+    expect(await apply(file, registry)).toMatchObject({ code: 0, output: naming("9223372036854775807") });
+    expect(await apply(file, ["--check", ...registry])).toMatchObject({ code: 0 });
+    expect((await ottla(["export", ...registry])).output).toContain("9007199254740993");
+    const inCode = { topics: [{ name: "prices", configs: { "retention.ms": 2 ** 63 } }] };
+    await expect(node.ottla.admin().apply(inCode)).rejects.toThrow("in quotes");
+  });
+
   test.each([
     ["setup.yaml", "topics: []", "not YAML"],
     ["exported.ts", '{\n  "topics": []\n}', "export default"],
@@ -178,6 +190,39 @@ test("a topic of the file that everybody may use for lack of an ACL is a differe
   const intended = { ...setup, users: { "*": { all: ["wages"] } } };
   await apply(intended, connection);
   expect(await apply(intended, ["--check", ...connection])).toMatchObject({ code: 0 });
+});
+
+test("the words of the commands mean the same in a file", { tags: "slow" }, async () => {
+  await using secured = await TestNode.start({ "authorizer.class.name": "acl", "super.users": "User:ANONYMOUS" });
+  const connection = ["--bootstrap", secured.bootstrap.join()];
+  for (const command of [
+    "quota set client:* producer_byte_rate=1MB",
+    "quota set user:everybody producer_byte_rate=2MB",
+    "quota set user:User:everybody producer_byte_rate=3MB",
+    "acl deny everybody describe-configs topic:wages",
+    "acl deny everybody read group:pay*",
+    "acl allow User:everybody read group:star\\*",
+  ])
+    expect(await ottla([...command.split(" "), ...connection])).toMatchObject({ code: 0 });
+  const setup = {
+    quotas: [
+      { clientId: "*", limits: { producer_byte_rate: "1MB" } },
+      { user: "*", limits: { producer_byte_rate: "2MB" } },
+      { user: "User:everybody", limits: { producer_byte_rate: "3MB" } },
+    ],
+    users: {
+      Everyone: {
+        acls: [
+          { operation: "describe-configs", resourceType: "topic", resource: "wages", deny: true },
+          { operation: "read", resourceType: "group", resource: "pay*", deny: true },
+        ],
+      },
+      "User:everybody": { groups: ["star\\*"] },
+    },
+  };
+  const { output: exported } = await ottla(["export", ...connection]);
+  for (const file of [setup, exported])
+    expect(await apply(file, ["--check", ...connection])).toEqual({ code: 0, output: "", errors: expect.stringMatching(/^The cluster agrees/) });
 });
 
 test("a registry that cannot be reached does not leave the user stuck", { tags: "slow" }, async () => {

@@ -1,4 +1,5 @@
 import type { Quota, QuotaKind, QuotaTarget } from "@ottla/client";
+import { formatQuotaTarget, parseQuotaTarget } from "@ottla/client/internal";
 import { addressQuotaKinds, clientQuotaKinds } from "@ottla/protocol";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
@@ -83,7 +84,7 @@ async function alter(
     await admin.alterQuotas([{ ...target, limits }], { signal });
     const all = await admin.listQuotas({ signal });
     const isOfTarget = (quota: QuotaTarget): boolean => Object.values(targetFields).every((key) => quota[key] === target[key]);
-    await showQuotas(cluster, all.filter(isOfTarget), `${formatTarget(target)} has no quota now`);
+    await showQuotas(cluster, all.filter(isOfTarget), `${formatQuotaTarget(target)} has no quota now`);
   });
 }
 
@@ -92,7 +93,7 @@ async function showQuotas({ context, json }: ClusterOptions, quotas: readonly Qu
     emptyMessage: empty,
     columns: [{ title: "TARGET" }, { title: "LIMITS" }],
     row: (quota) => [
-      formatTarget(quota),
+      formatQuotaTarget(quota),
       Object.entries(quota.limits)
         .map(([kind, limit]) => `${kind}=${limit}`)
         .join(" "),
@@ -102,24 +103,17 @@ async function showQuotas({ context, json }: ClusterOptions, quotas: readonly Qu
 
 /** @throws UsageError for a word that is not a user, client or address */
 function parseTarget(words: readonly string[]): QuotaTarget {
-  const target: { user?: string | null; clientId?: string | null; ip?: string | null } = {};
+  const target: { user?: string; clientId?: string; ip?: string } = {};
   for (const word of words) {
     const [, type, name] = /^(user|client|ip):(.+)$/s.exec(word) ?? [];
     if (type === undefined || name === undefined)
       throw new UsageError(
         `"${word}" is not a quota target; write user:NAME, client:ID or ip:ADDRESS, with * for all without a quota of their own`,
       );
-    // null selects the default quota, which applies to each user, client or address that has none of its own.
-    target[targetFields[type as keyof typeof targetFields]] = name === "*" ? null : name;
+    target[targetFields[type as keyof typeof targetFields]] = name;
   }
   if (words.length === 0) throw new UsageError("No target is named; write user:NAME, client:ID or ip:ADDRESS");
-  return target;
-}
-
-function formatTarget(target: QuotaTarget): string {
-  return Object.entries(targetFields)
-    .flatMap(([type, key]) => (target[key] === undefined ? [] : [`${type}:${target[key] ?? "*"}`]))
-    .join(" ");
+  return parseQuotaTarget(target);
 }
 
 function parseLimit(word: string): [QuotaKind, number] {

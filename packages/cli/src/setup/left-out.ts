@@ -1,5 +1,6 @@
 import type { QuotaSetup, Setup } from "@ottla/client";
-import { escapeControlCharacters } from "@ottla/protocol";
+import { formatQuotaTarget, parsePrincipal, parseQuotaTarget } from "@ottla/client/internal";
+import { escapeControlCharacters, formatPrincipal } from "@ottla/protocol";
 
 const NAMES_MAX = 10;
 
@@ -47,11 +48,9 @@ function subjectsOf({ topics = [] }: Setup): string[] {
 }
 
 function usersOf({ users = {} }: Setup): string[] {
-  return Object.keys(users).map((user) => user.replace(/^User:/, ""));
+  return Object.keys(users).map((user) => formatPrincipal(parsePrincipal(user)));
 }
 
-/** Names a quota as `ottla quota list` does. */
-function targetOf({ user, clientId, ip }: QuotaSetup): string {
-  const parts = Object.entries({ user, client: clientId, ip }).filter(([, name]) => name !== undefined);
-  return parts.map(([type, name]) => `${type}:${name ?? "*"}`).join(" ");
+function targetOf(quota: QuotaSetup): string {
+  return formatQuotaTarget(parseQuotaTarget(quota));
 }

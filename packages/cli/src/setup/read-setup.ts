@@ -40,6 +40,14 @@ function parseSetup(text: string, path: string): Setup {
       if (seen.has(key)) throw new UsageError(`${path} has "${name}" twice; merge the one at line ${line + 1} into the first`);
       seen.add(key);
     },
+    // JavaScript has rounded such a number. A setting takes its digits as text, and a schema needs them as a number.
+    onLiteralValue(value, offset, length, _line, _column, pathOf) {
+      if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return;
+      const [keys, digits] = [pathOf(), text.slice(offset, offset + length)];
+      const parent: object = keys.slice(0, -1).reduce((object, key) => Reflect.get(object, key), setup);
+      const isInSchema = keys[0] === "topics" && (keys[2] === "key" || keys[2] === "value");
+      if (keys.length > 0) Reflect.set(parent, keys.at(-1) ?? "", isInSchema ? JSON.rawJSON(digits) : digits);
+    },
   });
   return setup;
 }

@@ -11,7 +11,7 @@ export interface Setup {
   /** Says that other set-ups cover the rest of the cluster, so a user, default or group that this one does not name is no difference. */
   readonly partial?: boolean;
   readonly topics?: readonly (string | TopicSetup)[];
-  /** By user name; `*` is everybody. Every right that is not listed is revoked, with `partial` only from the users who are named. */
+  /** By user name; `*` and `everybody` stand for all users. Every right that is not listed is revoked, with `partial` only from the users who are named. */
   readonly users?: Readonly<Record<string, Rights>>;
   readonly quotas?: readonly QuotaSetup[];
   /** The settings for all brokers, such as `{ "log.retention.ms": "90d" }`. Topics inherit them. */
@@ -43,10 +43,11 @@ export interface Rights extends Readonly<Partial<Record<TopicOperation, readonly
   readonly transactionalIds?: readonly string[];
   /** The operations on the cluster itself. */
   readonly cluster?: readonly Acl["operation"][];
-  /** Any other rules, such as those that deny or that name a host. */
+  /** Any other rules, such as those that deny or that name a host. Without `prefixed`, a final `*` makes the resource a prefix. */
   readonly acls?: readonly Omit<Acl, "principal">[];
 }
 
+/** The name `*` selects the default quota, as null does. */
 export interface QuotaSetup extends QuotaTarget {
   /** Such as `{ producer_byte_rate: "10MB" }`. Null means no limit. */
   readonly limits: Readonly<Partial<Record<QuotaKind, number | string | null>>>;

@@ -2,6 +2,7 @@
 import { addressQuotaKinds, clientQuotaKinds, operationsOn } from "@ottla/protocol";
 import { OptionError } from "../../errors.ts";
 import { describeValue, rejectUnknownOptions } from "../../options.ts";
+import { parseOperation, parseResourceType } from "../access/words.ts";
 import type { Setup } from "./api.ts";
 
 /** @throws OptionError naming the path */
@@ -66,9 +67,11 @@ const topic = fields(
   { name: text },
   { partitions: count, replicationFactor: count, configs: object, key: codecOrSchema, value: codecOrSchema, tombstones: flag },
 );
-const operation = oneOf("all", ...new Set(Object.values(operationsOn).flat()));
+const word = (parse: (word: string) => string | undefined, names: string[]): Check =>
+  is(`one of ${names.join(", ")}`, (value) => typeof value === "string" && names.includes(parse(value) ?? ""));
+const operation = word(parseOperation, ["all", ...new Set(Object.values(operationsOn).flat())]);
 const acl = fields(
-  { operation, resourceType: oneOf(...Object.keys(operationsOn)), resource: text },
+  { operation, resourceType: word(parseResourceType, Object.keys(operationsOn)), resource: text },
   { prefixed: flag, host: text, deny: flag },
 );
 const topicName: Check = (value, path) => text(Object(value).name ?? value, path);

@@ -1,6 +1,7 @@
-import { isMirrorSetting, ownerOfStreamTopic } from "@ottla/protocol";
+import { isMirrorSetting, ownerOfStreamTopic, WILDCARD } from "@ottla/protocol";
 import type { Cluster } from "../../connection/cluster.ts";
 import { describeTarget } from "../access/quotas.ts";
+import { escapeQuotaTarget } from "../access/words.ts";
 import type { Admin } from "../admin.ts";
 import type { ConfigEntry } from "../configs/api.ts";
 import { nullIfRejected } from "../configs/estimate-deletion.ts";
@@ -43,7 +44,9 @@ export async function describeSetup(admin: Admin, cluster: Cluster, { registry, 
   const { enabled, acls } = await admin.describeAcls({}, call);
   const byUser = Map.groupBy(sortedBy(acls, keyOf), ({ principal }) => userOf(principal));
   const users = [...byUser].flatMap(([user, own]) => (user === null ? [] : [[user, rightsOf(own)]]));
-  const quotas = sortedBy(await admin.listQuotas(call), describeTarget);
+  // A quota for the literal name * limits nobody, but a set-up would read it as the default quota.
+  const effective = (await admin.listQuotas(call)).filter(({ user, clientId }) => user !== WILDCARD && clientId !== WILDCARD);
+  const quotas = sortedBy(effective, describeTarget).map(escapeQuotaTarget);
   // Some managed clusters do not describe their brokers.
   const defaults = await describeDefaults(admin, call).catch(nullIfRejected);
   const groups = await describeGroups(cluster, call);

@@ -1,11 +1,13 @@
 import { describeTarget } from "../access/quotas.ts";
+import { parseQuotaTarget } from "../access/words.ts";
 import type { QuotaSetup } from "./api.ts";
 import { rejectRepeated } from "./check-shape.ts";
 import { type Planning, validate } from "./planning.ts";
 import { plainValue, readableValue } from "./values.ts";
 
-export async function planQuotas(planning: Planning, quotas: readonly QuotaSetup[]): Promise<void> {
-  if (quotas.length === 0) return;
+export async function planQuotas(planning: Planning, given: readonly QuotaSetup[]): Promise<void> {
+  if (given.length === 0) return;
+  const quotas = given.map((quota) => ({ ...parseQuotaTarget(quota), limits: quota.limits }));
   const { admin, call } = planning;
   rejectRepeated("quotas", quotas.map(describeTarget));
   const existing = new Map((await admin.listQuotas(call)).map((quota) => [describeTarget(quota), new Map(Object.entries(quota.limits))]));

@@ -2,6 +2,7 @@
 import { aclAsCommandArguments, CLUSTER_RESOURCE, operationsOn, type ResourceType } from "@ottla/protocol";
 import { toWire } from "../access/acls.ts";
 import type { Acl } from "../access/api.ts";
+import { parseOperation, parsePrincipal, parseResourceName, parseResourceType } from "../access/words.ts";
 import type { Rights, TopicOperation } from "./api.ts";
 
 export type Rule = Required<Acl>;
@@ -15,7 +16,7 @@ const lists: readonly (readonly [TopicOperation | "groups" | "transactionalIds",
 const HAS_TYPE = /^[A-Z]\w*:/;
 
 export function principalOf(user: string): string {
-  return HAS_TYPE.test(user) ? user : `User:${user}`;
+  return HAS_TYPE.test(user) ? user : parsePrincipal(user);
 }
 
 /** @returns null if a set-up cannot name the principal: Kafka stores `user:ann`, which would be read as the name of a `User` */
@@ -25,11 +26,7 @@ export function userOf(principal: string): string | null {
 
 export function aclsOf(user: string, rights: Rights): Rule[] {
   const named = lists.flatMap(([field, resourceType, operation]) =>
-    (rights[field] ?? []).map((item) => {
-      const name = typeof item === "string" ? item : item.name;
-      const prefixed = name.length > 1 && name.endsWith("*");
-      return { operation, resourceType, resource: prefixed ? name.slice(0, -1) : name, prefixed };
-    }),
+    (rights[field] ?? []).map((item) => ({ operation, resourceType, resource: typeof item === "string" ? item : item.name })),
   );
   const onCluster = (rights.cluster ?? []).map((operation) => ({
     operation,
@@ -38,20 +35,29 @@ export function aclsOf(user: string, rights: Rights): Rule[] {
   }));
   const all: Omit<Acl, "principal">[] = [...named, ...onCluster, ...(rights.acls ?? [])];
   const principal = principalOf(user);
-  return all.map(({ prefixed = false, host = "*", deny = false, ...acl }) => ({ ...acl, principal, prefixed, host, deny }));
+  return all.map(({ operation, resourceType, resource, prefixed, host = "*", deny = false }) => ({
+    principal,
+    operation: parseOperation(operation) ?? operation,
+    resourceType: parseResourceType(resourceType) ?? resourceType,
+    ...(prefixed === undefined ? parseResourceName(resource) : { resource, prefixed }),
+    host,
+    deny,
+  }));
 }
 
 /** The reverse of {@link aclsOf}, for the ACLs of one principal. */
 export function rightsOf(acls: readonly Rule[]): Rights {
   const rights: Record<string, unknown[]> = {};
   for (const { operation, resourceType, resource, prefixed, host, deny } of acls) {
-    const isPlain = host === "*" && !deny && (prefixed || !/.\*$/s.test(resource));
+    const name = prefixed ? `${resource}*` : resource;
+    const isUnambiguous = parseResourceName(name).resource === resource;
+    const isPlain = host === "*" && !deny && isUnambiguous;
     const [field] = lists.find((list) => list[1] === resourceType && list[2] === operation) ?? [];
-    if (isPlain && field !== undefined) (rights[field] ??= []).push(prefixed ? `${resource}*` : resource);
+    if (isPlain && field !== undefined) (rights[field] ??= []).push(name);
     else if (isPlain && resourceType === "cluster" && resource === CLUSTER_RESOURCE && !prefixed)
       (rights["cluster"] ??= []).push(operation);
     else {
-      const unusual = { ...(prefixed && { prefixed }), ...(host !== "*" && { host }), ...(deny && { deny }) };
+      const unusual = { ...((prefixed || !isUnambiguous) && { prefixed }), ...(host !== "*" && { host }), ...(deny && { deny }) };
       (rights["acls"] ??= []).push({ operation, resourceType, resource, ...unusual });
     }
   }

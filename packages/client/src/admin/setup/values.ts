@@ -1,5 +1,5 @@
 // The values of settings and quotas, as people write them and as brokers take them.
-import { acceptedForms, inUnit, unitOfSetting } from "@ottla/protocol";
+import { acceptedForms, plainSettingValue, unitOfSetting } from "@ottla/protocol";
 import { OptionError } from "../../errors.ts";
 import { describeValue } from "../../options.ts";
 import type { TopicSetup } from "./api.ts";
@@ -12,7 +12,7 @@ const SIZES = { GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6 };
 export function plainValue(owner: string, name: string, value: unknown): string {
   const unit = unitOfSetting(name);
   const isText = [value].flat().every((item) => ["string", "number", "boolean"].includes(typeof item));
-  const plain = !isText ? null : unit === null ? String(value) : inUnit(unit, String(value));
+  const plain = !isText ? null : plainSettingValue(name, String(value));
   if (plain !== null) return plain;
   const forms = unit === null ? "text, a number, a boolean or a list" : acceptedForms(unit);
   throw new OptionError(name, `Cannot use ${name}: ${describeValue(value)} for ${owner}: it must be ${forms}`);
@@ -22,7 +22,11 @@ export function plainValue(owner: string, name: string, value: unknown): string 
 export type PlainSetting = readonly [name: string, value: string | null];
 
 export function plainSettings(owner: string, configs: TopicSetup["configs"] = {}): PlainSetting[] {
-  return Object.entries(configs).map(([name, value]) => [name, value === null ? null : plainValue(owner, name, value)]);
+  return Object.entries(configs).map(([name, value]) => {
+    if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER)
+      throw new OptionError(name, `Cannot use ${name} for ${owner}: JavaScript rounds a number of this size, so put it in quotes`);
+    return [name, value === null ? null : plainValue(owner, name, value)];
+  });
 }
 
 /** Leaves out the settings that already have their value.
