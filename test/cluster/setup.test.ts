@@ -1,7 +1,7 @@
 import { type Admin, Ottla, type Setup, string, topic } from "@ottla/client";
 import { avro, SchemaRegistry, setupRegistry } from "@ottla/schemas";
 import { run, stream } from "@ottla/streams";
-import { BrokerCluster } from "@ottla/testbed";
+import { BrokerCluster, TestNode } from "@ottla/testbed";
 import { mkdtempDisposable } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -86,6 +86,29 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     expect(await admin.describeSetup({ registry: setupRegistry(registry) })).toEqual(before);
   });
 
+  test.each<[Setup, string]>([
+    [{ topics: ["first", "a.b", "a_b"] }, "differ only in"],
+    ...["10.0.0.256", "10.0.0", "10.0.0.0/33", "db:5432", "::1/129"].map((host): [Setup, string] => [
+      { partial: true, topics: ["first"], users: { ann: { acls: [{ operation: "read", resourceType: "topic", resource: "a", host }] } } },
+      "The host of a rule",
+    ]),
+  ])("finds before the first change that the cluster would reject %j", async (setup, problem) => {
+    await expect(admin.planSetup(setup)).rejects.toMatchObject({ reason: "refused", problems: [expect.stringContaining(problem)] });
+  });
+
+  test("finds before the first change that a subject is read-only", async () => {
+    await registry.call("PUT", "/mode/frozen-value", { mode: "READONLY" });
+    await expect(admin.planSetup({ topics: [topic("frozen", avro(record("Frozen", id)))] })).rejects.toThrow("READONLY");
+  });
+
+  test("compacts a topic and adds partitions to it in one run", async () => {
+    await admin.apply({ topics: [{ name: "growing", partitions: 1 }] });
+    await ottla.producer().send("growing", { key: "a", value: "1" });
+    const setup: Setup = { topics: [{ name: "growing", partitions: 2, configs: { "cleanup.policy": "compact" } }] };
+    await admin.apply(setup, { confirm: true });
+    expect(await textsOf(admin, setup)).toEqual([]);
+  });
+
   test.each([
     [{ cluster: undefined }, "setup.cluster"],
     [{ topic: [] }, "did you mean topics?"],
@@ -153,7 +176,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
       partial: true,
       users: { eve: { read: ["wish"] } },
     });
-    expect([plan.changes.map(({ kind }) => kind).join(), plan.warnings]).toEqual(["topic,setting,partitions,grant", []]);
+    expect([plan.changes.map(({ kind }) => kind).join(), plan.warnings]).toEqual(["topic,partitions,setting,grant", []]);
     await expect(viewer.admin().apply({ topics: ["wish"] })).rejects.toMatchObject({ reason: "refused" });
   });
 
@@ -372,6 +395,48 @@ describe("a set-up on a cluster without an authorizer", { tags: "slow" }, () => 
     expect(await textsOf(admin, { topics: [{ name: "moving", replicationFactor: 1 }] })).toEqual([]);
     expect((await admin.describeSetup()).topics).toContainEqual({ name: "moving", partitions: 1, replicationFactor: 1 });
     expect(await admin.listReassignments()).toHaveLength(1);
+  });
+});
+
+test("topics that exceed the cluster's partitions only together are rejected before the first change", { tags: "slow" }, async () => {
+  await using cluster = await BrokerCluster.start(1, { "node.memory.bytes": 128 * 2 ** 20 });
+  const admin = cluster.ottla.admin();
+  await admin.apply({ topics: ["old"] });
+  const topics = ["old", "a", "b"].map((name) => ({ name, partitions: 3_000 }));
+  await expect(admin.planSetup({ topics })).rejects.toThrow("8999 partitions in total");
+});
+
+test("the first ACLs of an open cluster are added without locking out their author halfway", { tags: "slow" }, async () => {
+  await using node = await TestNode.start({ "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": true });
+  const users = { ci: { cluster: ["describe"] }, ANONYMOUS: { cluster: ["describe", "alter"] } } as const;
+  expect((await node.ottla.admin().apply({ users })).changes).toHaveLength(3);
+});
+
+test("a revoked permission on a group, a transactional id, a topic's settings or the cluster names its client", { tags: "slow" }, async () => {
+  const kept = { read: ["orders"], write: ["orders"] };
+  const billing = { ...kept, groups: ["billing", "idle"], transactionalIds: ["billing-*"], alterConfigs: ["orders"], cluster: ["alter"] } as const;
+  await using cluster = await BrokerCluster.start(1, {}, { billing });
+  const admin = cluster.ottla.admin();
+  await admin.createTopic({ name: "orders" });
+  const { ca = "", passwords = {} } = cluster.logins ?? {};
+  const login = { user: "billing", password: passwords["billing"] ?? "", tls: { ca } };
+  await using ottla = new Ottla({ bootstrap: cluster.bootstrap, clientId: "biller", ...login, logger: false });
+  await ottla.admin().alterConfigs([{ resource: { topic: "orders" }, set: { "segment.ms": "86400000" } }]);
+  await ottla.admin().setPasswords([{ name: "new", password: "a-long-password" }]);
+  await ottla.producer({ transactionalId: "billing-1" }).transaction(async (transaction) => {
+    await transaction.send("orders", { value: "tea" });
+  });
+  await using consumer = ottla.consumer({ group: "billing", topics: ["orders"], offsetReset: "earliest" });
+  await consumer[Symbol.asyncIterator]().next();
+
+  const { changes } = await admin.planSetup({ users: { billing: kept } });
+  const biller = [expect.stringContaining("biller at")];
+  expect(Object.fromEntries(changes.map(({ text, cutOff }) => [text.replace(/.*allow billing |'/g, ""), cutOff]))).toEqual({
+    "read group:billing": biller,
+    "read group:idle": undefined,
+    "write transactional-id:billing-*": biller,
+    "alter-configs topic:orders": biller,
+    "alter cluster": biller,
   });
 });
 

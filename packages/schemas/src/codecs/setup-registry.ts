@@ -89,11 +89,23 @@ async function plan(
       messages = checked === null || checked.isCompatible ? [] : [checked.messages.join("; ") || "the registry gives no reason"];
     } else messages = await compareHere(registry, subject, pending, parse(sourceOf(wanted)), signal);
     problems.push(...messages.map((message) => `The schema for subject "${subject}" is incompatible: ${message}`));
+    const mode = await modeOf(registry, subject, signal);
+    if (mode !== "READWRITE") problems.push(`Subject "${subject}" accepts no new schema, because its mode is ${mode}`);
     return { isFirst: latest === null && pending.length === 0, problems };
   } catch (error) {
     if (!(error instanceof SchemaError || (error instanceof SchemaRegistryError && error.status === INVALID_SCHEMA))) throw error;
     return { isFirst: true, problems: [`The schema for subject "${subject}" is invalid: ${error.message}`] };
   }
+}
+
+/** Some registries have no modes, or do not show them to every user. */
+async function modeOf(registry: SchemaRegistry, subject: string, signal?: AbortSignal): Promise<string> {
+  const path = `/mode/${encodeURIComponent(subject)}?defaultToGlobal=true`;
+  const answer = await registry.call<{ mode?: string } | null>("GET", path, undefined, { signal }).catch((error: unknown) => {
+    if (error instanceof SchemaRegistryError) return null;
+    throw error;
+  });
+  return answer?.mode ?? "READWRITE";
 }
 
 /** Schemas with references are not compared. */

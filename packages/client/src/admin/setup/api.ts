@@ -75,7 +75,7 @@ export interface SetupChange {
    * lock out the caller or let everybody in. */
   readonly risk: string | null;
   readonly deletion?: DeletionEstimate;
-  /** A line for each client that has read or written a topic with a right that this change revokes. Only Ottla tells. */
+  /** A line for each client that has used a right that this change revokes. Only Ottla tells. */
   readonly cutOff?: readonly string[];
 }
 

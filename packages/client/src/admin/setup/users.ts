@@ -1,4 +1,4 @@
-import { checkAcl } from "@ottla/protocol";
+import { checkAcl, WILDCARD } from "@ottla/protocol";
 import { messageOf } from "@ottla/runtime";
 import { toWire } from "../access/acls.ts";
 import type { Setup, SetupChange, TopicSetup } from "./api.ts";
@@ -7,8 +7,6 @@ import { findCutOff } from "./in-use.ts";
 import { checkRuleChange, isAbout, isOpenByDefault, OPEN_BY_DEFAULT } from "./lock-out.ts";
 import { type Planning, validate } from "./planning.ts";
 import { aclsOf, keyOf, principalOf, type Rule, userOf, wordsOf } from "./rights.ts";
-
-const HOST = /^(?:\*|(?:[\d.]+|.*:.*?)(?:\/\d+)?)$/;
 
 export async function planUsers(planning: Planning, { users, partial = false }: Setup, topics: readonly TopicSetup[]): Promise<void> {
   if (users === undefined) return;
@@ -25,7 +23,10 @@ export async function planUsers(planning: Planning, { users, partial = false }: 
   const wanted = new Map(Object.entries(users).flatMap(([user, rights]) => aclsOf(user, rights).map((acl) => [keyOf(acl), acl])));
   const present = new Set(before.map(keyOf));
   // Should a request succeed only in part, a rule that denies is there before those that it restricts, and stays after them.
-  const added = [...wanted.values()].filter((acl) => !present.has(keyOf(acl))).toSorted((a, b) => Number(b.deny) - Number(a.deny));
+  // Administrators come before both, because the cluster rejects any single rule after which nobody may change the rules.
+  const rank = ({ deny, resourceType, operation }: Rule): number =>
+    deny ? 1 : resourceType === "cluster" && (operation === "alter" || operation === "all") ? 0 : 2;
+  const added = [...wanted.values()].filter((acl) => !present.has(keyOf(acl))).toSorted((a, b) => rank(a) - rank(b));
   const named = new Set(principals);
   const isCovered = ({ principal }: Rule): boolean => named.has(principal) || (!partial && userOf(principal) !== null);
   const removed = before.filter((acl) => isCovered(acl) && !wanted.has(keyOf(acl))).toSorted((a, b) => Number(a.deny) - Number(b.deny));
@@ -38,7 +39,7 @@ export async function planUsers(planning: Planning, { users, partial = false }: 
   if (anyChanged === undefined) return;
   for (const acl of added)
     try {
-      checkAcl(toWire(acl), (host) => HOST.test(host), !cluster.isOttla);
+      checkAcl(toWire(acl), isHost, !cluster.isOttla);
     } catch (error) {
       problems.push(`Cannot add the rule "${wordsOf(acl)}": ${messageOf(error)}`);
     }
@@ -61,4 +62,15 @@ export async function planUsers(planning: Planning, { users, partial = false }: 
   // New rules come first, so that a user whose right is replaced is never without one.
   if (added.length > 0) steps.push({ changes: added.map((acl) => changeOf(acl, true)), run: () => admin.createAcls(added, call) });
   if (removed.length > 0) steps.push({ changes: removed.map((acl) => changeOf(acl, false)), run: () => admin.deleteAcls(removed, call) });
+}
+
+/** `createAcls` has no dry run, so the client must know which hosts the cluster accepts: `*`, an address or a network. */
+function isHost(text: string): boolean {
+  const [, address = "", bits = "0"] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
+  const isV6 = address.includes(":");
+  // A URL has no zone, such as %eth0. It accepts other spellings of an IPv4 address, but gives back only the decimal one.
+  const parsed = URL.parse(`http://${isV6 ? `[${address.replace(/%\w+$/, "")}]` : address}`)?.hostname;
+  const isAddress = isV6 ? parsed !== undefined : /^[\d.]+$/.test(address) && parsed === address;
+  const isV4 = !isV6 || /^\[::ffff:\w+:\w+]$/.test(parsed ?? "");
+  return text === WILDCARD || (isAddress && Number(bits) <= (isV4 ? 32 : 128));
 }
