@@ -77,7 +77,7 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
       partial: true,
       users: { ops: { all: ["*"], cluster: ["describe"] }, ann: { read: ["no such topic"] } },
     };
-    const problems = ["incompatible", "replication factor 1", "retention.mss", "cannot go down", "No topic can have", "lock you out"];
+    const problems = ["incompatible", "replication factor 1", "cannot go down", "retention.mss", "No topic can have", "lock you out"];
     await expect(admin.apply(setup, { confirm: true })).rejects.toMatchObject({
       reason: "refused",
       problems: problems.map((text) => expect.stringContaining(text)),
@@ -231,7 +231,10 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     const newer = withFields(id, { name: "tax", type: "int", default: 0 });
     await admin.apply(withFields(id));
     await admin.apply(newer);
-    expect(await admin.apply(withFields(id))).toMatchObject({ changes: [], skipped: [expect.stringMatching(/"evolving-value".*version 2/)] });
+    expect(await admin.apply(withFields(id))).toMatchObject({
+      changes: [],
+      skipped: [expect.stringMatching(/"evolving-value".*version 2/)],
+    });
     expect((await admin.planSetup(newer)).skipped).toEqual([]);
   });
 
@@ -412,33 +415,43 @@ test("the first ACLs of an open cluster are added without locking out their auth
   expect((await node.ottla.admin().apply({ users })).changes).toHaveLength(3);
 });
 
-test("a revoked permission on a group, a transactional id, a topic's settings or the cluster names its client", { tags: "slow" }, async () => {
-  const kept = { read: ["orders"], write: ["orders"] };
-  const billing = { ...kept, groups: ["billing", "idle"], transactionalIds: ["billing-*"], alterConfigs: ["orders"], cluster: ["alter"] } as const;
-  await using cluster = await BrokerCluster.start(1, {}, { billing });
-  const admin = cluster.ottla.admin();
-  await admin.createTopic({ name: "orders" });
-  const { ca = "", passwords = {} } = cluster.logins ?? {};
-  const login = { user: "billing", password: passwords["billing"] ?? "", tls: { ca } };
-  await using ottla = new Ottla({ bootstrap: cluster.bootstrap, clientId: "biller", ...login, logger: false });
-  await ottla.admin().alterConfigs([{ resource: { topic: "orders" }, set: { "segment.ms": "86400000" } }]);
-  await ottla.admin().setPasswords([{ name: "new", password: "a-long-password" }]);
-  await ottla.producer({ transactionalId: "billing-1" }).transaction(async (transaction) => {
-    await transaction.send("orders", { value: "tea" });
-  });
-  await using consumer = ottla.consumer({ group: "billing", topics: ["orders"], offsetReset: "earliest" });
-  await consumer[Symbol.asyncIterator]().next();
+test(
+  "a revoked permission on a group, a transactional id, a topic's settings or the cluster names its client",
+  { tags: "slow" },
+  async () => {
+    const kept = { read: ["orders"], write: ["orders"] };
+    const billing = {
+      ...kept,
+      groups: ["billing", "idle"],
+      transactionalIds: ["billing-*"],
+      alterConfigs: ["orders"],
+      cluster: ["alter"],
+    } as const;
+    await using cluster = await BrokerCluster.start(1, {}, { billing });
+    const admin = cluster.ottla.admin();
+    await admin.createTopic({ name: "orders" });
+    const { ca = "", passwords = {} } = cluster.logins ?? {};
+    const login = { user: "billing", password: passwords["billing"] ?? "", tls: { ca } };
+    await using ottla = new Ottla({ bootstrap: cluster.bootstrap, clientId: "biller", ...login, logger: false });
+    await ottla.admin().alterConfigs([{ resource: { topic: "orders" }, set: { "segment.ms": "86400000" } }]);
+    await ottla.admin().setPasswords([{ name: "new", password: "a-long-password" }]);
+    await ottla.producer({ transactionalId: "billing-1" }).transaction(async (transaction) => {
+      await transaction.send("orders", { value: "tea" });
+    });
+    await using consumer = ottla.consumer({ group: "billing", topics: ["orders"], offsetReset: "earliest" });
+    await consumer[Symbol.asyncIterator]().next();
 
-  const { changes } = await admin.planSetup({ users: { billing: kept } });
-  const biller = [expect.stringContaining("biller at")];
-  expect(Object.fromEntries(changes.map(({ text, cutOff }) => [text.replace(/.*allow billing |'/g, ""), cutOff]))).toEqual({
-    "read group:billing": biller,
-    "read group:idle": undefined,
-    "write transactional-id:billing-*": biller,
-    "alter-configs topic:orders": biller,
-    "alter cluster": biller,
-  });
-});
+    const { changes } = await admin.planSetup({ users: { billing: kept } });
+    const biller = [expect.stringContaining("biller at")];
+    expect(Object.fromEntries(changes.map(({ text, cutOff }) => [text.replace(/.*allow billing |'/g, ""), cutOff]))).toEqual({
+      "read group:billing": biller,
+      "read group:idle": undefined,
+      "write transactional-id:billing-*": biller,
+      "alter-configs topic:orders": biller,
+      "alter cluster": biller,
+    });
+  },
+);
 
 test("where everybody may use what has no rule, the first and the last rule need a confirmation", { tags: "slow" }, async () => {
   await using cluster = await BrokerCluster.start(1, { "allow.everyone.if.no.acl.found": true }, { ann: {} });

@@ -222,7 +222,11 @@ test("the words of the commands mean the same in a file", { tags: "slow" }, asyn
   };
   const { output: exported } = await ottla(["export", ...connection]);
   for (const file of [setup, exported])
-    expect(await apply(file, ["--check", ...connection])).toEqual({ code: 0, output: "", errors: expect.stringMatching(/^The cluster agrees/) });
+    expect(await apply(file, ["--check", ...connection])).toEqual({
+      code: 0,
+      output: "",
+      errors: expect.stringMatching(/^The cluster agrees/),
+    });
 });
 
 test("a registry that cannot be reached does not leave the user stuck", { tags: "slow" }, async () => {

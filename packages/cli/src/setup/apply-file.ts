@@ -124,7 +124,8 @@ export async function exportFile(flags: SetupFlags, context: CommandContext): Pr
   await withClient(cluster, async (ottla) => {
     const setup = await ottla.admin().describeSetup(options).catch(rethrowWithAdvice);
     await showJson(context.terminal, setup);
-    if (setup.defaults === undefined) context.terminal.error("The file has no defaults, because the cluster does not describe its brokers\n");
+    if (setup.defaults === undefined)
+      context.terminal.error("The file has no defaults, because the cluster does not describe its brokers\n");
     if (setup.groups === undefined)
       context.terminal.error(
         "The file has no settings of groups. They need the permission describe-configs on the groups, and brokers that can list them\n",

@@ -12,7 +12,8 @@ const NAMES_MAX = 10;
 export function leftOutLines(file: Setup, present: Setup): string[] {
   const [named, existing] = [settingsByTopic(file), settingsByTopic(present)];
   const isOpenEnded = (field: object | undefined): boolean => field === undefined || file.partial === true;
-  const keysBeyond = (all: object = {}, own?: object): string[] => (isOpenEnded(own) ? without(Object.keys(all), Object.keys(own ?? {})) : []);
+  const keysBeyond = (all: object = {}, own?: object): string[] =>
+    isOpenEnded(own) ? without(Object.keys(all), Object.keys(own ?? {})) : [];
   const namedSubjects = new Set(subjectsOf(file));
   const lines = {
     defaults: keysBeyond(present.defaults, file.defaults),

@@ -92,7 +92,10 @@ const topics = list((value, path) => (typeof value === "string" ? text : topic)(
 
 /** @throws OptionError */
 export function checkShape(setup: Setup): void {
-  fields({}, { cluster: text, partial: flag, topics, users: byName(rights), quotas: list(quota), defaults: object, groups: byName(object) })(setup, "setup");
+  fields(
+    {},
+    { cluster: text, partial: flag, topics, users: byName(rights), quotas: list(quota), defaults: object, groups: byName(object) },
+  )(setup, "setup");
   // An environment variable that is not set must not let the set-up through to any cluster.
   if ("cluster" in setup) text(setup.cluster, "setup.cluster");
 }

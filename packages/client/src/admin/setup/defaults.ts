@@ -65,7 +65,11 @@ export async function planDefaults(planning: Planning, { defaults, partial }: Se
 }
 
 /** @returns a change for each topic that loses records through the new defaults */
-async function findDeletions({ admin, call }: Planning, different: readonly PlainSetting[], topics: readonly TopicSetup[]): Promise<SetupChange[]> {
+async function findDeletions(
+  { admin, call }: Planning,
+  different: readonly PlainSetting[],
+  topics: readonly TopicSetup[],
+): Promise<SetupChange[]> {
   const changed = keepingSettings.flatMap((name) => different.flatMap(([each, value]) => (each === `log.${name}` ? { name, value } : [])));
   const estimates = await admin.estimateDeletion([{ resource: ALL_BROKERS, set: Object.fromEntries(different) }], call);
   const byTopic = new Map(estimates.map((estimate) => [estimate.topic, estimate]));

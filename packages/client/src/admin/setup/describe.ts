@@ -25,7 +25,9 @@ const STREAM_MARK = "message.timestamp.after.max.ms";
 /** Implements `Admin.describeSetup`. */
 export async function describeSetup(admin: Admin, cluster: Cluster, { registry, ...call }: SetupOptions): Promise<Setup> {
   const id = await clusterIdOf(cluster, call);
-  const described = (await admin.describeTopics(undefined, call)).filter(({ name }) => !MADE_BY_ITSELF.some((pattern) => pattern.test(name)));
+  const described = (await admin.describeTopics(undefined, call)).filter(
+    ({ name }) => !MADE_BY_ITSELF.some((pattern) => pattern.test(name)),
+  );
   const names = described.map(({ name }) => name);
   const entries = await describeSettings(admin, names, call);
   const factors = await replicationFactors(admin, cluster, described, call);
@@ -56,7 +58,9 @@ export async function describeSetup(admin: Admin, cluster: Cluster, { registry, 
     cluster: id,
     ...(defaults && { defaults: readableSettings(new Map([...defaults.configured, ...defaults.chosen])) }),
     topics,
-    ...(groups && { groups: Object.fromEntries(sortedBy([...groups], ([group]) => group).map(([group, own]) => [group, readableSettings(own)])) }),
+    ...(groups && {
+      groups: Object.fromEntries(sortedBy([...groups], ([group]) => group).map(([group, own]) => [group, readableSettings(own)])),
+    }),
     ...(hasUsers && { users: Object.fromEntries(users) }),
     ...(quotas.length > 0 && { quotas }),
   };

@@ -26,7 +26,8 @@ export async function planGroups(planning: Planning, { groups, partial }: Setup)
     const named = Object.hasOwn(groups, group) ? groups[group] : undefined;
     const others = [...own].filter(([name]) => named === undefined || !(Object.hasOwn(named, name) || SET_BY_WORKERS.has(name)));
     const listed = others.map(([name, value]) => `${name}=${describeSetting(name, value)}`).join(", ");
-    if (listed !== "") skipped.push(`Group "${group}" has settings that are not in the set-up: ${listed}. Add them, or remove them with the value null`);
+    if (listed !== "")
+      skipped.push(`Group "${group}" has settings that are not in the set-up: ${listed}. Add them, or remove them with the value null`);
   }
   for (const [group, configs] of Object.entries(groups)) {
     const own = ownOf(await admin.describeGroupConfigs(group, call));

@@ -1,5 +1,12 @@
 // Deleting the wrong line of a set-up stops a running service, so a plan names the clients that a change of rules cuts off.
-import { ANONYMOUS, CLUSTER_RESOURCE, escapeControlCharacters, recentClientLines, type TopicClient, WILDCARD_PRINCIPAL } from "@ottla/protocol";
+import {
+  ANONYMOUS,
+  CLUSTER_RESOURCE,
+  escapeControlCharacters,
+  recentClientLines,
+  type TopicClient,
+  WILDCARD_PRINCIPAL,
+} from "@ottla/protocol";
 import { forEachConcurrently } from "@ottla/runtime";
 import type { AccessQuestion } from "../access/api.ts";
 import type { ClusterChange } from "../cluster/changes.ts";
@@ -19,6 +26,7 @@ const TIMEOUT_MS = 2_000;
 type Permission = Omit<AccessQuestion, "principal">;
 
 interface Search extends Planning {
+  readonly briefly: Planning["call"];
   readonly before: readonly Rule[];
   /** The changed rules that take a permission away. */
   readonly revoking: readonly Rule[];
@@ -28,14 +36,17 @@ interface Search extends Planning {
 }
 
 /** @returns for each changed rule, a line about each client that has used a permission and no longer may */
-export async function findCutOff(planning: Planning, { before, after, added, removed, superUsers }: RuleChange): Promise<Map<Rule, string[]>> {
+export async function findCutOff(
+  planning: Planning,
+  { before, after, added, removed, superUsers }: RuleChange,
+): Promise<Map<Rule, string[]>> {
   const found = new Map<Rule, string[]>();
   const revoking = [...removed.filter(({ deny }) => !deny), ...added.filter(({ deny }) => deny)];
   // Kafka does not report as which users its clients have logged in.
   if (revoking.length === 0 || !planning.cluster.isOttla) return found;
   const search: Search = {
     ...planning,
-    call: { ...planning.call, timeoutMs: TIMEOUT_MS },
+    briefly: { ...planning.call, timeoutMs: TIMEOUT_MS },
     before,
     revoking,
     ruleAgainst(principal, permission) {
@@ -50,7 +61,7 @@ export async function findCutOff(planning: Planning, { before, after, added, rem
 
 /** Only the brokers of a topic record the user of a client. So the users of groups and transactional ids are found through their topics. */
 async function findReadersAndWriters(search: Search): Promise<void> {
-  const { admin, call, warnings, before, ruleAgainst, note } = search;
+  const { admin, call, briefly, warnings, before, ruleAgainst, note } = search;
   const revoking = search.revoking.filter(({ operation }) => ["read", "write", "all"].includes(operation));
   if (revoking.length === 0) return;
   const [ofGroups, transactions] = await Promise.all([topicsOfGroups(search, revoking), transactionsOf(search, revoking)]);
@@ -61,11 +72,11 @@ async function findReadersAndWriters(search: Search): Promise<void> {
     ["write", "all"].includes(operation) &&
     producers.some((rule) => rule.principal === principal || [rule.principal, principal].includes(WILDCARD_PRINCIPAL));
   const rules = [...revoking, ...before.filter(isOfProducer)];
-  const all = await admin.listTopics({ signal: call.signal });
+  const all = await admin.listTopics(call);
   const topics = [...new Set([...(ofGroups ?? []), ...all.filter((resource) => covers(rules, "topic", resource))])];
   let unknown = Math.max(0, topics.length - TOPICS_MAX);
   await forEachConcurrently(topics.slice(0, TOPICS_MAX), TOPICS_AT_ONCE, async (topic) => {
-    const seen = await admin.describeTopicClients(topic, call).catch(nullIfRejected);
+    const seen = await admin.describeTopicClients(topic, briefly).catch(nullIfRejected);
     if (seen === null || seen.missingBrokers.length > 0) unknown++;
     if (seen === null) return;
     const usedBy = ({ role, groups, clientId, host }: TopicClient): Permission[] => {
@@ -90,7 +101,7 @@ async function findReadersAndWriters(search: Search): Promise<void> {
 }
 
 /** @returns the topics that the members of the rules' groups read; null if the cluster does not tell */
-async function topicsOfGroups({ admin, call }: Search, rules: readonly Rule[]): Promise<string[] | null> {
+async function topicsOfGroups({ admin, briefly: call }: Search, rules: readonly Rule[]): Promise<string[] | null> {
   if (!rules.some(({ resourceType }) => resourceType === "group")) return [];
   const find = async (): Promise<string[]> => {
     const groups = (await admin.listGroups(call)).filter(({ group, members }) => members !== 0 && covers(rules, "group", group));
@@ -102,7 +113,7 @@ async function topicsOfGroups({ admin, call }: Search, rules: readonly Rule[]): 
 }
 
 /** @returns null if the cluster does not tell */
-async function transactionsOf({ admin, call }: Search, rules: readonly Rule[]): Promise<TransactionListing[] | null> {
+async function transactionsOf({ admin, briefly: call }: Search, rules: readonly Rule[]): Promise<TransactionListing[] | null> {
   if (!rules.some(({ resourceType }) => resourceType === "transactionalId")) return [];
   const listed = await admin.listTransactions(call).catch(nullIfRejected);
   const ids = (listed ?? []).map(({ transactionalId }) => transactionalId).filter((id) => covers(rules, "transactionalId", id));
@@ -116,7 +127,7 @@ function covers(rules: readonly Rule[], resourceType: Rule["resourceType"], reso
 }
 
 /** The history of changes tells who has used the permissions to create, alter and delete. */
-async function findAdministrators({ admin, call, warnings, revoking, ruleAgainst, note }: Search): Promise<void> {
+async function findAdministrators({ admin, briefly: call, warnings, revoking, ruleAgainst, note }: Search): Promise<void> {
   if (!revoking.some(({ operation }) => ["create", "alter", "alterConfigs", "delete", "all"].includes(operation))) return;
   const history = await admin.describeChanges({ ...call, limit: CHANGES_MAX }).catch(nullIfRejected);
   if (history === null) return void warnings.push("It is unknown whether clients use the revoked permissions to create, alter or delete");
@@ -137,7 +148,11 @@ async function findAdministrators({ admin, call, warnings, revoking, ruleAgainst
 
 /** The permissions that allow a change. Any one of them is enough. */
 function permissionsFor({ resourceType, resource, item, after }: ClusterChange): Permission[] {
-  const onCluster = (operation: Permission["operation"]): Permission => ({ operation, resourceType: "cluster", resource: CLUSTER_RESOURCE });
+  const onCluster = (operation: Permission["operation"]): Permission => ({
+    operation,
+    resourceType: "cluster",
+    resource: CLUSTER_RESOURCE,
+  });
   if (resourceType === "group") {
     const operation = item === "group" ? "delete" : item === "offsets" ? (after === null ? "delete" : "read") : "alterConfigs";
     return [{ operation, resourceType, resource }];

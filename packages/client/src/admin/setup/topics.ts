@@ -29,7 +29,9 @@ export async function planTopics(planning: Planning, topics: readonly TopicSetup
   // A dry run compares a new topic only with those that exist.
   for (const alike of Map.groupBy(missing, ({ name }) => name.replaceAll(".", "_")).values())
     if (alike.length > 1)
-      problems.push(`The topics ${alike.map(({ name }) => `"${name}"`).join(" and ")} differ only in '.' and '_', so only one of them can exist`);
+      problems.push(
+        `The topics ${alike.map(({ name }) => `"${name}"`).join(" and ")} differ only in '.' and '_', so only one of them can exist`,
+      );
   const growths: Growth[] = [];
   for (const some of splitBySize(missing, TOPICS_PER_REQUEST, () => 1)) growths.push(...(await planCreation(planning, some)));
   for (const topic of topics) {

@@ -49,7 +49,11 @@ export async function describeConfigs(attempt: KafkaAttempt, call: pb.DescribeCo
 
 async function configuredGroups(attempt: KafkaAttempt): Promise<pb.ConfigResource[]> {
   const type = pb.ResourceType.RESOURCE_GROUP;
-  const { errorCode, configResources } = await attempt.request(kafka.apis.listConfigResources, { resourceTypes: [type] }, { minVersion: 1 });
+  const { errorCode, configResources } = await attempt.request(
+    kafka.apis.listConfigResources,
+    { resourceTypes: [type] },
+    { minVersion: 1 },
+  );
   attempt.check(errorCode, "Cannot list the groups that have settings");
   return configResources.map(({ resourceName }) => ({ type, name: resourceName, keys: [] }));
 }
