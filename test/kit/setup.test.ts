@@ -1,7 +1,7 @@
-import { Ottla, type Setup, topic } from "@ottla/client";
+import { Ottla, type Rights, type Setup, topic, UnrecoverableError } from "@ottla/client";
 import { avro } from "@ottla/schemas";
-import { startCluster } from "@ottla/test";
-import { expect, test } from "vitest";
+import { type Cluster, startCluster } from "@ottla/test";
+import { describe, expect, test } from "vitest";
 
 const orders = topic("orders", avro({ type: "record", name: "Order", fields: [{ name: "id", type: "int" }] }, { autoRegister: false }));
 const setup = {
@@ -54,4 +54,37 @@ test("a tiered topic needs no object store, and a user with a colon in its name 
   await using ottla = new Ottla({ bootstrap: cluster.kafkaBootstrap, protocol: "kafka", user, password, tls: { ca } });
   await ottla.producer().send("archive", { value: "kept" });
   expect(await cluster.received("archive", 1)).toHaveLength(1);
+});
+
+describe("a worker's job fails for good", { tags: "slow" }, () => {
+  const shareGroup = "mail.senders";
+
+  async function failJob(rights: Rights, check: (cluster: Cluster) => Promise<void>): Promise<void> {
+    await using cluster = await startCluster({ topics: ["webhooks"], users: { sender: { read: ["webhooks"], ...rights } } });
+    const { user, password, ca } = cluster.login("sender");
+    await using ottla = new Ottla({ bootstrap: cluster.bootstrap, user, password, tls: { ca }, logger: false });
+    const stop = new AbortController();
+    const running = ottla.consumer({ shareGroup, topics: ["webhooks"] }).run({
+      signal: stop.signal,
+      retry: { attempts: 2, backoffMs: 10 },
+      eachRecord: () => Promise.reject(new UnrecoverableError("410 Gone")),
+    });
+    await cluster.send("webhooks", { value: "event" });
+    await check(cluster).finally(() => stop.abort());
+    await running;
+  }
+
+  test.each([shareGroup, "mail.*", "*"])("shareGroups with %s lets it write the dead letter", async (name) => {
+    await failJob({ shareGroups: [name] }, (cluster) => cluster.caughtUp(shareGroup));
+  });
+
+  test("without that permission, caughtUp names the dead-letter topic and does not blame the retries", async () => {
+    await failJob({ groups: [shareGroup] }, async (cluster) => {
+      const failure = (): Promise<string> => cluster.caughtUp(shareGroup, { timeoutMs: 200 }).then(() => "", String);
+      await expect
+        .poll(failure, { timeout: 30_000 })
+        .toContain("may not write the default dead-letter topic ottla-dead-letters-mail.senders");
+      expect(await failure()).not.toContain("attempts");
+    });
+  });
 });

@@ -25,6 +25,7 @@ export type { UnreadBatch } from "./consumer/decode/unread-batch.ts";
 export { UnreadRecord } from "./consumer/decode/unread-record.ts";
 export { isSameTopicId } from "./kafka/topic-ids.ts";
 export { rejectUnknownOptions } from "./options.ts";
+export { EXTRA_DELIVERIES_FOR_CRASHES } from "./share/options.ts";
 export { requireSameVersion } from "./same-version.ts";
 export type { Operation } from "./telemetry/operation.ts";
 export { Telemetry } from "./telemetry/telemetry.ts";

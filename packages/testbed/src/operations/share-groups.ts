@@ -1,6 +1,8 @@
 import type { Admin, GroupDescription, ShareProgress, TopicPartition } from "@ottla/client";
+import { EXTRA_DELIVERIES_FOR_CRASHES } from "@ottla/client/internal";
 
-const RETRY_HINT = "; by default a failing job is retried for 14 minutes, so give the worker retry: { attempts: 2, backoffMs: 10 }";
+const FEW_ATTEMPTS = 2;
+const RETRY_HINT = `; by default a failing job is retried for 14 minutes, so give the worker retry: { attempts: ${FEW_ATTEMPTS}, backoffMs: 10 }`;
 
 /**
  * Whether a share group will receive every record sent from now on. A group that starts at the latest offset does so only once a member has
@@ -25,12 +27,19 @@ export async function unfinishedRecords(admin: Admin, description: GroupDescript
       { signal },
     );
   const [starts, ends] = await Promise.all([offsetsAt("earliest"), offsetsAt("latest")]);
+  const isRetrying = progress.some(({ waiting }) => waiting !== 0) && (await hasManyAttempts(admin, description.group, signal));
   return partitions.flatMap((topicPartition, at) => {
     // Undefined for the unstarted partitions, which come last in `partitions`.
     const partitionProgress = progress[at];
     if (partitionProgress?.left === 0 || starts[at]?.offset === ends[at]?.offset) return [];
-    return `${nameOf(topicPartition)} has ${partitionProgress === undefined ? "records that no worker has fetched" : describeProgress(partitionProgress)}`;
+    return `${nameOf(topicPartition)} has ${partitionProgress === undefined ? "records that no worker has fetched" : describeProgress(partitionProgress, isRetrying ? RETRY_HINT : "")}`;
   });
+}
+
+/** The group's first worker derives the delivery limit from its attempts. */
+async function hasManyAttempts(admin: Admin, group: string, signal: AbortSignal): Promise<boolean> {
+  const limit = (await admin.describeGroupConfigs(group, { signal })).find(({ name }) => name === "share.delivery.count.limit");
+  return Number(limit?.value) > FEW_ATTEMPTS + EXTRA_DELIVERIES_FOR_CRASHES;
 }
 
 /** The assigned partitions for which the group has no start offset yet. */
@@ -46,9 +55,9 @@ function nameOf({ topic, partition }: TopicPartition): string {
   return `partition ${partition} of ${topic}`;
 }
 
-function describeProgress({ left, taken, waiting }: ShareProgress): string {
+function describeProgress({ left, taken, waiting }: ShareProgress, retryHint: string): string {
   if (left === null) return "no leader that responds";
   return taken === null
     ? `unfinished records (${left}), and no worker`
-    : `unfinished records (${left} in total, ${taken} locked by workers, ${waiting} scheduled for later)${waiting === 0 ? "" : RETRY_HINT}`;
+    : `unfinished records (${left} in total, ${taken} locked by workers, ${waiting} scheduled for later)${waiting === 0 ? "" : retryHint}`;
 }

@@ -1,4 +1,5 @@
-import type { Admin, GroupDescription, TopicPartition } from "@ottla/client";
+import type { Admin, GroupDescription, ShareProgress, TopicPartition } from "@ottla/client";
+import { defaultDeadLetterTopic } from "@ottla/protocol";
 import type { BrokerCluster } from "../brokers/broker-cluster.ts";
 
 /** The number of causes that a message shows. */
@@ -57,12 +58,30 @@ async function consumerGroupCauses(
 
 async function shareGroupCauses(admin: Admin, { group }: GroupDescription, signal: AbortSignal): Promise<string[]> {
   const [configs, progress] = await Promise.all([admin.describeGroupConfigs(group, { signal }), admin.shareProgress(group, { signal })]);
-  if (progress.length === 0 || !configs.some(({ name, value }) => name === "share.auto.offset.reset" && value === "latest")) return [];
+  const denials = await deadLetterDenials(admin, group, progress, signal);
+  if (progress.length === 0 || !configs.some(({ name, value }) => name === "share.auto.offset.reset" && value === "latest")) return denials;
   const starts = await startOffsets(admin, progress, signal);
-  if (!progress.some(({ start }, at) => start > (starts[at] ?? 0))) return [];
+  if (!progress.some(({ start }, at) => start > (starts[at] ?? 0))) return denials;
   return [
+    ...denials,
     `The share group ${group} starts at the end (share.auto.offset.reset=latest), and misses what was sent before await cluster.ready("${group}")`,
   ];
+}
+
+/** A job whose dead letter cannot be written waits for its next delivery, as a job does between two attempts. */
+async function deadLetterDenials(admin: Admin, group: string, progress: readonly ShareProgress[], signal: AbortSignal): Promise<string[]> {
+  const topic = progress.find(({ waiting }) => (waiting ?? 0) > 0)?.topic;
+  if (topic === undefined) return [];
+  const resource = defaultDeadLetterTopic(group);
+  const [{ clients }, topics] = await Promise.all([admin.describeTopicClients(topic, { signal }), admin.listTopics({ signal })]);
+  const needed = topics.includes(resource) ? (["write"] as const) : (["write", "create"] as const);
+  for (const principal of new Set(clients.flatMap(({ user, groups }) => (groups.includes(group) ? (user ?? []) : []))))
+    for (const operation of needed)
+      if (!(await admin.explainAccess({ principal, operation, resourceType: "topic", resource }, { signal })).allowed)
+        return [
+          `A job that has failed for good stays unfinished until its dead letter is written, and ${principal} may not ${operation} the default dead-letter topic ${resource}. Give the user shareGroups: ["${group}"], or the permissions create and write on the worker's own deadLetterTopic`,
+        ];
+  return [];
 }
 
 async function startOffsets(admin: Admin, partitions: readonly TopicPartition[], signal: AbortSignal): Promise<number[]> {

@@ -40,6 +40,8 @@ export type TopicOperation = "read" | "write" | "create" | "delete" | "alter" | 
 export interface Rights extends Readonly<Partial<Record<TopicOperation, readonly (string | { readonly name: string })[]>>> {
   /** The groups that the user may join. */
   readonly groups?: readonly string[];
+  /** The share groups that the user may work for. It may also create and write their default dead-letter topics. */
+  readonly shareGroups?: readonly string[];
   readonly transactionalIds?: readonly string[];
   /** The operations on the cluster itself. */
   readonly cluster?: readonly Acl["operation"][];

@@ -79,7 +79,7 @@ const rights = fields(
   {},
   {
     ...each([...operationsOn.topic, "all"], list(topicName)),
-    ...each(["groups", "transactionalIds"], list(text)),
+    ...each(["groups", "shareGroups", "transactionalIds"], list(text)),
     cluster: list(operation),
     acls: list(acl),
   },

@@ -1,5 +1,12 @@
 // Converts between the rights of a set-up and ACLs.
-import { aclAsCommandArguments, CLUSTER_RESOURCE, operationsOn, type ResourceType } from "@ottla/protocol";
+import {
+  aclAsCommandArguments,
+  CLUSTER_RESOURCE,
+  defaultDeadLetterTopic,
+  operationsOn,
+  type ResourceType,
+  WILDCARD,
+} from "@ottla/protocol";
 import { toWire } from "../access/acls.ts";
 import type { Acl } from "../access/api.ts";
 import { parseOperation, parsePrincipal, parseResourceName, parseResourceType } from "../access/words.ts";
@@ -33,7 +40,12 @@ export function aclsOf(user: string, rights: Rights): Rule[] {
     resourceType: "cluster" as const,
     resource: CLUSTER_RESOURCE,
   }));
-  const all: Omit<Acl, "principal">[] = [...named, ...onCluster, ...(rights.acls ?? [])];
+  const all: Omit<Acl, "principal">[] = [
+    ...named,
+    ...(rights.shareGroups ?? []).flatMap(aclsOfWorker),
+    ...onCluster,
+    ...(rights.acls ?? []),
+  ];
   const principal = principalOf(user);
   return all.map(({ operation, resourceType, resource, prefixed, host = "*", deny = false }) => ({
     principal,
@@ -43,6 +55,18 @@ export function aclsOf(user: string, rights: Rights): Rule[] {
     host,
     deny,
   }));
+}
+
+function aclsOfWorker(name: string): Omit<Acl, "principal">[] {
+  const group = parseResourceName(name);
+  const prefixed = group.prefixed || name === WILDCARD;
+  const topic = defaultDeadLetterTopic(name === WILDCARD ? "" : group.resource);
+  // A topic's name may end with a hash of the group's whole name, which a prefix does not have in common with its groups.
+  const resource = prefixed ? topic.replace(/--[\da-f]{16}$/, "") : topic;
+  return [
+    { operation: "read", resourceType: "group", ...group },
+    ...(["create", "write"] as const).map((operation) => ({ operation, resourceType: "topic" as const, resource, prefixed })),
+  ];
 }
 
 /** The reverse of {@link aclsOf}, for the ACLs of one principal. */
