@@ -166,20 +166,26 @@ test("an exported file agrees with its cluster, until a line is deleted", { tags
   expect(await secured.ottla.admin().describeAcls()).toMatchObject({ acls: [{ resource: "audit" }] });
 });
 
-test("a user who is not in the file is a difference, and loses its permissions after a confirmation", { tags: "slow" }, async () => {
-  await using secured = await TestNode.start({ "authorizer.class.name": "acl", "super.users": "User:ANONYMOUS" });
-  const connection = ["--bootstrap", secured.bootstrap.join()];
-  const { output: withoutUsers } = await ottla(["export", ...connection]);
-  const users = { shop: { write: ["payments"] } };
-  await apply({ users: { ...users, contractor: { read: ["payments"] } } }, connection);
+test(
+  "a user who is not in the file is a difference, and keeps its permissions unless the file says that it is the only one",
+  { tags: "slow" },
+  async () => {
+    await using secured = await TestNode.start({ "authorizer.class.name": "acl", "super.users": "User:ANONYMOUS" });
+    const connection = ["--bootstrap", secured.bootstrap.join()];
+    const { output: withoutUsers } = await ottla(["export", ...connection]);
+    const users = { shop: { write: ["payments"] } };
+    await apply({ users: { ...users, contractor: { read: ["payments"] } } }, connection);
 
-  for (const file of [{ users }, withoutUsers])
-    expect(await apply(file, ["--check", ...connection])).toMatchObject({ code: 1, output: naming("allow contractor read") });
-  expect(await apply({ users, partial: true }, ["--check", ...connection])).toMatchObject({ code: 0 });
-  expect(await apply({ users }, connection)).toMatchObject({ code: 1, output: naming("partial"), errors: naming("Nothing was changed") });
-  expect(await apply({ users }, ["--execute", ...connection])).toMatchObject({ code: 0 });
-  expect(await secured.ottla.admin().describeAcls()).toMatchObject({ acls: [{ principal: "User:shop" }] });
-});
+    for (const file of [{ users }, withoutUsers])
+      expect(await apply(file, ["--check", ...connection])).toMatchObject({ code: 1, output: naming("allow contractor read") });
+    expect(await apply({ users, partial: true }, ["--check", ...connection])).toMatchObject({ code: 0 });
+    expect(await apply({ users }, ["--execute", ...connection])).toMatchObject({ code: 0, errors: naming("still differs") });
+    expect((await secured.ottla.admin().describeAcls()).acls).toHaveLength(2);
+    expect(await apply({ users, partial: false }, connection)).toMatchObject({ code: 1, errors: naming("Nothing was changed") });
+    expect(await apply({ users, partial: false }, ["--execute", ...connection])).toMatchObject({ code: 0 });
+    expect(await secured.ottla.admin().describeAcls()).toMatchObject({ acls: [{ principal: "User:shop" }] });
+  },
+);
 
 test("a topic of the file that everybody may use for lack of an ACL is a difference", { tags: "slow" }, async () => {
   await using open = await TestNode.start({ "authorizer.class.name": "acl", "allow.everyone.if.no.acl.found": true });

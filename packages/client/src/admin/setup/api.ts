@@ -8,10 +8,13 @@ import type { CallOptions } from "../call-options.ts";
 export interface Setup {
   /** The id of the cluster that this set-up is for. Another cluster is refused, except a test's. */
   readonly cluster?: string;
-  /** Says that other set-ups cover the rest of the cluster, so a user, default or group that this one does not name is no difference. */
+  /**
+   * Whether other set-ups cover the rest of the cluster. By default, a user, default or group that this one does not name is a difference,
+   * and stays as it is. With `true` it is no difference. With `false`, such a user loses its rights.
+   */
   readonly partial?: boolean;
   readonly topics?: readonly (string | TopicSetup)[];
-  /** By user name; `*` and `everybody` stand for all users. Every right that is not listed is revoked, with `partial` only from the users who are named. */
+  /** By user name; `*` and `everybody` stand for all users. A user who is named loses every right that is not listed. */
   readonly users?: Readonly<Record<string, Rights>>;
   readonly quotas?: readonly QuotaSetup[];
   /** The settings for all brokers, such as `{ "log.retention.ms": "90d" }`. Topics inherit them. */

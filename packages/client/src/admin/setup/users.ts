@@ -8,7 +8,9 @@ import { checkRuleChange, isAbout, isOpenByDefault, OPEN_BY_DEFAULT } from "./lo
 import { type Planning, validate } from "./planning.ts";
 import { aclsOf, keyOf, principalOf, type Rule, userOf, wordsOf } from "./rights.ts";
 
-export async function planUsers(planning: Planning, { users, partial = false }: Setup, topics: readonly TopicSetup[]): Promise<void> {
+const RULES_SHOWN = 3;
+
+export async function planUsers(planning: Planning, { users, partial }: Setup, topics: readonly TopicSetup[]): Promise<void> {
   if (users === undefined) return;
   const principals = Object.keys(users).map(principalOf);
   if (partial && principals.length === 0) return;
@@ -28,8 +30,13 @@ export async function planUsers(planning: Planning, { users, partial = false }: 
     deny ? 1 : resourceType === "cluster" && (operation === "alter" || operation === "all") ? 0 : 2;
   const added = [...wanted.values()].filter((acl) => !present.has(keyOf(acl))).toSorted((a, b) => rank(a) - rank(b));
   const named = new Set(principals);
-  const isCovered = ({ principal }: Rule): boolean => named.has(principal) || (!partial && userOf(principal) !== null);
-  const removed = before.filter((acl) => isCovered(acl) && !wanted.has(keyOf(acl))).toSorted((a, b) => Number(a.deny) - Number(b.deny));
+  const unnamed = before.filter(({ principal }) => !named.has(principal) && userOf(principal) !== null);
+  // Another team's set-up may have granted these, so they are revoked only if this one says that there is no other.
+  if (partial === undefined) skipped.push(...describeUnnamed(unnamed));
+  const covered = new Set([...named, ...(partial === false ? unnamed.map(({ principal }) => principal) : [])]);
+  const removed = before
+    .filter((acl) => covered.has(acl.principal) && !wanted.has(keyOf(acl)))
+    .toSorted((a, b) => Number(a.deny) - Number(b.deny));
   const after = [...new Set(before).difference(new Set(removed)), ...added];
   const isOpen = enabled ? await isOpenByDefault(planning) : false;
   for (const { name } of isOpen === true && principals.length > 0 ? topics : [])
@@ -49,9 +56,8 @@ export async function planUsers(planning: Planning, { users, partial = false }: 
   const change = { before, after, added, removed, superUsers, topics };
   const risks = enabled && mayChange ? await checkRuleChange(planning, change, isOpen ?? true) : null;
   const cutOff = enabled ? await findCutOff(planning, change) : null;
-  // The user may belong to another team, whose own set-up has granted the permission.
   const riskOfUnnamed = ({ principal }: Rule): string[] =>
-    named.has(principal) ? [] : [`${principal} is not in the set-up. If another set-up covers this user, add "partial": true to this one.`];
+    named.has(principal) ? [] : [`${principal} is not in the set-up, and loses all its rules.`];
   const changeOf = (acl: Rule, isAdded: boolean): SetupChange => ({
     kind: isAdded === acl.deny ? "revoke" : "grant",
     name: acl.principal,
@@ -62,6 +68,16 @@ export async function planUsers(planning: Planning, { users, partial = false }: 
   // New rules come first, so that a user whose right is replaced is never without one.
   if (added.length > 0) steps.push({ changes: added.map((acl) => changeOf(acl, true)), run: () => admin.createAcls(added, call) });
   if (removed.length > 0) steps.push({ changes: removed.map((acl) => changeOf(acl, false)), run: () => admin.deleteAcls(removed, call) });
+}
+
+function describeUnnamed(acls: readonly Rule[]): string[] {
+  return Array.from(
+    Map.groupBy(acls, ({ principal }) => principal),
+    ([principal, own]) => {
+      const rules = [...own.slice(0, RULES_SHOWN).map(wordsOf), ...(own.length > RULES_SHOWN ? [`${own.length - RULES_SHOWN} more`] : [])];
+      return `${principal} is not in the set-up, but has rules: ${rules.join("; ")}. To remove them, add ${JSON.stringify(userOf(principal))}: {} to the users. If another set-up covers this user, add "partial": true to this one`;
+    },
+  );
 }
 
 /** `createAcls` has no dry run, so the client must know which hosts the cluster accepts: `*`, an address or a network. */
