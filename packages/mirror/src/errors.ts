@@ -12,6 +12,8 @@ export class MirrorError extends Error {
     | "TOPIC_STOPPED"
     /** A failover would end the mirroring of a topic that is still being copied without a problem. */
     | "TOPIC_NOT_STOPPED"
+    /** The producers of a topic pause for so long that the finish cannot wait to see whether they have stopped. */
+    | "SLOW_TOPICS"
     | "SETTING_REJECTED"
     /** The logs of the source and the target no longer have the same history. */
     | "DIVERGED"

@@ -15,17 +15,21 @@ import { MirrorError } from "./errors.ts";
 import type { TopicCopy } from "./copy/topic-copy.ts";
 import { assessGroups, type GroupStatus } from "./groups.ts";
 import { type Mirror, subjectText } from "./mirror.ts";
-import { NO_TOPICS, type Route } from "./route.ts";
+import { NO_TOPICS, patternArgument, type Route } from "./route.ts";
 import { offsetIn } from "./side.ts";
 import { rememberFinished } from "./topics/finished.ts";
-import { findPairs } from "./topics/pairs.ts";
+import { findPaces, type Pace, PAUSES_UNTIL_STOPPED, SHORT_PAUSE_MS } from "./topics/pace.ts";
+import { findPairs, type Pair } from "./topics/pairs.ts";
 import { canRecord, makeWritable } from "./topics/make-writable.ts";
 
 const POLL_MS = 250;
+export const QUIET_MIN_MS = 5_000;
+/** Producers that have moved cannot write during the wait, and most of them give up after two minutes. */
+const QUIET_MAX_MS = PAUSES_UNTIL_STOPPED * SHORT_PAUSE_MS;
 
 export interface FinishOptions {
-  /** How long the source must not have been written to. */
-  readonly quietMs: number;
+  /** How long the source must not have been written to. Null chooses the time for each topic by the pauses between its last records. */
+  readonly quietMs: number | null;
   readonly waitMs: number;
   readonly onWaiting: (blockers: readonly string[]) => void;
 }
@@ -39,7 +43,7 @@ export interface Finished {
 /**
  * Copies the remaining records itself, so `ottla mirror start` need not be running, and makes the topics writable. It can be repeated after
  * any failure.
- * @throws MirrorError if a topic has stopped, if `waitMs` has passed, or if the source was written to at the last moment
+ * @throws MirrorError if a topic has stopped or pauses for too long, if `waitMs` has passed, or if the source was written to at the last moment
  */
 export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: FinishOptions): Promise<Finished> {
   const { route, topics } = mirror;
@@ -55,6 +59,7 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
     const { groups } = await runRound(mirror);
     return { ...(await complete(route, [])), groups };
   }
+  const paces = quietMs === null ? await requireShortPauses(route, before) : null;
   /** For each topic, the end offsets of its copy, and the time at which they last changed. */
   const quiet = new Map<string, { readonly ends: string; readonly sinceMs: number }>();
   const whyNotQuiet = ({ pair: { name }, endOffsets }: TopicCopy, nowMs: number): string[] => {
@@ -62,9 +67,12 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
     const ends = endOffsets.join();
     const last = quiet.get(name);
     if (last?.ends !== ends) quiet.set(name, { ends, sinceMs: clock.monotonicMs() });
-    return last?.ends === ends && nowMs - last.sinceMs >= quietMs
-      ? []
-      : [`Topic "${name}": the source has not been quiet for ${quietMs} ms`];
+    const pace = paces?.get(name);
+    const neededMs = quietMs ?? Math.max(QUIET_MIN_MS, PAUSES_UNTIL_STOPPED * (pace?.pauseMs ?? 0));
+    const watchedMs = last?.ends === ends ? nowMs - last.sinceMs : -1;
+    // The silence before the finish began counts too.
+    const wasQuiet = pace?.endOffsets.join() === ends && clock.wallMs() >= pace.stoppedMs;
+    return watchedMs >= (wasQuiet ? QUIET_MIN_MS : neededMs) ? [] : [`Topic "${name}": the source has not been quiet for ${neededMs} ms`];
   };
   // Schemas and ACLs are copied once before the wait, so that a conflict is reported before the operator has moved the producers.
   await whyRestFails(mirror);
@@ -84,6 +92,19 @@ export async function finish(mirror: Mirror, { quietMs, waitMs, onWaiting }: Fin
     onWaiting(blockers);
     await delay(clock, POLL_MS, limits.signal);
   }
+}
+
+/** @throws MirrorError before the operator has moved any producer, if the wait would be too long for the producers that have moved */
+async function requireShortPauses({ source }: Route, pairs: readonly Pair[]): Promise<Map<string, Pace>> {
+  const topics = pairs.flatMap((pair) => (pair.state === "copying" || pair.state === "new" ? pair.source : []));
+  const paces = await findPaces(source, topics);
+  const slow = [...paces].filter(([, { stoppedMs }]) => stoppedMs - source.clock.wallMs() > QUIET_MAX_MS);
+  if (slow.length === 0) return paces;
+  const lines = slow.map(([name, { pauseMs }]) => `\n  "${name}": pauses of ${Math.round(pauseMs / 1000)} s between its records`);
+  throw new MirrorError(
+    "SLOW_TOPICS",
+    `Cannot tell within ${QUIET_MAX_MS / 1000} s whether the producers of these topics have stopped, so no topic was made writable:${lines.join("")}\nStop those producers, and finish their topics with --topics ${patternArgument(slow.map(([name]) => name))} --quiet-for 5s. Then start them with the target's address, and run this command again.`,
+  );
 }
 
 function failed(subject: string): string {

@@ -4,7 +4,7 @@ export { needsOperator } from "./assess.ts";
 export { copyBack } from "./back/back.ts";
 export { MirrorError } from "./errors.ts";
 export { failOver, failOverStopped } from "./fail-over.ts";
-export { finish } from "./finish.ts";
+export { finish, QUIET_MIN_MS } from "./finish.ts";
 export { Mirror, type MirrorOptions } from "./mirror.ts";
 export { mirrorMetrics } from "./metrics.ts";
 export { matchesAny, type Route, topicFilter } from "./route.ts";

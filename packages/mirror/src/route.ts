@@ -42,5 +42,10 @@ export function whyUnreadable(group: string, { message, error, retriable }: Prot
 }
 
 export function leaveOut(group: string): string {
-  return `leave it out with --exclude-groups ${shellQuote(group.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))}`;
+  return `leave it out with --exclude-groups ${patternArgument([group])}`;
+}
+
+/** The value for a flag such as --topics that matches exactly these names. */
+export function patternArgument(names: readonly string[]): string {
+  return shellQuote(names.map((name) => name.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&")).join("|"));
 }

@@ -157,10 +157,8 @@ export class TwoClusters {
     for (const site of [this.source, this.target]) site.programMachine(machine).kill();
   }
 
-  finish(patterns: readonly string[] = [], waitMs = WAIT_MS): ReturnType<typeof finish> {
-    return finish(this.#mirror(this.route(patterns), {}), { quietMs: 1_000, waitMs, onWaiting: () => {} }).finally(() =>
-      this.kill(OPERATOR),
-    );
+  finish(patterns: readonly string[] = [], waitMs = WAIT_MS, quietMs: number | null = 1_000): ReturnType<typeof finish> {
+    return finish(this.#mirror(this.route(patterns), {}), { quietMs, waitMs, onWaiting: () => {} }).finally(() => this.kill(OPERATOR));
   }
 
   pause(ms: number): Promise<void> {

@@ -30,7 +30,10 @@ export function mirrorCommand(context: CommandContext): Command {
     .addHelpText("after", "\nIt exits with 1 if records differ or cannot be compared.")
     .action(async (flags: RouteFlags) => (await import("../mirror/reports.ts")).showVerification(flags, context));
   withJson(withCopyOptions(add("finish", "copy the rest, wait until the source is quiet, and make the topics writable")))
-    .option("--quiet-for <duration>", "how long nothing must have been written to the source", "5s")
+    .option(
+      "--quiet-for <duration>",
+      "how long nothing must have been written to the source; by default twice the longest pause between a topic's last records, and at least 5s",
+    )
     .option("--wait <duration>", "stop waiting after this time", "10min")
     .option(
       "--accept-loss",

@@ -8,6 +8,7 @@ import {
   MirrorError,
   mirrorMetrics,
   type MirrorOptions,
+  QUIET_MIN_MS,
   rememberFinished,
   type Side,
 } from "@ottla/mirror";
@@ -33,7 +34,7 @@ export interface StartFlags extends CopyFlags {
 }
 
 export interface FinishFlags extends CopyFlags {
-  readonly quietFor: string;
+  readonly quietFor?: string;
   readonly wait: string;
   readonly acceptLoss: boolean;
 }
@@ -52,13 +53,16 @@ export async function startMirror(flags: StartFlags, context: CommandContext): P
 export async function finishMirror(flags: FinishFlags, context: CommandContext): Promise<void> {
   if (flags.acceptLoss) return failOverMirror(flags, context);
   const { terminal } = context;
-  const times = { quietMs: durationOf("--quiet-for", flags.quietFor), waitMs: durationOf("--wait", flags.wait) };
-  if (times.waitMs <= times.quietMs) throw new UsageError(`--wait ${flags.wait} must be longer than --quiet-for ${flags.quietFor}`);
+  const quietMs = flags.quietFor === undefined ? null : durationOf("--quiet-for", flags.quietFor);
+  const waitMs = durationOf("--wait", flags.wait);
+  if (waitMs <= (quietMs ?? QUIET_MIN_MS))
+    throw new UsageError(`--wait ${flags.wait} must be longer than --quiet-for ${flags.quietFor ?? `${QUIET_MIN_MS / 1000}s`}`);
   const finished = await withMirror(flags, context, (mirror, line) => {
     let text: string | null = null;
     line.follow(() => text);
     return finish(mirror, {
-      ...times,
+      quietMs,
+      waitMs,
       onWaiting: ([first, ...more]) => (text = `Waiting. ${first}${more.length > 0 ? ` (and ${more.length} more)` : ""}`),
     });
   });
