@@ -101,6 +101,16 @@ describe.each(["bootstrap", "kafkaBootstrap"] as const)("a set-up through %s", {
     await expect(admin.planSetup({ topics: [topic("frozen", avro(record("Frozen", id)))] })).rejects.toThrow("READONLY");
   });
 
+  test("finds before the first change that the caller may register only one of two schemas", async () => {
+    await admin.apply({ topics: ["ours", "theirs"], partial: true, users: { stranger: { write: ["ours"], describe: ["theirs"] } } });
+    await using stranger = clientOf("stranger");
+    const setup = { topics: ["ours", "theirs"].map((name) => topic(name, avro(record("Shared", id)))) };
+    expect(await textsOf(stranger.admin(), setup)).toHaveLength(2);
+    await expect(stranger.admin().apply(setup)).rejects.toMatchObject({ problems: [expect.stringContaining("theirs-value")] });
+    expect(await registry.subjects()).not.toContain("ours-value");
+    await admin.apply({ partial: true, users: { stranger: {} } });
+  });
+
   test("compacts a topic and adds partitions to it in one run", async () => {
     await admin.apply({ topics: [{ name: "growing", partitions: 1 }] });
     await ottla.producer().send("growing", { key: "a", value: "1" });

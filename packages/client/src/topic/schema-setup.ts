@@ -15,13 +15,14 @@ export interface SchemaSetup {
 /** What a set-up needs of a schema registry. `setupRegistry()` of `@ottla/schemas` creates it. */
 export interface SetupRegistry {
   /** @param pending the schemas that will be registered in this subject before this one
-   * @returns null if the subject has this schema; else whether it would be the first version, and why the registry would refuse it */
+   * @returns null if the subject has this schema; else whether it would be the first version, why the registry would refuse it, and
+   * which permissions the caller lacks to register it */
   plan(
     subject: string,
     schema: SchemaSetup,
     pending: readonly SchemaSetup[],
     signal?: AbortSignal,
-  ): Promise<{ isFirst: boolean; problems: readonly string[] } | null>;
+  ): Promise<{ isFirst: boolean; problems: readonly string[]; denied: readonly string[] } | null>;
   register(subject: string, schema: SchemaSetup, signal?: AbortSignal): Promise<void>;
   /** @param schemas all of them are versions of the subject
    * @returns the subject's latest version if it is none of them; else null */

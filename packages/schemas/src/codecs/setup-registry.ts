@@ -8,6 +8,8 @@ import type { RegistrySchema, SchemaRegistry, SubjectVersion } from "../registry
 import { findOrRegister } from "./registration.ts";
 import type { OwnSchema } from "./value-format.ts";
 
+const UNAUTHORIZED = 401;
+const FORBIDDEN = 403;
 const INVALID_SCHEMA = 422;
 
 /** Lets a set-up use a registry: `admin.apply(setup, { registry: setupRegistry(new SchemaRegistry(url)) })`. */
@@ -66,15 +68,17 @@ async function plan(
   try {
     if ((await lookUp(subject, wanted)) !== null) return null;
     const latest = await registry.version(subject, "latest", { signal }).catch(nullIfNotRegistered);
-    const [problems, references]: [string[], SubjectVersion[]] = [[], []];
+    const [problems, denied, references]: [string[], string[], SubjectVersion[]] = [[], [], []];
     for (const reference of wanted.references ?? []) {
       const [within, schema] = [
         referredSubject(subject, reference.subject ?? reference.name),
         { ...reference, normalize: normalize ?? false },
       ];
       const found = await lookUp(within, schema);
-      if (found === null) problems.push(...((await plan(registry, within, schema, [], signal))?.problems ?? []));
-      else references.push(found);
+      if (found !== null) references.push(found);
+      const planned = found === null ? await plan(registry, within, schema, [], signal) : null;
+      problems.push(...(planned?.problems ?? []));
+      denied.push(...(planned?.denied ?? []));
     }
     let messages: readonly string[];
     if (pending.length === 0 && references.length === (wanted.references ?? []).length) {
@@ -91,11 +95,26 @@ async function plan(
     problems.push(...messages.map((message) => `The schema for subject "${subject}" is incompatible: ${message}`));
     const mode = await modeOf(registry, subject, signal);
     if (mode !== "READWRITE") problems.push(`Subject "${subject}" accepts no new schema, because its mode is ${mode}`);
-    return { isFirst: latest === null && pending.length === 0, problems };
+    return {
+      isFirst: latest === null && pending.length === 0,
+      problems,
+      denied: [...denied, ...(await denialOf(registry, subject, signal))],
+    };
   } catch (error) {
     if (!(error instanceof SchemaError || (error instanceof SchemaRegistryError && error.status === INVALID_SCHEMA))) throw error;
-    return { isFirst: true, problems: [`The schema for subject "${subject}" is invalid: ${error.message}`] };
+    return { isFirst: true, problems: [`The schema for subject "${subject}" is invalid: ${error.message}`], denied: [] };
   }
+}
+
+/** Registering has no dry run. A request without a schema registers nothing, and a registry checks the permission before the body. */
+async function denialOf(registry: SchemaRegistry, subject: string, signal?: AbortSignal): Promise<string[]> {
+  try {
+    await registry.call("POST", `/subjects/${encodeURIComponent(subject)}/versions`, {}, { signal });
+  } catch (error) {
+    if (!(error instanceof SchemaRegistryError)) throw error;
+    if (error.status === UNAUTHORIZED || error.status === FORBIDDEN) return [`You may not add to subject "${subject}". ${error.message}`];
+  }
+  return [];
 }
 
 /** Some registries have no modes, or do not show them to every user. */
