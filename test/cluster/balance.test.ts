@@ -143,6 +143,42 @@ test("a new broker whose disk is too small for a partition gets none, and the ba
   const { admin } = await filled(nodes, 1);
   nodes.host(4, 100 << 20);
   await nodes.start([4], [], { ...joining, "log.min.free.bytes": 60 << 20 });
-  await until(nodes, admin, ({ waiting }) => waiting?.includes("broker 4 has too little space for orders-") === true);
+  await until(nodes, admin, isFinished);
   expect(await nodes.clock.run(replicaCounts(admin, [4]))).toEqual([0]);
+  expect(await nodes.clock.run(admin.planBalance())).toEqual([]);
+  expect(JSON.stringify(await nodes.clock.run(admin.describeEvents()))).toContain(
+    "Brokers [4] have less than their share for lack of space",
+  );
+});
+
+test.for([1, 2])(
+  "a partition of %i replicas that outgrows a small disk moves, and every write succeeds",
+  { tags: "slow" },
+  async (factor) => {
+    await using nodes = new SimulatedNodes();
+    await nodes.start(VOTERS);
+    nodes.host(4, 40 << 20);
+    await nodes.start([4], [], joining);
+    const ottla = nodes.client(bootstrap);
+    const admin = ottla.admin();
+    await nodes.clock.run(admin.createTopic({ name: "orders", partitions: 4, replicationFactor: factor }));
+    const describe = async () => (await nodes.clock.run(admin.describeTopics(["orders"]))).flatMap(({ partitions }) => partitions);
+    const partition = (await describe()).findIndex(({ leader }) => leader === 4);
+    const producer = ottla.producer({ compression: "none" });
+    for (let sent = 0; sent < 50; sent++) await nodes.clock.run(producer.send("orders", { partition, value: new Uint8Array(900_000) }));
+    expect((await describe())[partition]?.replicas).not.toContain(4);
+    const records = ottla.consumer({ assign: ["orders"], offsetReset: "earliest", until: "end" });
+    expect(await nodes.clock.run(Array.fromAsync(records))).toHaveLength(50);
+  },
+);
+
+test("a new broker takes over the replicas of one whose disk is full", { tags: "slow" }, async () => {
+  await using nodes = new SimulatedNodes();
+  const { admin, send } = await filled(nodes, 1);
+  nodes.host(3).disk.fill();
+  await nodes.clock.advance(6000);
+  await nodes.clock.run(send(1));
+  await nodes.start([4], [], joining);
+  await until(nodes, admin, isFinished);
+  expect(await nodes.clock.run(replicaCounts(admin, [1, 2, 3, 4]))).toEqual([4, 4, 0, 4]);
 });

@@ -30,6 +30,7 @@ const partition = (number: number, at: number, leaderEpoch = 0): Of => ({
     guardedSinceEpoch: undefined,
     isUnconfirmed: false,
     guarded: [],
+    vacated: [],
     placedBy: 0,
   },
 });

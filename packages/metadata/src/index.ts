@@ -52,6 +52,9 @@ export { type SchemaChange, SchemaChangeRefused, type SchemaChangeResult, type S
 export { catalogLimits } from "./schemas/limits.ts";
 export { contentBytes, type SchemaTables } from "./schemas/schema-tables.ts";
 export { requireTopicDeletion } from "./topic-deletion.ts";
-export { movesOnlyOnCommand, type PlannedMove, planMoves } from "./balance/plan-moves.ts";
-export { crowding, leastOf, type Site, siteOf } from "./balance/sites.ts";
+export { DiskSpace, isRunningOut } from "./balance/disk-space.ts";
+export { type BalancePlan, movesOnlyOnCommand, type PlannedMove, planMoves } from "./balance/plan-moves.ts";
+export { LEVEL_WITH_RELIEF, planRelief } from "./balance/plan-relief.ts";
+export { previewBalance } from "./balance/preview.ts";
+export { crowding, leastOf, type Site, siteOf, sitesOf } from "./balance/sites.ts";
 export { isBalanceMove } from "./facts/balance.ts";

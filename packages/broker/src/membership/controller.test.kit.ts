@@ -113,6 +113,7 @@ export class StandInController {
       guardedSinceEpoch: undefined,
       isUnconfirmed: false,
       guarded: [],
+      vacated: [],
       placedBy: 0,
       ...changes,
     };

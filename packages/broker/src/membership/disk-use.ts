@@ -1,10 +1,12 @@
 import type { Clock } from "@ottla/host";
 import type { LogDirectory } from "@ottla/log";
-import type { ClusterImage } from "@ottla/metadata";
+import { type ClusterImage, isRunningOut } from "@ottla/metadata";
 import { pb, uuidToBytes } from "@ottla/protocol";
 import type { Partitions } from "../partition/partitions.ts";
 
-const REPORT_EVERY_MS = 1000;
+const REPORT_EVERY_MS = 5000;
+/** While a balance runs or the disk is running out, the controllers wait for the reports to start moves. */
+const URGENT_REPORT_EVERY_MS = 1000;
 const MAX_LISTED_LOGS = 100;
 
 interface DiskUseSources {
@@ -13,21 +15,24 @@ interface DiskUseSources {
   readonly partitions: Partitions;
 }
 
-/** Returns the function that gives a heartbeat its report. The controllers need reports only during a balance, to see which moves fit. */
+/** Returns the function that gives a heartbeat its report. The controllers decide by it where replicas fit. */
 export function diskUseReporter(clock: Clock, { image, directory, partitions }: DiskUseSources): () => pb.DiskUse | undefined {
-  let nextReportMs = 0;
+  let reportedMs = -Infinity;
+  let report: pb.DiskUse | undefined;
   return () => {
-    if (image.balance?.phase !== pb.Balance_Phase.RUNNING || clock.monotonicMs() < nextReportMs) return undefined;
-    nextReportMs = clock.monotonicMs() + REPORT_EVERY_MS;
-    const { freeBytes, limitBytes } = directory.freeSpace;
+    const { freeBytes, limitBytes, low } = directory.freeSpace;
+    const isUrgent = low || isRunningOut(report) || image.balance?.phase === pb.Balance_Phase.RUNNING;
+    if (clock.monotonicMs() < reportedMs + (isUrgent ? URGENT_REPORT_EVERY_MS : REPORT_EVERY_MS)) return undefined;
+    reportedMs = clock.monotonicMs();
     const logs = partitions.all().map(({ topicId, index, log }) => ({ topicId, partition: index, sizeBytes: log.sizeBytes }));
     logs.sort((a, b) => b.sizeBytes - a.sizeBytes);
-    return {
+    report = {
       spareBytes: Math.max(0, freeBytes - limitBytes),
       limitBytes,
       logBytes: logs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       largestLogs: logs.slice(0, MAX_LISTED_LOGS).map((log) => ({ ...log, topicId: uuidToBytes(log.topicId) })),
       hasDamage: partitions.all().some(({ log }) => log.unreadableRanges.length > 0),
     };
+    return report;
   };
 }

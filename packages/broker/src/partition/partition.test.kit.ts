@@ -159,6 +159,7 @@ export function recordOf(partial: Partial<pb.PartitionRecord> = {}): pb.Partitio
     guardedSinceEpoch: undefined,
     isUnconfirmed: false,
     guarded: [],
+    vacated: [],
     placedBy: 0,
     ...partial,
   };

@@ -12,11 +12,15 @@ const POLL_MS = 1000;
 
 export function clusterBalanceCommand(context: CommandContext): Command {
   return new Command("balance")
-    .description("spread replicas and leaders evenly over the racks and brokers")
+    .description("spread replicas and leaders evenly over the racks and brokers, and relieve disks that are running out")
     .option("--dry-run", "show the moves and their bytes, and change nothing", false)
     .option("--rate <bytes>", "bytes a second that each leader sends to each broker, on top of new records; default: 10MiB")
     .option("--wait", "show the progress until the balance has ended", false)
-    .option("--cancel", "stop the balance; replicas that have moved are not moved back", false)
+    .option(
+      "--cancel",
+      "stop the balance, and the moves off disks that are running out; replicas that have moved are not moved back",
+      false,
+    )
     .addHelpText("after", "\nThe balance continues after this command exits. It leaves partitions alone that were assigned by hand.")
     .action(async (options: ClusterFlags & { dryRun: boolean; rate?: string; wait: boolean; cancel: boolean }) => {
       const cluster = clusterOptions(options, context);
@@ -33,6 +37,8 @@ export function clusterBalanceCommand(context: CommandContext): Command {
         const progress = options.wait ? await waitUntilEnded(admin, context) : await admin.describeBalance({ signal });
         if (options.wait && progress?.phase === "cancelled") throw new Error(balanceText(progress));
         if (cluster.json) await showJson(terminal, progress);
+        else if (options.cancel && progress?.phase !== "cancelled")
+          await terminal.write("No balance is running. Any moves off a disk that is running out were cancelled\n");
         else await terminal.write(`${progress === null ? "No balance is running" : balanceText(progress)}\n`);
       });
     });
@@ -40,7 +46,8 @@ export function clusterBalanceCommand(context: CommandContext): Command {
 
 async function showPlan(moves: readonly BalanceMove[], json: boolean, { terminal }: CommandContext): Promise<void> {
   await printItems(terminal, json, moves, {
-    emptyMessage: "Nothing would move: the cluster is balanced, apart from any partitions that were assigned by hand",
+    emptyMessage:
+      "Nothing would move: the cluster is balanced, apart from any partitions that were assigned by hand or fit on no other disk",
     columns: [{ title: "PARTITION" }, { title: "FROM" }, { title: "TO" }, { title: "COPIES", align: "right" }],
     row: ({ topic, partition, from, to, bytes }) => [
       `${topic}-${partition}`,

@@ -1,4 +1,5 @@
 import type { ClusterView } from "@ottla/client/internal";
+import { ottlaCommand } from "@ottla/protocol";
 import { formatBytes } from "../output/size.ts";
 import { trimCommandLine } from "./forecast-text.ts";
 import { sum } from "./forecast.ts";
@@ -31,16 +32,18 @@ function nextSteps(disk: Disk, connectionFlags: readonly string[]): string[] {
   const usage = `Records take ${formatBytes(recordBytes)} of it, and other files ${formatBytes(Math.max(0, totalBytes - freeBytes - recordBytes))}.`;
   const grow =
     "Next: grow that disk, or remove files that are not Ottla's from it. Never remove files from the node's data directory. Writes resume without a restart.";
-  if (freeBytes + recordBytes < leastFreeBytes) return [`${usage} Deleting records cannot free enough.`, grow];
+  const move = `Or move replicas to a broker with room, which you may have to add: ${ottlaCommand("cluster balance", [], connectionFlags)}. Partitions that were assigned by hand need "ottla partition reassign".`;
+  if (freeBytes + recordBytes < leastFreeBytes) return [`${usage} Deleting records cannot free enough.`, grow, move];
   const largest = [...bytesByTopic([disk])]
     .filter(([, bytes]) => bytes > 0)
     .toSorted(([, a], [, b]) => b - a)
     .slice(0, LARGEST_TOPICS_MAX);
   const [first] = largest;
-  if (first === undefined) return [usage, grow];
+  if (first === undefined) return [usage, grow, move];
   return [
     `${usage} The largest topics on broker ${nodeId}: ${largest.map(([topic, bytes]) => `${topic} (${formatBytes(bytes)})`).join(", ")}.`,
     grow,
+    move,
     `If you must delete records instead, this shows what that would free, and deletes nothing: ${trimCommandLine(first[0], null, "end", ["--dry-run", ...connectionFlags])}`,
   ];
 }

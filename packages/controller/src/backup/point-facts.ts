@@ -41,6 +41,7 @@ const treatments: { readonly [K in Fact["case"]]: Treatment<ValueOf<K>> } = {
     guardedSinceEpoch: undefined,
     isUnconfirmed: false,
     guarded: [],
+    vacated: [],
   }),
   config: "essential",
   initialSettings: "essential",

@@ -42,7 +42,7 @@ class Cluster extends Decisions {
       const largestLogs = logs.map(({ topicId, partition }) => ({ topicId, partition, sizeBytes: 100 * MB }));
       const spareBytes = this.spareBytes.get(nodeId) ?? 1_000_000 * MB;
       const hasDamage = this.damaged.has(nodeId);
-      this.#balancer.onDiskUse(nodeId, { spareBytes, limitBytes: 10 * MB, logBytes: logs.length * 100 * MB, largestLogs, hasDamage });
+      this.disks.add(nodeId, { spareBytes, limitBytes: 10 * MB, logBytes: logs.length * 100 * MB, largestLogs, hasDamage }, this.nowMs);
     }
     this.entry((entry) => {
       continueDrains(entry, this.environment);
@@ -212,7 +212,9 @@ test("a broker gets only the replicas that fit on its disk, and loses those in p
   cluster.step();
   cluster.step();
   expect(cluster.counts).toEqual([8, 8, 8, 0]);
-  expect(cluster.state.balance).toMatchObject({ movesDone: 0, waiting: expect.stringContaining("broker 4 has too little space for t-") });
+  cluster.settle();
+  expect(cluster.state.balance).toMatchObject({ phase: FINISHED, movesDone: 0 });
+  expect([...cluster.state.events.after(0)].at(-1)?.text).toContain("Brokers [4] have less than their share for lack of space");
 });
 
 test.each([

@@ -6,15 +6,16 @@ import { writeEvent } from "../cluster/events.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
+import { forgetVacated } from "./vacated.ts";
 
 /** Bytes per second from each leader to each broker that gets replicas. */
-const DEFAULT_RATE = 10 * 1024 * 1024;
+export const DEFAULT_RATE = 10 * 1024 * 1024;
 
 export function runningBalance({ balance }: State): pb.Balance | null {
   return balance?.phase === pb.Balance_Phase.RUNNING ? balance : null;
 }
 
-/** The partitions that the balance is copying now. */
+/** The partitions that are being copied to balance the cluster or to relieve a disk. */
 export function movesInProgress({ partitions }: State): pb.PartitionRecord[] {
   return [...partitions.reassigning].filter(isBalanceMove);
 }
@@ -22,6 +23,8 @@ export function movesInProgress({ partitions }: State): pb.PartitionRecord[] {
 /** Called when a broker joins for the first time. A broker that returns, even with an empty disk, is not new. */
 export function onNewBroker(entry: PendingEntry, config: NodeConfig, nodeId: number): void {
   const { state } = entry;
+  // The broker may have the id of one that was removed because its disk was too small.
+  forgetVacated(entry, (vacated) => vacated === nodeId);
   if (!config.autoBalanceEnable || state.topics.count === 0 || runningBalance(state) || needsLevel16Forms(metadataVersionOf(state))) return;
   startBalance(entry, { automatic: true }, `broker ${nodeId} is new; "ottla cluster balance --cancel" stops it`);
 }

@@ -1,3 +1,4 @@
+import { DiskSpace } from "@ottla/metadata";
 import { ProtocolError, type pb } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import { unknownBrokerError } from "./remove-broker.ts";
@@ -78,6 +79,7 @@ function moveOff(entry: PendingEntry, environment: Environment, nodeId: number, 
   const { partitions } = entry.state;
   const hosted = [...partitions.onBroker(nodeId)];
   let movingCount = hosted.filter(({ removing }) => removing.includes(nodeId)).length;
+  const space = new DiskSpace(environment.disks.byBroker, partitions.reassigning);
   const stuck: pb.PartitionOutcome[] = [];
   const changes: PartitionChange[] = [];
   for (const before of hosted) {
@@ -90,8 +92,17 @@ function moveOff(entry: PendingEntry, environment: Environment, nodeId: number, 
         continue;
       }
       // Find the target before checking `MAX_MOVING`, so that a partition without one is reported as stuck even if it is not its turn yet.
-      const target = targetWithout(entry, before, nodeId);
-      if (movingCount >= MAX_MOVING) continue;
+      const bytes = space.sizeOf(before);
+      const { target, replacement } = targetWithout(entry, before, nodeId, { space, bytes });
+      const spareBytes = space.spareBytes(replacement);
+      // The moves in progress may yet make room: their sizes are upper bounds, and the brokers may share a disk.
+      if (movingCount >= MAX_MOVING || (bytes > spareBytes && movingCount > 0)) continue;
+      if (bytes > spareBytes)
+        throw new ProtocolError(
+          "KAFKA_STORAGE_ERROR",
+          `No other broker has room for ${partitionName(entry, before)}: it has ${bytes} bytes, and broker ${replacement} would reject writes after ${Math.max(0, spareBytes)} more; grow a disk, add a broker or delete records`,
+        );
+      space.claim(replacement, bytes);
       const change = startReassignment(entry, environment, before, target, rate);
       if (!change) continue;
       changes.push(change);
@@ -117,21 +128,26 @@ function requireLiveDestinations(entry: PendingEntry, partition: pb.PartitionRec
 
 /** The replicas that the partition should have, with the one on `nodeId` replaced by one on another broker.
  * @throws ProtocolError when the partition has no leader to copy from, or no other broker can take the replica */
-function targetWithout(entry: PendingEntry, before: pb.PartitionRecord, nodeId: number): number[] {
+function targetWithout(
+  entry: PendingEntry,
+  before: pb.PartitionRecord,
+  nodeId: number,
+  { space, bytes }: { space: DiskSpace; bytes: number },
+): { target: number[]; replacement: number } {
   const why = reassignmentObstacle(entry, before);
   if (why) throw why;
   const { name } = entry.state.topics.of(before);
   const target = targetReplicas(before);
   const at = target.indexOf(nodeId);
   const others = target.filter((each) => each !== nodeId);
-  const replacement = placeOneMore(entry.state, others, before.replicas);
+  const replacement = placeOneMore(entry.state, space, bytes, others, before.replicas);
   if (replacement === undefined)
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
       `No other broker can take the replica of ${name}-${before.partition}: one of its ${target.length} replicas would be missing; start another broker or lower the topic's replication factor to ${Math.max(1, others.length)}`,
     );
   // The new replica takes the old one's position in the list: the first position is that of the preferred leader.
-  return target.map((each, position) => (position === at ? replacement : each));
+  return { target: target.with(at, replacement), replacement };
 }
 
 function cancelDrain(context: Context, broker: pb.BrokerRecord): void {

@@ -173,6 +173,7 @@ export class Commands {
       config: environment.config,
       metadataVersions: environment.metadataVersions,
       lastResortLeaders: environment.lastResortLeaders,
+      disks: environment.disks,
       mayBeRestored: environment.mayBeRestored,
       entry,
       nodeId,

@@ -2,6 +2,7 @@ import type { MetadataVersions } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { NodeConfig } from "@ottla/settings";
 import type { ActiveBackup } from "../backup/active-backup.ts";
+import type { DiskReports } from "../balance/disk-reports.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import type { ShareMembers } from "../groups/share/members.ts";
 import type { UnusedGroups } from "../groups/unused-groups.ts";
@@ -17,6 +18,7 @@ export interface Environment {
   readonly metadataVersions: MetadataVersions;
   /** Brokers that are elected leader only if no other replica can lead, because they are demoted, or have old metadata or a full disk. */
   readonly lastResortLeaders: { has(nodeId: number): boolean };
+  readonly disks: DiskReports;
   /** Whether this controller has started from a stored log. It cannot tell that from a backup, after which more was decided. */
   readonly mayBeRestored: boolean;
 }

@@ -7,6 +7,7 @@ import { decideCommand } from "./decide-command.ts";
 import { PendingEntry } from "../state/pending-entry.ts";
 import { writeFoundingRecords } from "../cluster/founding.ts";
 import type { Environment, Context } from "./context.ts";
+import { DiskReports } from "../balance/disk-reports.ts";
 import { registerBroker } from "../brokers/registration.ts";
 import type { MemberWatch } from "../groups/members.ts";
 import { ShareMembers } from "../groups/share/members.ts";
@@ -129,12 +130,19 @@ export class Decisions {
   /** The producers whose last transaction has ended everywhere, in order, with the broker that was told. */
   readonly endedProducers: [nodeId: number, producerId: number][] = [];
   readonly ending = new EndingTransactions((...ended) => void this.endedProducers.push(ended));
+  readonly disks = new DiskReports();
   readonly offsetLeases = new OffsetLeases();
   readonly shareMembers = new ShareMembers({ monotonicMs: () => this.nowMs });
   newVoters: pb.VotersRecord = { voters: [], replacing: [] };
 
   get environment(): Environment {
-    return { config: this.config, metadataVersions: this.metadataVersions, lastResortLeaders: this.lastResort, mayBeRestored: false };
+    return {
+      config: this.config,
+      metadataVersions: this.metadataVersions,
+      lastResortLeaders: this.lastResort,
+      disks: this.disks,
+      mayBeRestored: false,
+    };
   }
 
   context(entry: PendingEntry, nodeId: number, asked: Asked = {}): Context {

@@ -6,7 +6,7 @@ import { deleteAcls } from "../access/delete-acls.ts";
 import { requireClusterPermission } from "../access/require-right.ts";
 import { decideAndRecord } from "../audit/audited-commands.ts";
 import { describeChanges, recordChanges } from "../audit/history.ts";
-import { alterBalance, describeBalance } from "../balance/commands.ts";
+import { alterBalance, describeBalance, describeDisks } from "../balance/commands.ts";
 import { shutDownBroker } from "../brokers/fencing.ts";
 import { removeBroker } from "../brokers/remove-broker.ts";
 import { alterConfigs } from "../configs/alter-configs.ts";
@@ -86,6 +86,7 @@ const decisions: { readonly [K in Kind]: (context: Context, command: CommandOf<K
   drainBroker, // moves every replica off a broker
   alterBalance,
   describeBalance,
+  describeDisks,
   removeBroker,
   alterReplicationFactor,
   changeVoters,

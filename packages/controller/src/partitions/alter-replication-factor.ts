@@ -1,4 +1,4 @@
-import { crowding, isActive, leastOf, siteOf } from "@ottla/metadata";
+import { crowding, DiskSpace, isActive, leastOf, siteOf } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
@@ -28,6 +28,7 @@ export function alterReplicationFactor(
       "INVALID_REPLICATION_FACTOR",
       `Cannot give topic "${topic.name}" ${factor} replicas: ${usableBrokers} of ${brokers.size} registered brokers can accept new replicas; start more brokers or ask for at most ${Math.max(1, usableBrokers)}`,
     );
+  const space = new DiskSpace(context.disks.byBroker, entry.state.partitions.reassigning);
   const savepoint = entry.mark();
   const changes: PartitionChange[] = [];
   const leading = new Map<number, number>();
@@ -36,7 +37,7 @@ export function alterReplicationFactor(
     partition: before.partition,
     // `outcomeOf` turns a thrown ProtocolError into the error code of this partition alone.
     ...outcomeOf(() => {
-      const target = withSharedLeadership(entry.state, before, targetFor(entry, before, factor), leading);
+      const target = withSharedLeadership(entry.state, before, targetFor(entry, space, before, factor), leading);
       const change = hasTargetReplicas(before, target) ? null : startReassignment(entry, context, before, target, rate);
       if (change) changes.push(change);
     }),
@@ -47,16 +48,17 @@ export function alterReplicationFactor(
 }
 
 /** The partition's replicas after adding or removing enough of them to reach `factor`. */
-function targetFor(entry: PendingEntry, partition: pb.PartitionRecord, factor: number): number[] {
+function targetFor(entry: PendingEntry, space: DiskSpace, partition: pb.PartitionRecord, factor: number): number[] {
   // Starts from the replicas that the partition had before any reassignment that is still in progress.
   const target = originalReplicas(partition);
   while (target.length < factor) {
-    const next = placeOneMore(entry.state, target);
+    const next = placeOneMore(entry.state, space, space.sizeOf(partition), target);
     if (next === undefined)
       throw new ProtocolError(
         "INVALID_REPLICATION_FACTOR",
         `Only ${target.length} of ${factor} replicas can be placed: every live broker already has one`,
       );
+    space.claim(next, space.sizeOf(partition));
     target.push(next);
   }
   while (target.length > factor) target.splice(target.indexOf(leastNeeded(entry.state, partition, target)), 1);

@@ -1,4 +1,4 @@
-import { isBalanceMove } from "@ottla/metadata";
+import { isBalanceMove, isRunningOut, LEVEL_WITH_RELIEF } from "@ottla/metadata";
 import { needsLevel16Forms, pb, ProtocolError } from "@ottla/protocol";
 import { endBalance, movesInProgress } from "../balance/progress.ts";
 import { metadataVersionOf } from "../cluster/metadata-version.ts";
@@ -113,6 +113,10 @@ export function cancelBalance(context: Context, why: string): void {
   const { entry } = context;
   endBalance(entry, pb.Balance_Phase.CANCELLED, `The balance was cancelled: ${why}; replicas that have already moved stay where they are`);
   cancelMoves(entry, context, movesInProgress(entry.state), "the balance was cancelled");
+  if (metadataVersionOf(entry.state) < LEVEL_WITH_RELIEF) return;
+  // The moves off a disk that is running out would otherwise start again within seconds.
+  for (const broker of entry.state.brokers.notDraining())
+    if (isRunningOut(context.disks.byBroker.get(broker.nodeId))) entry.write({ case: "broker", value: { ...broker, reliefCancelled: {} } });
 }
 
 /** The replicas as they were before the reassignment in progress. */

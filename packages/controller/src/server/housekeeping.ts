@@ -1,7 +1,6 @@
 import { uuidFromBytes } from "@ottla/protocol";
 import type { Environment } from "../commands/context.ts";
 import { Balancer } from "../balance/balancer.ts";
-import { runningBalance } from "../balance/progress.ts";
 import { continueDrains, isDraining } from "../brokers/drain-broker.ts";
 import { electPreferredLeaders } from "../partitions/elections.ts";
 import { electAfterWait, canElectUnclean } from "../partitions/unclean-election.ts";
@@ -26,7 +25,7 @@ const RECOVERY_WAIT_MS = 10_000;
  * `proposer.decide` queues a decision: a function that writes records to the pending entry.
  */
 export class Housekeeping {
-  readonly balancer: Balancer;
+  readonly #balancer: Balancer;
   readonly #state: State;
   readonly #proposer: Proposer;
   readonly #environment: Environment;
@@ -40,7 +39,7 @@ export class Housekeeping {
     this.#proposer = o.proposer;
     this.#environment = o.environment;
     this.#liveSinceMs = o.liveSinceMs;
-    this.balancer = new Balancer(o.environment, o.liveSinceMs);
+    this.#balancer = new Balancer(o.environment, o.liveSinceMs);
   }
 
   tick(nowMs: number): void {
@@ -49,13 +48,15 @@ export class Housekeeping {
     this.#nextMs = nowMs + EVERY_MS;
     this.#electPreferredLeaders(nowMs);
     if (isDraining(this.#state.brokers.values())) this.#proposer.decide((entry) => continueDrains(entry, this.#environment));
-    if (runningBalance(this.#state)) this.#proposer.decide((entry) => this.balancer.step(entry, nowMs));
-    else this.balancer.clear();
+    this.#environment.disks.dropStale(nowMs);
+    if (this.#balancer.hasWork(this.#state)) this.#proposer.decide((entry) => this.#balancer.step(entry, nowMs));
+    else this.#balancer.clear();
   }
 
   onLeadershipLost(): void {
     this.#waitingSinceMs.clear();
-    this.balancer.clear();
+    this.#environment.disks.clear();
+    this.#balancer.clear();
   }
 
   #electPreferredLeaders(nowMs: number): void {

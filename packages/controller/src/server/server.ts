@@ -25,6 +25,7 @@ import { BrokerSession } from "./broker-session.ts";
 import { BrokerWatch } from "../brokers/broker-watch.ts";
 import { Commands } from "../commands/commands.ts";
 import { Housekeeping } from "./housekeeping.ts";
+import { DiskReports } from "../balance/disk-reports.ts";
 import { LowSpaceWatch } from "../brokers/low-space.ts";
 import { MetadataLag } from "../brokers/metadata-lag.ts";
 import { SicknessWatch } from "../brokers/sickness-watch.ts";
@@ -68,6 +69,7 @@ export class Server {
   readonly #metadataLag: MetadataLag;
   readonly #controllerLag = new MetadataLag(CONTROLLER_LAG_MAX_MS);
   readonly #lowSpace: LowSpaceWatch;
+  readonly #disks = new DiskReports();
   readonly #sickness: SicknessWatch;
   /** Enforces the timeouts of groups, and reassigns partitions when subscribed topics change. */
   readonly #groupWatch: GroupWatch;
@@ -106,6 +108,7 @@ export class Server {
     const environment: Environment = {
       config,
       metadataVersions,
+      disks: this.#disks,
       mayBeRestored: !replica.isEmpty,
       lastResortLeaders: {
         has: (nodeId) =>
@@ -301,19 +304,19 @@ export class Server {
     if (tooOld !== null) return session.reject("UNSUPPORTED_VERSION", `Cannot serve broker ${session.nodeId}: ${tooOld}`);
     this.#recordAppliedIndex(session.nodeId, request.appliedIndex);
     if (this.#replica.proposer.leading) this.#recordHeartbeat(session, request);
-    if (this.#replica.proposer.leading) this.#housekeeping.balancer.onDiskUse(session.nodeId, request.diskUse);
     // A plain heartbeat is answered too, so that the broker sees that the controller is alive.
     if (request.commands.length === 0) session.acknowledge();
     for (const command of request.commands) this.#commands.enqueue(session, request, command, Math.ceil(bytes / request.commands.length));
   }
 
-  #recordHeartbeat(session: BrokerSession, { brokerEpoch, appliedIndex, lowSpace, health }: pb.SessionRequest): void {
+  #recordHeartbeat(session: BrokerSession, { brokerEpoch, appliedIndex, lowSpace, health, diskUse }: pb.SessionRequest): void {
     const { nodeId } = session;
     this.#brokerWatch.onHeartbeat(session, brokerEpoch, appliedIndex);
     const broker = this.#replica.state.brokers.get(nodeId);
     if (broker?.brokerEpoch !== brokerEpoch) return;
     const nowMs = this.#options.host.clock.monotonicMs();
     this.#lowSpace.onHeartbeat(nodeId, lowSpace, nowMs);
+    if (diskUse !== undefined) this.#disks.add(nodeId, diskUse, nowMs);
     if (health !== undefined) this.#sickness.onReport(nodeId, health, nowMs);
   }
 

@@ -1,5 +1,5 @@
 import { metadataLimits } from "@ottla/settings";
-import type { Topic } from "@ottla/metadata";
+import { DiskSpace, type Topic } from "@ottla/metadata";
 import { assert, pb, ProtocolError } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { MAX_PARTITIONS_PER_COMMAND } from "./create-topics.ts";
@@ -28,7 +28,7 @@ export function createPartitions(context: Context, call: pb.CreatePartitionsCall
  * @param budget how many partitions this request may still create; it is reduced here
  */
 function addPartitions(
-  { entry, config }: Context,
+  { entry, config, disks }: Context,
   topic: Topic,
   wanted: pb.NewPartitions,
   validateOnly: boolean,
@@ -64,7 +64,9 @@ function addPartitions(
   const factor = targetReplicas(first).length;
   wanted.assignments.forEach(({ nodes }, at) => checkAssignment(state, currentCount + at, nodes, factor));
   const isAssigned = wanted.assignments.length > 0;
-  const replicas = isAssigned ? wanted.assignments.map(({ nodes }) => nodes) : placeReplicas(state, added, factor, topic.partitions);
+  const replicas = isAssigned
+    ? wanted.assignments.map(({ nodes }) => nodes)
+    : placeReplicas(state, new DiskSpace(disks.byBroker), added, factor, topic.partitions);
   const placedBy = isAssigned ? pb.PlacedBy.OPERATOR : pb.PlacedBy.CONTROLLER;
   budget.partitions -= added;
   if (validateOnly) return;

@@ -1,4 +1,4 @@
-import { isActive } from "@ottla/metadata";
+import { DiskSpace, isActive } from "@ottla/metadata";
 import { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, mirrorSettings, pb, ProtocolError, uuidFromBytes } from "@ottla/protocol";
 import { metadataLimits, checkTopicConfig, checkTopicName, mergeTopicSettings } from "@ottla/settings";
 import { checkCleanupPolicy } from "../configs/cleanup-policy.ts";
@@ -136,7 +136,7 @@ function countUnregisteredVoters({ entry, quorum }: Context): number {
     ).length;
 }
 
-function create({ entry, config }: Context, { topic, partitions, factor }: Plan, validateOnly: boolean): pb.CreatedTopic {
+function create({ entry, config, disks }: Context, { topic, partitions, factor }: Plan, validateOnly: boolean): pb.CreatedTopic {
   const { state } = entry;
   const collision = state.topics.byMetricName(topic.name);
   if (collision)
@@ -151,7 +151,10 @@ function create({ entry, config }: Context, { topic, partitions, factor }: Plan,
       `Cannot create topic "${topic.name}" with ${partitions} partitions: the cluster has ${state.topics.partitionCount}, and the limit is ${limit}; delete unused topics with "ottla topic delete", or give the controllers more memory`,
     );
   topic.assignments.forEach(({ nodes }, partition) => checkAssignment(state, partition, nodes, factor));
-  const replicas = topic.assignments.length > 0 ? topic.assignments.map(({ nodes }) => nodes) : placeReplicas(state, partitions, factor);
+  const replicas =
+    topic.assignments.length > 0
+      ? topic.assignments.map(({ nodes }) => nodes)
+      : placeReplicas(state, new DiskSpace(disks.byBroker), partitions, factor);
   const sourceId = idOfMirror(state, topic);
   const topicId = sourceId ?? entry.random.uuid();
   // Clients and stream programs may know epochs of this id, from the source or from an earlier copy.

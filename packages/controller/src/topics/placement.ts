@@ -1,4 +1,4 @@
-import { crowding, isActive, leastOf, type Site, siteOf } from "@ottla/metadata";
+import { crowding, type DiskSpace, isActive, leastOf, type Site, siteOf } from "@ottla/metadata";
 import { pb, ProtocolError } from "@ottla/protocol";
 import type { State } from "../state/state.ts";
 
@@ -11,6 +11,9 @@ interface Counts {
 interface Candidate extends Site {
   readonly isLive: boolean;
   readonly isDemoted: boolean;
+  readonly isFull: boolean;
+  /** Whether its disk is running out while another has room. If all disks are nearly full, new replicas are spread as usual. */
+  readonly isShortOfSpace: boolean;
   readonly inCluster: Counts;
   readonly inTopic: Counts;
   /** How often each broker is the second replica where this one is the preferred leader, in the topic. */
@@ -23,8 +26,14 @@ interface Candidate extends Site {
  * @param existing the partitions that the topic has already
  * @returns the node ids for each partition. The first is its preferred leader.
  */
-export function placeReplicas(state: State, count: number, factor: number, existing: readonly pb.PartitionRecord[] = []): number[][] {
-  const candidates = candidatesOf(state, state.brokers.notDraining());
+export function placeReplicas(
+  state: State,
+  space: DiskSpace,
+  count: number,
+  factor: number,
+  existing: readonly pb.PartitionRecord[] = [],
+): number[][] {
+  const candidates = candidatesOf(state, space, state.brokers.notDraining());
   if (factor > candidates.length)
     throw new ProtocolError(
       "INVALID_REPLICATION_FACTOR",
@@ -59,7 +68,9 @@ function placePartition(candidates: readonly Candidate[], factor: number): Candi
       candidates.filter((candidate) => !chosen.includes(candidate)),
       (each) => [
         each.isLive ? 0 : 1,
+        each.isFull ? 1 : 0,
         crowding(each, chosen),
+        each.isShortOfSpace ? 1 : 0,
         each.isDemoted ? 1 : 0,
         each.inTopic.replicas,
         // The first choice is meant to lead. The others spare the brokers that have yet to lead, or those would get too many replicas.
@@ -71,7 +82,13 @@ function placePartition(candidates: readonly Candidate[], factor: number): Candi
     );
     if (next) chosen.push(next);
   }
-  const leader = leastOf(chosen, (each) => [each.isLive ? 0 : 1, each.isDemoted ? 1 : 0, each.inTopic.preferred, each.inCluster.preferred]);
+  const leader = leastOf(chosen, (each) => [
+    each.isLive ? 0 : 1,
+    each.isFull ? 1 : 0,
+    each.isDemoted ? 1 : 0,
+    each.inTopic.preferred,
+    each.inCluster.preferred,
+  ]);
   if (!leader) return chosen;
   // The partitions of one leader get different second replicas, which share its work when it fails. In a topic with few partitions there
   // are no counts to go by, and the followers take turns.
@@ -81,25 +98,42 @@ function placePartition(candidates: readonly Candidate[], factor: number): Candi
   return [leader, ...[...others.slice(turn), ...others.slice(0, turn)].sort((a, b) => timesSecond(a) - timesSecond(b))];
 }
 
-/** Chooses a live broker for one more replica: by racks and machines, and then the broker with the fewest replicas.
+/** Chooses a live broker for one more replica: one on whose disk it fits, then by racks and machines, then one that keeps room to grow,
+ * and then the broker with the fewest replicas.
+ * @param bytes the size of the replica
  * @param current brokers that keep their replica, live or not
  * @param leaving further brokers that must not be chosen, such as those whose replica is being removed; their racks do not count as taken
  * @returns undefined when no live broker is left that could take the replica */
-export function placeOneMore(state: State, current: readonly number[], leaving: readonly number[] = []): number | undefined {
+export function placeOneMore(
+  state: State,
+  space: DiskSpace,
+  bytes: number,
+  current: readonly number[],
+  leaving: readonly number[] = [],
+): number | undefined {
   const existing = current.flatMap((nodeId) => state.brokers.get(nodeId) ?? []).map(siteOf);
   const free = state.brokers
     .notDraining()
     .filter((broker) => isActive(broker) && !current.includes(broker.nodeId) && !leaving.includes(broker.nodeId));
-  return leastOf(candidatesOf(state, free), (each) => [crowding(each, existing), each.isDemoted ? 1 : 0, each.inCluster.replicas])?.nodeId;
+  return leastOf(candidatesOf(state, space, free), (each) => [
+    space.spareBytes(each.nodeId) > bytes ? 0 : 1,
+    crowding(each, existing),
+    // Among brokers that all lack room, the one with the most space is filled first.
+    space.hasRoom(each.nodeId, bytes) ? -Infinity : -space.spareBytes(each.nodeId),
+    each.isDemoted ? 1 : 0,
+    each.inCluster.replicas,
+  ])?.nodeId;
 }
 
 /** Returns the brokers with their load, ordered by node id. */
-function candidatesOf(state: State, brokers: readonly pb.BrokerRecord[]): Candidate[] {
+function candidatesOf(state: State, space: DiskSpace, brokers: readonly pb.BrokerRecord[]): Candidate[] {
   return brokers
     .map((broker): Candidate => ({
       ...siteOf(broker),
       isLive: isActive(broker),
       isDemoted: broker.demotion !== undefined,
+      isFull: space.isFull(broker.nodeId),
+      isShortOfSpace: brokers.some(({ nodeId }) => space.canRelieve({ from: broker.nodeId, to: nodeId }, 0)),
       inCluster: { ...state.partitions.load(broker.nodeId) },
       inTopic: { replicas: 0, preferred: 0 },
       seconds: new Map(),
@@ -166,5 +200,6 @@ export function newPartition(state: State, topicId: Uint8Array, partition: numbe
     guardedSinceEpoch: undefined,
     isUnconfirmed: false,
     guarded: [],
+    vacated: [],
   };
 }

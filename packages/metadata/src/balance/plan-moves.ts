@@ -1,22 +1,29 @@
 import { pb } from "@ottla/protocol";
 import type { Topic } from "../facts/topics.ts";
 import { replicationFactor } from "../min-in-sync.ts";
+import type { DiskSpace } from "./disk-space.ts";
 import { type Move, planBalance } from "./plan.ts";
-import { siteOf } from "./sites.ts";
+import { sitesOf } from "./sites.ts";
 
 export type PlannedMove = Move<{ readonly record: pb.PartitionRecord }>;
+
+export interface BalancePlan {
+  readonly moves: PlannedMove[];
+  /** The brokers that were denied a replica, because it does not fit on their disks or has vacated them. */
+  readonly shortOfSpace: ReadonlySet<number>;
+}
 
 /**
  * Plans the moves that would balance the cluster once the reassignments in progress are complete. The generator pauses as that of
  * {@link planBalance} does, and does not see later changes of the cluster.
+ * @param space the moves claim their space in it
  */
-export function planMoves(
+export function* planMoves(
   brokers: Iterable<pb.BrokerRecord>,
-  topics: Iterable<Topic>,
+  topics: Iterable<Pick<Topic, "partitions">>,
+  space: DiskSpace,
   { automatic }: Pick<pb.Balance, "automatic">,
-): Generator<void, PlannedMove[]> {
-  const sites = [...brokers].filter(({ draining }) => !draining).map(siteOf);
-  sites.sort((a, b) => a.nodeId - b.nodeId);
+): Generator<void, BalancePlan> {
   const placed = [...topics].map(({ partitions }) =>
     partitions.map((record) => ({
       record,
@@ -24,7 +31,18 @@ export function planMoves(
       isFixed: record.placedBy === pb.PlacedBy.OPERATOR || (automatic && movesOnlyOnCommand(record)),
     })),
   );
-  return planBalance(sites, placed);
+  const sizes = new Map<pb.PartitionRecord, number>();
+  const sizeOf = (record: pb.PartitionRecord): number => sizes.getOrInsertComputed(record, () => space.sizeOf(record));
+  const shortOfSpace = new Set<number>();
+  const moves = yield* planBalance(sitesOf(brokers), placed, {
+    accepts({ record }, nodeId) {
+      if (!record.vacated.includes(nodeId) && space.hasRoom(nodeId, sizeOf(record))) return true;
+      shortOfSpace.add(nodeId);
+      return false;
+    },
+    onPlanned: ({ record }, nodeId) => space.claim(nodeId, sizeOf(record)),
+  });
+  return { moves, shortOfSpace };
 }
 
 /**

@@ -56,7 +56,7 @@ function imbalance(sites: readonly Site[], topics: readonly Partition[][]): numb
 }
 
 function plan(sites: readonly Site[], topics: readonly Partition[][], onPause = (): void => {}): Move<Partition>[] {
-  const planning = planBalance(sites, topics);
+  const planning = planBalance(sites, topics, { accepts: () => true, onPlanned: () => {} });
   for (; ; onPause()) {
     const { done, value } = planning.next();
     if (done) return value;

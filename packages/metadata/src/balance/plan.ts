@@ -1,5 +1,5 @@
-// Plans a balance, as a pure function of where the replicas are. Each move improves the first of these measures that it changes, so the
-// plan ends, and a second plan is empty:
+// Plans a balance, as a pure function of where the replicas are and where they may go. Each move improves the first of these measures
+// that it changes, so the plan ends, and a second plan is empty:
 // 1. how many racks, and then how many machines, the replicas of the partition are on;
 // 2. how evenly the replicas of its topic, and then those of all topics, are spread over the brokers;
 // 3. the same for preferred leaders.
@@ -21,6 +21,13 @@ export interface Move<Partition> {
   readonly partition: Partition;
   readonly from: readonly number[];
   readonly to: readonly number[];
+}
+
+/** Decides which brokers may get a new replica of a partition. */
+export interface Admission<Partition> {
+  /** Called only for a move that would improve the balance. */
+  accepts(partition: Partition, nodeId: number): boolean;
+  onPlanned(partition: Partition, nodeId: number): void;
 }
 
 /** A plan first moves replicas, and then the role of the preferred leader. */
@@ -72,6 +79,7 @@ const rules: readonly Rule[] = [
 export function* planBalance<Partition extends PlacedPartition>(
   sites: readonly Site[],
   topics: readonly (readonly Partition[])[],
+  admission: Admission<Partition>,
 ): Generator<void, Move<Partition>[]> {
   const none = (): Counts => ({ inTopic: 0, inCluster: 0 });
   const brokers = sites.map(({ nodeId, rack, machine }): Broker => ({ nodeId, rack, machine, replica: none(), leader: none() }));
@@ -96,9 +104,14 @@ export function* planBalance<Partition extends PlacedPartition>(
           yield;
         }
         if (!row.isMovable) continue;
-        const steps = role === "replica" ? replicaSteps(row.replicas, brokers, rule, mean) : leaderSteps(row.replicas, rule, mean);
+        const steps =
+          role === "replica"
+            ? replicaSteps(row.replicas, brokers, rule, mean).filter(({ to }) => admission.accepts(row.partition, to.nodeId))
+            : leaderSteps(row.replicas, rule, mean);
         const best = leastOf(steps, ({ weights }) => weights);
-        if (best) moves.push(apply(row, best));
+        if (!best) continue;
+        if (role === "replica") admission.onPlanned(row.partition, best.to.nodeId);
+        moves.push(apply(row, best));
       }
     }
     return moves.length > movesBefore;

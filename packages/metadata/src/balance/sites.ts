@@ -24,6 +24,14 @@ export function siteOf({ nodeId, rack, endpoints }: pb.BrokerRecord): Site {
   return { nodeId, rack, machine: endpoints.find(({ listener }) => listener === "GRPC")?.host ?? "" };
 }
 
+/** The brokers that may have replicas, ordered by node id. */
+export function sitesOf(brokers: Iterable<pb.BrokerRecord>): Site[] {
+  return [...brokers]
+    .filter(({ draining }) => !draining)
+    .map(siteOf)
+    .sort((a, b) => a.nodeId - b.nodeId);
+}
+
 /** How bad a site is for a replica, from 0 to 3. To share a rack with another replica weighs more than to share a machine.
  * @param except one of `replicas` that does not count */
 export function crowding({ rack, machine }: Site, replicas: readonly Site[], except?: Site): number {

@@ -81,6 +81,6 @@ export const clusterSettings = {
   }),
   autoBalanceEnable: bool({
     default: true,
-    doc: "Whether a broker that joins the cluster for the first time gets its share of the existing partitions, as with `ottla cluster balance`. Set it on the controllers.",
+    doc: "Whether a broker that joins the cluster for the first time gets its share of the existing partitions, and replicas move away from a disk that is running out, as with `ottla cluster balance`. Set it on the controllers.",
   }),
 } as const;

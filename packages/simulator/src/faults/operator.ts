@@ -157,6 +157,9 @@ export class Operator {
     if (!this.#spareStays || host === undefined) return;
     await using ottla = this.#connect(host);
     const evenOn = this.#hasMovedByHand ? null : cluster.allMachines.map(({ nodeId }) => nodeId);
+    // A broker whose disk was full gets its share only when an operator says that it has room again.
+    if (cluster.allMachines.some(({ hasBeenFull }) => hasBeenFull))
+      await this.#retry(() => ottla.admin().startBalance({ timeoutMs: this.#callTimeoutMs }));
     await awaitShare(ottla.admin(), { clock, limitMs: limitOnLinksMs(BALANCED_WITHIN_MS, cluster.roundTripMs), evenOn });
     note(`node ${cluster.spare.nodeId} has its share`);
   }
@@ -242,7 +245,7 @@ export class Operator {
 
   /** Retries an operation until it succeeds, with at most `MAX_ATTEMPTS` attempts.
    * @param alreadyDone the error that a new attempt gets if an earlier one has succeeded */
-  async #retry(attempt: () => Promise<unknown>, alreadyDone: ErrorName): Promise<void> {
+  async #retry(attempt: () => Promise<unknown>, alreadyDone?: ErrorName): Promise<void> {
     for (let count = 1; ; count += 1)
       try {
         await attempt();

@@ -1,3 +1,4 @@
+import { isBalanceMove } from "@ottla/metadata";
 import { pb, uuidFromBytes } from "@ottla/protocol";
 import { GroupOwnership } from "./group-ownership.ts";
 import { ShareGroupChecks } from "./shared-records.ts";
@@ -145,6 +146,9 @@ export class CommittedMetadata {
     const unassigned = [...record.isr, ...record.elr].filter((node) => !record.replicas.includes(node));
     if (unassigned.length > 0) fail("P11", `${unassigned.join(", ")} is in the ISR or ELR, but is not an assigned replica`);
     if (record.elr.some((node) => record.isr.includes(node))) fail("P11", "a node is in both the ISR and the ELR");
+    const returning = record.adding.filter((node) => former?.vacated.includes(node) && !former.adding.includes(node));
+    if (returning.length > 0 && isBalanceMove(record))
+      fail("P28", `a balance moves it back to ${returning.join(", ")}, which it has vacated`);
     this.partitions.set(log, { record, index: this.index });
     this.#onPartition(log, record, former, recordedLoss);
   }

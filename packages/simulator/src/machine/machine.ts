@@ -58,6 +58,8 @@ export class Machine {
   ownSettings: Settings = {};
   /** Whether the process is suspended, as by SIGSTOP. */
   frozen = false;
+  /** Whether a fault has ever filled the disk. */
+  hasBeenFull = false;
   /** How many processes of the node have started on this machine. */
   startCount = 0;
   /** Whether the process has done anything since the invariants were last checked. */
@@ -205,6 +207,7 @@ export class Machine {
 
   /** Fills the disk, as if other programs had used up its free space, or frees that space again. */
   set full(full: boolean) {
+    this.hasBeenFull ||= full;
     if (full) this.#host.disk.fill();
     else this.#host.disk.unfill();
   }

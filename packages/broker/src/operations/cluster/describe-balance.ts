@@ -1,5 +1,5 @@
 import { delay } from "@ottla/host";
-import { planMoves } from "@ottla/metadata";
+import { LEVEL_WITH_RELIEF, previewBalance } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
@@ -17,7 +17,9 @@ export async function describeBalance(
   const answer = await relay(components, context, "describeBalance", call);
   if (!call.plan) return answer;
   const { clock, image } = components;
-  const planning = planMoves(image.brokers.values(), image.topics(), { automatic: false });
+  const { disks } = image.metadataVersion < LEVEL_WITH_RELIEF ? { disks: [] } : await relay(components, context, "describeDisks", {});
+  const byBroker = new Map(disks.flatMap(({ nodeId, use }) => (use ? [[nodeId, use] as const] : [])));
+  const planning = previewBalance([...image.brokers.values()], image.topics(), byBroker);
   let slice = planning.next();
   for (; !slice.done; slice = planning.next()) await delay(clock, 1, context.signal);
   const planned = slice.value.slice(0, MAX_LISTED_MOVES).map(({ partition: { record }, from, to }) => ({

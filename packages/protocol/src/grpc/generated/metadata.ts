@@ -607,9 +607,11 @@ export interface BrokerRecord {
   demotion: Demotion | undefined;
   /** How its last demotion ended, so that a relapse gets a longer probation. */
   recovery: Recovery | undefined;
+  /** Since metadata.version 18. A new incarnation does not have it. */
+  reliefCancelled?: ReliefCancelled | undefined;
 }
 export const BrokerRecord: MessageType<BrokerRecord> = messageType<BrokerRecord>({
-  empty: () => ({ nodeId: 0, brokerEpoch: 0, incarnation: NO_BYTES, directoryId: NO_BYTES, endpoints: [], rack: "", fenced: false, shuttingDown: false, version: "", metadataVersionMin: 0, metadataVersionMax: 0, draining: false, drainingRate: 0, demotion: undefined, recovery: undefined }),
+  empty: () => ({ nodeId: 0, brokerEpoch: 0, incarnation: NO_BYTES, directoryId: NO_BYTES, endpoints: [], rack: "", fenced: false, shuttingDown: false, version: "", metadataVersionMin: 0, metadataVersionMax: 0, draining: false, drainingRate: 0, demotion: undefined, recovery: undefined, reliefCancelled: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("BrokerRecord");
@@ -659,12 +661,16 @@ export const BrokerRecord: MessageType<BrokerRecord> = messageType<BrokerRecord>
         case 122:
           m.recovery = r.message(Recovery, "BrokerRecord.recovery");
           break;
+        case 130:
+          m.reliefCancelled = r.message(ReliefCancelled, "BrokerRecord.reliefCancelled");
+          break;
         default:
           r.skip(tag, "BrokerRecord");
       }
     }
   },
   write: (w, m) => {
+    if (m.reliefCancelled !== undefined) w.message(m.reliefCancelled, ReliefCancelled, "BrokerRecord.reliefCancelled").tag(130);
     if (m.recovery !== undefined) w.message(m.recovery, Recovery, "BrokerRecord.recovery").tag(122);
     if (m.demotion !== undefined) w.message(m.demotion, Demotion, "BrokerRecord.demotion").tag(114);
     if (m.drainingRate !== 0) w.uint64(m.drainingRate, "BrokerRecord.drainingRate").tag(104);
@@ -681,6 +687,19 @@ export const BrokerRecord: MessageType<BrokerRecord> = messageType<BrokerRecord>
     if (m.brokerEpoch !== 0) w.uint64(m.brokerEpoch, "BrokerRecord.brokerEpoch").tag(16);
     if (m.nodeId !== 0) w.int32(m.nodeId, "BrokerRecord.nodeId").tag(8);
   },
+});
+
+/** An operator has cancelled the moves off the broker's disk, which is running out. None starts until the disk has recovered, or an operator starts a balance. */
+export type ReliefCancelled = Record<never, never>;
+export const ReliefCancelled: MessageType<ReliefCancelled> = messageType<ReliefCancelled>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("ReliefCancelled");
+      r.skip(tag, "ReliefCancelled");
+    }
+  },
+  write: () => {},
 });
 
 export type Demotion_Cause = number;
@@ -899,9 +918,11 @@ export interface PartitionRecord {
   isUnconfirmed: boolean;
   /** Replicas out of sync that may have the only copy of acknowledged records. They drop no records and are not moved away. */
   guarded: number[];
+  /** Since metadata.version 18. The brokers that a replica has left because their disks were running out. No balance moves it back there. */
+  vacated: number[];
 }
 export const PartitionRecord: MessageType<PartitionRecord> = messageType<PartitionRecord>({
-  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], isr: [], elr: [], leader: 0, leaderEpoch: 0, partitionEpoch: 0, leaderBrokerEpoch: 0, adding: [], removing: [], lastEligible: [], addingRate: 0, reports: [], completeSinceEpoch: undefined, placedBy: 0, guardedSinceEpoch: undefined, isUnconfirmed: false, guarded: [] }),
+  empty: () => ({ topicId: NO_BYTES, partition: 0, replicas: [], isr: [], elr: [], leader: 0, leaderEpoch: 0, partitionEpoch: 0, leaderBrokerEpoch: 0, adding: [], removing: [], lastEligible: [], addingRate: 0, reports: [], completeSinceEpoch: undefined, placedBy: 0, guardedSinceEpoch: undefined, isUnconfirmed: false, guarded: [], vacated: [] }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("PartitionRecord");
@@ -984,12 +1005,19 @@ export const PartitionRecord: MessageType<PartitionRecord> = messageType<Partiti
         case 186:
           r.packed(m.guarded, "PartitionRecord.guarded", (packed, item) => packed.int32(item));
           break;
+        case 192:
+          r.push(m.vacated, r.int32("PartitionRecord.vacated"), "PartitionRecord.vacated");
+          break;
+        case 194:
+          r.packed(m.vacated, "PartitionRecord.vacated", (packed, item) => packed.int32(item));
+          break;
         default:
           r.skip(tag, "PartitionRecord");
       }
     }
   },
   write: (w, m) => {
+    w.packed(m.vacated, (packed, value, item) => packed.int32(value, item), 194, "PartitionRecord.vacated");
     w.packed(m.guarded, (packed, value, item) => packed.int32(value, item), 186, "PartitionRecord.guarded");
     if (m.isUnconfirmed) w.bool(m.isUnconfirmed).tag(176);
     if (m.guardedSinceEpoch !== undefined) w.uint32(m.guardedSinceEpoch, "PartitionRecord.guardedSinceEpoch").tag(168);

@@ -15,7 +15,7 @@ export interface SessionRequest {
   lowSpace: LowSpace | undefined;
   /** Present in the one message of each heartbeat interval that a timer sends. */
   health: HealthReport | undefined;
-  /** Present about once a second while a balance runs. */
+  /** Present every 5 seconds, and once a second while a balance runs or the disk is running out. */
   diskUse?: DiskUse | undefined;
 }
 export const SessionRequest: MessageType<SessionRequest> = messageType<SessionRequest>({
@@ -210,6 +210,68 @@ export const LogSize: MessageType<LogSize> = messageType<LogSize>({
   },
 });
 
+/** Asks for the brokers' latest reports, to plan the dry run of a balance. Since metadata.version 18. */
+export type DescribeDisksCommand = Record<never, never>;
+export const DescribeDisksCommand: MessageType<DescribeDisksCommand> = messageType<DescribeDisksCommand>({
+  empty: () => ({}),
+  read: (r) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeDisksCommand");
+      r.skip(tag, "DescribeDisksCommand");
+    }
+  },
+  write: () => {},
+});
+
+export interface DescribeDisksReply {
+  disks: BrokerDisk[];
+}
+export const DescribeDisksReply: MessageType<DescribeDisksReply> = messageType<DescribeDisksReply>({
+  empty: () => ({ disks: [] }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("DescribeDisksReply");
+      switch (tag) {
+        case 10:
+          r.push(m.disks, r.message(BrokerDisk, "DescribeDisksReply.disks"), "DescribeDisksReply.disks");
+          break;
+        default:
+          r.skip(tag, "DescribeDisksReply");
+      }
+    }
+  },
+  write: (w, m) => {
+    w.messages(m.disks, BrokerDisk, 10, "DescribeDisksReply.disks");
+  },
+});
+
+export interface BrokerDisk {
+  nodeId: number;
+  use: DiskUse | undefined;
+}
+export const BrokerDisk: MessageType<BrokerDisk> = messageType<BrokerDisk>({
+  empty: () => ({ nodeId: 0, use: undefined }),
+  read: (r, m) => {
+    while (r.more()) {
+      const tag = r.tag("BrokerDisk");
+      switch (tag) {
+        case 8:
+          m.nodeId = r.int32("BrokerDisk.nodeId");
+          break;
+        case 18:
+          m.use = r.message(DiskUse, "BrokerDisk.use");
+          break;
+        default:
+          r.skip(tag, "BrokerDisk");
+      }
+    }
+  },
+  write: (w, m) => {
+    if (m.use !== undefined) w.message(m.use, DiskUse, "BrokerDisk.use").tag(18);
+    if (m.nodeId !== 0) w.int32(m.nodeId, "BrokerDisk.nodeId").tag(8);
+  },
+});
+
 export interface Command {
   /** Rises by one for each command of an incarnation; a resend keeps it. */
   sequence: number;
@@ -287,6 +349,7 @@ export interface Command {
     | { case: "readLeastOffset"; value: ReadLeastOffsetCommand }
     | { case: "describeBalance"; value: DescribeBalanceCall }
     | { case: "alterBalance"; value: AlterBalanceCall }
+    | { case: "describeDisks"; value: DescribeDisksCommand }
     | { case: undefined };
 }
 export const Command: MessageType<Command> = messageType<Command>({
@@ -502,6 +565,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         case 650:
           m.command = { case: "alterBalance", value: r.message(AlterBalanceCall, "Command.alterBalance") };
           break;
+        case 658:
+          m.command = { case: "describeDisks", value: r.message(DescribeDisksCommand, "Command.describeDisks") };
+          break;
         default:
           r.skip(tag, "Command");
       }
@@ -697,6 +763,9 @@ export const Command: MessageType<Command> = messageType<Command>({
         break;
       case "alterBalance":
         w.message(m.command.value, AlterBalanceCall, "Command.alterBalance").tag(650);
+        break;
+      case "describeDisks":
+        w.message(m.command.value, DescribeDisksCommand, "Command.describeDisks").tag(658);
         break;
       case undefined:
     }
@@ -1122,6 +1191,7 @@ export interface CommandReply {
     | { case: "readLeastOffset"; value: ReadLeastOffsetReply }
     | { case: "describeBalance"; value: DescribeBalanceAnswer }
     | { case: "alterBalance"; value: AlterBalanceAnswer }
+    | { case: "describeDisks"; value: DescribeDisksReply }
     | { case: undefined };
 }
 export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>({
@@ -1337,6 +1407,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         case 650:
           m.reply = { case: "alterBalance", value: r.message(AlterBalanceAnswer, "CommandReply.alterBalance") };
           break;
+        case 658:
+          m.reply = { case: "describeDisks", value: r.message(DescribeDisksReply, "CommandReply.describeDisks") };
+          break;
         default:
           r.skip(tag, "CommandReply");
       }
@@ -1532,6 +1605,9 @@ export const CommandReply: MessageType<CommandReply> = messageType<CommandReply>
         break;
       case "alterBalance":
         w.message(m.reply.value, AlterBalanceAnswer, "CommandReply.alterBalance").tag(650);
+        break;
+      case "describeDisks":
+        w.message(m.reply.value, DescribeDisksReply, "CommandReply.describeDisks").tag(658);
         break;
       case undefined:
     }
