@@ -180,7 +180,8 @@ export class Broker implements AsyncDisposable {
       disk,
       peers: this.#replication,
       partitions: this.#partitions,
-      onRolesTaken: () => {
+      onRolesTaken: (change) => {
+        if (change.access) this.authentication.onCredentialsChanged();
         this.#remoteStorage?.onImageChanged();
         anonymousWatch.check(image.acls);
       },
@@ -307,7 +308,7 @@ export class Broker implements AsyncDisposable {
       dialNode,
       client,
       // Whether the client's token has expired or its user was deleted.
-      hasEnded: () => client.identity !== null && this.authentication.hasEnded(client.identity),
+      hasEnded: () => client.identity !== null && this.authentication.hasEnded({ identity: client.identity }),
     });
   }
 

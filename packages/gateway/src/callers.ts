@@ -15,8 +15,8 @@ export interface Caller {
   readonly user: string | null;
   /** How the user has authenticated; null without a user. */
   readonly proof: "password" | "token" | "certificate" | null;
-  /** Aborts when the login session of the request ends. */
-  readonly signal?: AbortSignal;
+  /** Aborts the request when its session ends, its password is changed or its user is deleted, until the result is disposed. */
+  endWithLogin?(request: AbortController): Disposable;
   /** Creates a network whose connections to the brokers have the permissions and quotas of this user. */
   network(): Network;
   /** Missing in a node, whose network finds the brokers and vouches for the user. */

@@ -146,7 +146,7 @@ export class Gateway {
   /** Answers a call (`session`) of the gRPC service `ottla.v1.Records`.
    * @returns the headers of the response: none */
   accept(session: Session, caller: Caller): Attributes {
-    const answered = answerRecordCall(session, this.#clients.connect(caller), this.#closed.signal).catch(this.#options.failed);
+    const answered = answerRecordCall(session, caller, this.#clients.connect(caller), this.#closed.signal).catch(this.#options.failed);
     void this.#track(answered);
     return {};
   }
@@ -185,7 +185,7 @@ export class Gateway {
     // Only a body that stops arriving times out. A request that follows a topic may wait for the next record as long as it likes.
     if (request.method === "POST") closeIfBodyStalls(request, response, BODY_TIMEOUT_MS);
     else request.resume();
-    using _caller = caller.signal && forwardAbort(caller.signal, ended);
+    using _caller = caller.endWithLogin?.(ended);
     await this.#route({ request, response, url, caller, client, signal });
   }
 
@@ -321,7 +321,9 @@ export class Gateway {
     if (isCall) caller.requireCallPermission(name);
     const call = await readJsonBody(request, signal, client.bodyMemory);
     if (isCall && !isReadingCall(name, call)) this.#requireWritable(name);
-    reply(response, 200, await callByName(client.network, host.clock, name, call, { node, signal }));
+    // Users who change their own password end their login with this call, and must still get its response.
+    const callSignal = name === "alterUsers" ? this.#closed.signal : signal;
+    reply(response, 200, await callByName(client.network, host.clock, name, call, { node, signal: callSignal }));
   }
 }
 

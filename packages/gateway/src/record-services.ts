@@ -1,7 +1,7 @@
 import { forwardAbort, NetworkError, type Session, splitBySize } from "@ottla/host";
 import { type OutgoingRecord, SendAllError } from "@ottla/client";
 import { limits, pb, ProtocolError, type RecordView, services } from "@ottla/protocol";
-import type { ConnectedClient } from "./callers.ts";
+import type { Caller, ConnectedClient } from "./callers.ts";
 import { failureOf, unexpectedFailure } from "./http/reply.ts";
 import { readBatches, planRead } from "./reading/reading.ts";
 
@@ -18,16 +18,18 @@ const handlers: Readonly<Record<string, Handler>> = { [services.write]: write, [
  * @param client the client of the cluster through which the gateway acts for the caller
  * @param closing aborts when the node stops
  * @throws unexpected errors, for the node's log; expected errors are only sent to the caller */
-export async function answerRecordCall(session: Session, client: ConnectedClient, closing: AbortSignal): Promise<void> {
+export async function answerRecordCall(session: Session, caller: Caller, client: ConnectedClient, closing: AbortSignal): Promise<void> {
   using _ = client; // releases the client when the call ends
   const disconnected = new AbortController();
   void session.closed.then((reason) => disconnected.abort(new NetworkError(reason)));
   const ended = new AbortController();
   using _disconnecting = forwardAbort(disconnected.signal, ended);
   using _closing = forwardAbort(closing, ended);
+  using _caller = caller.endWithLogin?.(ended);
   try {
     // A call has a single request: its first frame.
     for await (const request of session.frames) {
+      ended.signal.throwIfAborted();
       await handlers[session.service]?.(client, request, session, ended.signal);
       break;
     }

@@ -1,5 +1,5 @@
 import { type DeriveKey, type HashName, hashOf, hmacOf } from "@ottla/runtime";
-import type { CredentialChange } from "./grpc/generated/index.ts";
+import type { CredentialChange, UserCredential } from "./grpc/generated/index.ts";
 
 /** A mechanism by which users prove that they know their password without sending it (RFC 5802, RFC 7677). */
 export interface ScramMechanism {
@@ -27,16 +27,20 @@ export function scramKeys({ hash }: ScramMechanism, saltedPassword: Uint8Array):
   return { storedKey: hashOf(hash, hmacOf(hash, saltedPassword, "Client Key")), serverKey: hmacOf(hash, saltedPassword, "Server Key") };
 }
 
-/** Salts the password of a user for every mechanism, so that clients can use any of them. */
+/** Salts the password of a user for every mechanism, so that clients can use any of them.
+ * @param current the credentials that the user has now, so that the cluster can tell whether the password changes */
 export function credentialChanges(
   { deriveKey, random }: { readonly deriveKey: DeriveKey; readonly random: { bytes(length: number): Uint8Array } },
   { user, password, iterations = SCRAM_ITERATIONS.min }: { user: string; password: string; iterations?: number },
+  current: readonly UserCredential[] = [],
 ): Promise<CredentialChange[]> {
   return Promise.all(
     scramMechanisms.map(async ({ id, hash }) => {
       const salt = random.bytes(SCRAM_SALT_BYTES);
       const saltedPassword = await deriveKey(hash, password, salt, iterations);
-      return { user, mechanism: id, remove: false, iterations, salt, saltedPassword };
+      const currentSalt = current.find(({ mechanism }) => mechanism === id)?.salt;
+      const passwordWithCurrentSalt = currentSalt && (await deriveKey(hash, password, currentSalt, iterations));
+      return { user, mechanism: id, remove: false, iterations, salt, saltedPassword, passwordWithCurrentSalt };
     }),
   );
 }

@@ -7,7 +7,7 @@ import type { ClientWarnings } from "../client-warnings.ts";
 import { AttemptThrottle } from "./attempts.ts";
 import type { Exchange, SaslReply } from "./exchange.ts";
 import { AuthenticationFailed } from "./failure.ts";
-import { certificateIdentity, type Identity, identityOf } from "./identity.ts";
+import { certificateIdentity, type Identity, identityOf, type Login } from "./identity.ts";
 import { KnownCredentials } from "./known-credentials.ts";
 import { OauthBearerExchange } from "./oauthbearer.ts";
 import { PasswordVerifier } from "./passwords.ts";
@@ -41,13 +41,6 @@ export interface ConnectingClient {
   readonly listener: string;
 }
 
-/** The identity of a client that has authenticated, and whether its authentication is still valid. */
-export interface AuthenticationResult {
-  readonly identity: Identity;
-  /** True once its token has expired, its password was changed or its user was deleted. */
-  hasEnded(): boolean;
-}
-
 /** Authenticates clients, for every listener of a node. */
 export class Authentication {
   readonly #options: AuthenticationOptions;
@@ -57,6 +50,7 @@ export class Authentication {
   readonly #passwords: PasswordVerifier;
   readonly #tokens: TokenVerifier;
   readonly #closed = new AbortController();
+  readonly #credentialListeners = new Set<() => void>();
   /** By listener, mechanism and outcome. */
   readonly #counts = new Map<string, { labels: Record<string, string>; succeeded: number; failed: number }>();
 
@@ -92,13 +86,14 @@ export class Authentication {
     authorization: string | undefined,
     certificate: PeerCertificate | null,
     client: ConnectingClient,
-  ): Identity | null | Promise<Identity> {
-    if (authorization !== undefined) return this.logIn(authorization, client).then(({ identity }) => identity);
+  ): Login | null | Promise<Login> {
+    if (authorization !== undefined) return this.logIn(authorization, client);
     const identity = this.identifyByCertificate(certificate, client);
     const { grpcSecurityProtocol, httpSecurityProtocol } = this.#options.config;
     const protocol = client.listener === "HTTP" ? httpSecurityProtocol : grpcSecurityProtocol;
     // A certificate is enough. A client without one may stay anonymous, unless the listener's protocol is SASL_PLAINTEXT or SASL_SSL.
-    if (identity !== null || !protocol.startsWith("SASL_")) return identity;
+    if (identity !== null) return { identity };
+    if (!protocol.startsWith("SASL_")) return null;
     const failure = new AuthenticationFailed(
       "missing",
       "it sends no credentials; give the client a user and password, a token or a certificate",
@@ -110,7 +105,7 @@ export class Authentication {
   /** Authenticates a client of gRPC or HTTP by a password or a token.
    * @param given the value of an `authorization` header, or the credentials in it
    * @throws AuthenticationFailed */
-  logIn(given: SentCredentials | string, client: ConnectingClient): Promise<AuthenticationResult> {
+  logIn(given: SentCredentials | string, client: ConnectingClient): Promise<Login> {
     const sent = typeof given === "string" ? parseAuthorizationHeader(given) : given;
     const user = sent !== null && "user" in sent ? sent.user : null;
     return this.#attempt(sent !== null && "token" in sent ? "Bearer" : "Basic", client, user, async () => {
@@ -119,9 +114,9 @@ export class Authentication {
           "malformed",
           "its authorization header is neither Basic with user:password in base64 nor Bearer with a token",
         );
-      if ("token" in sent) return this.#proofOf(await this.#tokens.check(sent.token));
+      if ("token" in sent) return { identity: await this.#tokens.check(sent.token) };
       const credential = await this.#passwords.check(sent.user, sent.password);
-      return this.#proofOf(identityOf(sent.user, "password"), () => !this.#passwords.isCurrent(sent.user, credential));
+      return { identity: identityOf(sent.user, "password"), credential };
     });
   }
 
@@ -143,14 +138,45 @@ export class Authentication {
     }
   }
 
-  /** Whether a user who has authenticated with a password has been deleted since. */
-  isDeleted({ principal, proof }: Identity): boolean {
+  /** Whether the password of a login has been changed since, or its user was deleted. */
+  isRevoked({ identity: { principal, proof }, credential }: Login): boolean {
+    if (credential !== undefined) return !this.#credentials.isCurrent(credential);
+    // A relayed login has no credential. The broker that has checked the password ends the client's requests when the password changes.
     return proof === "password" && this.#options.credentials().of(principal.replace(/^User:/, "")) === undefined;
   }
 
-  /** Whether the authentication of a client is no longer valid, because its token has expired or its user was deleted. */
-  hasEnded(identity: Identity): boolean {
-    return identity.expiresMs <= this.#options.clock.wallMs() || this.isDeleted(identity);
+  /** Whether a login is no longer valid, because its token has expired or it is revoked. */
+  hasEnded(login: Login): boolean {
+    return login.identity.expiresMs <= this.#options.clock.wallMs() || this.isRevoked(login);
+  }
+
+  /**
+   * Whether a login is revoked, and its client could not log in again with the same header. Kafka's tools choose a new salt whenever they
+   * set a password, so the password may be right although its credential was replaced.
+   * @param authorization the header with which the client has logged in, if it is at hand
+   */
+  async isLockedOut(login: Login, authorization: string | undefined): Promise<boolean> {
+    if (!this.isRevoked(login)) return false;
+    const sent = authorization === undefined ? null : parseAuthorizationHeader(authorization);
+    if (sent === null || "token" in sent) return true;
+    try {
+      // The password may change once more during the check.
+      return await this.isLockedOut({ ...login, credential: await this.#passwords.check(sent.user, sent.password) }, authorization);
+    } catch (error) {
+      if (error instanceof AuthenticationFailed) return true;
+      throw error;
+    }
+  }
+
+  /** Calls `listener` whenever logins may have been revoked, until the result is disposed. */
+  watchCredentials(listener: () => void): Disposable {
+    this.#credentialListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#credentialListeners.delete(listener) };
+  }
+
+  /** Call this when the credentials may have changed. */
+  onCredentialsChanged(): void {
+    for (const listener of this.#credentialListeners) listener();
   }
 
   /** Logs and counts that a client was refused. */
@@ -179,10 +205,6 @@ export class Authentication {
 
   close(): void {
     this.#closed.abort(new Error("the node is stopping"));
-  }
-
-  #proofOf(identity: Identity, isPasswordChanged: () => boolean = () => false): AuthenticationResult {
-    return { identity, hasEnded: () => this.hasEnded(identity) || isPasswordChanged() };
   }
 
   #createExchange(mechanism: string): Exchange | null {

@@ -1,10 +1,13 @@
 import type { Identity } from "./identity.ts";
+import type { StoredCredential } from "./known-credentials.ts";
 
 /** The server's answer to a message of the client. */
 export interface SaslReply {
   readonly bytes: Uint8Array;
   /** Set once the client has authenticated. */
   readonly identity: Identity | null;
+  /** Set once the client has proved that it knows the password of this credential. */
+  readonly credential?: StoredCredential;
 }
 
 /** One run of a SASL mechanism, from the server's side. */

@@ -1,6 +1,7 @@
 import { reservedUserNames, userNameProblem } from "@ottla/protocol";
 import type { CertificateUserNames } from "./principal-of-certificate.ts";
 import { AuthenticationFailed } from "./failure.ts";
+import type { StoredCredential } from "./known-credentials.ts";
 
 /** The user that a client has authenticated as. */
 export interface Identity {
@@ -12,6 +13,13 @@ export interface Identity {
   readonly proof: "password" | "token" | "certificate";
   /** When the authentication expires, by the wall clock; Infinity if it does not. */
   readonly expiresMs: number;
+}
+
+/** The outcome of an authentication. Unlike its identity, it is never sent to other brokers. */
+export interface Login {
+  readonly identity: Identity;
+  /** The credential whose password the client has proved to know. The login is revoked when the user no longer has this credential. */
+  readonly credential?: StoredCredential | undefined;
 }
 
 const BROKER = "Broker:";

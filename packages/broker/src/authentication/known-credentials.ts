@@ -1,9 +1,9 @@
-import { hmacOf, type Random } from "@ottla/host";
+import { hmacOf, type Random, sameSecret } from "@ottla/host";
 import type { Credentials } from "@ottla/metadata";
 import { type pb, SCRAM_ITERATIONS, SCRAM_SALT_BYTES, type ScramMechanism } from "@ottla/protocol";
 
 /** The part of a stored credential against which a password is checked. */
-export type StoredCredential = Pick<pb.CredentialRecord, "salt" | "iterations" | "storedKey" | "serverKey">;
+export type StoredCredential = Pick<pb.CredentialRecord, "user" | "salt" | "iterations" | "storedKey" | "serverKey">;
 
 export interface FoundCredential {
   readonly credential: StoredCredential;
@@ -33,6 +33,7 @@ export class KnownCredentials {
     const fakeBytes = hmacOf("sha512", first?.serverKey ?? this.#secret, `${id} ${user}`);
     return {
       credential: {
+        user,
         salt: fakeBytes.subarray(0, first?.salt.byteLength ?? SCRAM_SALT_BYTES),
         iterations: first?.iterations ?? SCRAM_ITERATIONS.min,
         storedKey: hmacOf("sha512", this.#secret, fakeBytes).subarray(0, keyBytes),
@@ -40,6 +41,13 @@ export class KnownCredentials {
       },
       isReal: false,
     };
+  }
+
+  /** Whether the user still has this credential. Each request of a client that has logged in with a password asks this. */
+  isCurrent({ user, storedKey }: StoredCredential): boolean {
+    for (const current of this.#credentials().of(user)?.values() ?? [])
+      if (current.storedKey === storedKey || sameSecret(current.storedKey, storedKey)) return true;
+    return false;
   }
 
   /** The reason, for the log, why a user has no credential for the mechanism. */

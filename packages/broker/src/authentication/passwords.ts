@@ -31,16 +31,11 @@ export class PasswordVerifier {
   async check(user: string, password: string): Promise<StoredCredential> {
     const key = Buffer.from(hmacOf("sha256", this.#secret, JSON.stringify([user, password]))).toString("base64");
     const credential = this.#verified.get(key);
-    if (credential !== undefined && this.isCurrent(user, credential)) return credential;
+    if (credential !== undefined && this.#credentials.isCurrent(credential)) return credential;
     this.#verified.delete(key);
     return getOrCreate(this.#checks, key, () =>
       this.#limiter.run(() => this.#compare(user, password, key)).finally(() => this.#checks.delete(key)),
     );
-  }
-
-  /** Whether the user still has this credential. If not, the password that belonged to it is no longer correct. */
-  isCurrent(user: string, { storedKey }: StoredCredential): boolean {
-    return scramMechanisms.some((mechanism) => sameSecret(this.#credentials.find(user, mechanism).credential.storedKey, storedKey));
   }
 
   /**

@@ -23,7 +23,7 @@ export class PlainExchange implements Exchange {
     if (user === "" || password === "") throw new AuthenticationFailed("malformed", "it sends no user name or an empty password");
     if (authorizationId !== "" && authorizationId !== user)
       throw new AuthenticationFailed("malformed", "it asks to act as another user (authorization id), which is not supported");
-    await this.#passwords.check(user, password);
-    return { bytes: new Uint8Array(), identity: identityOf(user, "password") };
+    const credential = await this.#passwords.check(user, password);
+    return { bytes: new Uint8Array(), identity: identityOf(user, "password"), credential };
   }
 }

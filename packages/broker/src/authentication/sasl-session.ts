@@ -4,7 +4,7 @@ import type { AuthSession } from "../clients/client-protocol.ts";
 import type { Authentication, ConnectingClient } from "./authentication.ts";
 import type { Exchange } from "./exchange.ts";
 import { AuthenticationFailed, failureTextForClient } from "./failure.ts";
-import type { Identity } from "./identity.ts";
+import type { Identity, Login } from "./identity.ts";
 
 /** The response to SaslHandshake. An error closes the connection. */
 export interface HandshakeAnswer {
@@ -37,7 +37,7 @@ export class SaslSession implements AuthSession {
   #mechanism = "";
   /** The mechanism's exchange of challenges and responses; null while no authentication is in progress. */
   #exchange: Pick<Exchange, "next"> | null = null;
-  #identity: Identity | null = null;
+  #login: Login | null = null;
   /** Monotonic time at which the session expires. */
   #expiresMs = Infinity;
   #failed = false;
@@ -48,7 +48,7 @@ export class SaslSession implements AuthSession {
 
   /** Null until the client has authenticated. */
   get identity(): Identity | null {
-    return this.#identity;
+    return this.#login?.identity ?? null;
   }
 
   /** Whether the connection must be closed once the last answer is sent. */
@@ -56,16 +56,19 @@ export class SaslSession implements AuthSession {
     return this.#failed;
   }
 
-  /** Whether the session has expired or its user was deleted. */
+  isRevoked(): boolean {
+    return this.#login !== null && this.#options.authentication.isRevoked(this.#login);
+  }
+
   hasEnded(nowMs: number): boolean {
-    return nowMs > this.#expiresMs || (this.#identity !== null && this.#options.authentication.isDeleted(this.#identity));
+    return nowMs > this.#expiresMs || this.isRevoked();
   }
 
   handshake(mechanism: string): HandshakeAnswer {
     const { authentication, client } = this.#options;
     const mechanisms = authentication.mechanisms(client.listener);
     // Re-authentication must use the same mechanism as the first authentication.
-    const offered = this.#identity === null ? mechanisms : [this.#mechanism];
+    const offered = this.#login === null ? mechanisms : [this.#mechanism];
     this.#exchange = offered.includes(mechanism) ? authentication.begin(mechanism, client) : null;
     if (this.#exchange !== null) {
       this.#mechanism = mechanism;
@@ -74,7 +77,7 @@ export class SaslSession implements AuthSession {
     this.#failed = true;
     const asked = JSON.stringify(mechanism.slice(0, 40));
     const why =
-      this.#identity === null
+      this.#login === null
         ? `it requests the mechanism ${asked}; sasl.enabled.mechanisms has ${mechanisms.join(", ")}`
         : `it re-authenticates with ${asked}, but first authenticated with ${this.#mechanism}`;
     // The failure is logged and counted under the mechanism "none", because no mechanism was agreed.
@@ -90,8 +93,9 @@ export class SaslSession implements AuthSession {
     }
     try {
       // `identity` is null while the mechanism needs further messages from the client.
-      const { bytes, identity } = await exchange.next(message);
-      return { errorCode: 0, errorMessage: null, authBytes: bytes, sessionLifetimeMs: identity === null ? 0 : this.#accept(identity) };
+      const { bytes, identity, credential } = await exchange.next(message);
+      const sessionLifetimeMs = identity === null ? 0 : this.#accept({ identity, credential });
+      return { errorCode: 0, errorMessage: null, authBytes: bytes, sessionLifetimeMs };
     } catch (error) {
       if (!(error instanceof AuthenticationFailed)) throw error;
       this.#failed = true;
@@ -102,10 +106,11 @@ export class SaslSession implements AuthSession {
   /** Begins or extends the session.
    * @returns how long it lasts from now on; 0, as in the protocol, if it never expires
    * @throws AuthenticationFailed when the client has authenticated as another user than before */
-  #accept(identity: Identity): number {
+  #accept(login: Login): number {
+    const { identity } = login;
     const { authentication, clock, client, maxReauthMs } = this.#options;
     this.#exchange = null;
-    const previousPrincipal = this.#identity?.principal ?? identity.principal;
+    const previousPrincipal = this.identity?.principal ?? identity.principal;
     if (previousPrincipal !== identity.principal) {
       const failure = new AuthenticationFailed(
         "principal",
@@ -114,7 +119,7 @@ export class SaslSession implements AuthSession {
       authentication.recordFailure(this.#mechanism, client, failure);
       throw failure;
     }
-    this.#identity = identity;
+    this.#login = login;
     // The session ends after `maxReauthMs`, or earlier if the client's credential, such as a token, expires first.
     const lifetimeMs = Math.min(maxReauthMs === 0 ? Infinity : maxReauthMs, identity.expiresMs - clock.wallMs());
     this.#expiresMs = clock.monotonicMs() + lifetimeMs;

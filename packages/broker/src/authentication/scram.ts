@@ -77,7 +77,7 @@ export class ScramExchange implements Exchange {
     if (!isReal) throw new AuthenticationFailed("unknown user", this.#credentials.whyMissing(user, this.#mechanism));
     if (!isProofValid) throw wrongPassword(user);
     const signature = Buffer.from(hmacOf(hash, credential.serverKey, message)).toString("base64");
-    return { bytes: Buffer.from(`v=${signature}`), identity: identityOf(user, "password") };
+    return { bytes: Buffer.from(`v=${signature}`), identity: identityOf(user, "password"), credential };
   }
 
   #malformed(what: string): AuthenticationFailed {

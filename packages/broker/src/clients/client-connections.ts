@@ -100,6 +100,7 @@ export class ClientConnections {
     );
     this.services = forDirectClients;
     this.relayedServices = forRelayedClients;
+    components.authentication.watchCredentials(() => this.#drainRevoked());
   }
 
   get load(): ClientLoad {
@@ -169,6 +170,14 @@ export class ClientConnections {
     this.#broker.kafkajs.close();
     this.#closeUnauthenticated();
     for (const connection of this.#connections) connection.close();
+  }
+
+  /**
+   * Closes the connections whose login is revoked without waiting for their next request, because a waiting fetch would still get new
+   * records. Requests in flight are answered, so a client whose password is still right reconnects without having to repeat a write.
+   */
+  #drainRevoked(): void {
+    for (const connection of this.#connections) if (connection.authSession?.isRevoked()) void connection.drain();
   }
 
   #closeUnauthenticated(): void {

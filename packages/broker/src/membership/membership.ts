@@ -44,7 +44,7 @@ export interface MembershipOptions extends ControllerDirectoryOptions {
   /** The cluster to which the data directory belongs; null at the very first start. */
   readonly clusterId: string | null;
   /** Called for each change of the metadata, before the transaction markers in it are written. */
-  onRolesTaken(): void;
+  onRolesTaken(change: ImageChange): void;
   onFatal(error: Error): void;
 }
 
@@ -248,7 +248,7 @@ export class Membership {
     if ([...change.brokers].some((nodeId) => image.brokers.get(nodeId)?.demotion !== undefined))
       for (const { leader } of partitions.all()) leader?.checkLagAndDisk();
     this.healthReporter.logDemotion(this.demotion);
-    this.#options.onRolesTaken();
+    this.#options.onRolesTaken(change);
     this.lostBrokers.onBrokersChanged(change.brokers);
     this.#deletions.removeDeletedTopics();
     this.markers.applyChange(change);

@@ -1,4 +1,5 @@
 import type { User } from "@ottla/client";
+import { scramMechanisms } from "@ottla/protocol";
 import { Command } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import {
@@ -22,7 +23,8 @@ const notes = `The password is read from a hidden prompt, or comes from --new-pa
 OTTLA_NEW_PASSWORD. It cannot be passed as an argument, because other users can read command lines.
 
 Kafka's clients authenticate with it by PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, others by user and password.
-Connected clients stay connected until they authenticate again (connections.max.reauth.ms).`;
+Ottla disconnects the clients that use the previous password. To rotate a password without an outage,
+add a second user with the same permissions, move the clients to it, and delete the first user.`;
 
 export function userCommand(context: CommandContext): Command {
   const command = new Command("user");
@@ -51,11 +53,8 @@ function setCommand(context: CommandContext): Command {
       const { signal } = context;
       await withClient(cluster, async (ottla) => {
         await ottla.admin().setPasswords([{ name, password, iterations }], { signal });
-        const users = await ottla.admin().listUsers({ signal });
-        await showUsers(
-          cluster,
-          users.filter((user) => user.name === name),
-        );
+        // The cluster is not asked for the result, because the command may have just changed its own password.
+        await showUsers(cluster, [{ name, mechanisms: scramMechanisms.map((mechanism) => ({ name: mechanism.name, iterations })) }]);
       });
     });
 }

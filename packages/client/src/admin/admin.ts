@@ -700,6 +700,7 @@ export class Admin {
   }
 
   /** Adds users, or changes their passwords. The passwords themselves are not sent: the cluster keeps a salted hash for each mechanism.
+   * Ottla closes the connections that use a previous password, including those of this client.
    * @throws AdminError UNACCEPTABLE_CREDENTIAL */
   async setPasswords(users: readonly UserPassword[], options: CallOptions = {}): Promise<void> {
     await setPasswords(this.#cluster, users, callLimits(options));

@@ -27,6 +27,23 @@ test("a password is kept as keys that it cannot be computed from, until it is re
   expect(decisions.state.credentials.userCount).toBe(0);
 });
 
+test.for([
+  { password: "pencil", iterations: 4096, isKept: true },
+  { password: "crayon", iterations: 4096, isKept: false },
+  { password: "pencil", iterations: 8192, isKept: false },
+])("when $password is set with $iterations iterations, the stored credential is kept: $isKept", async ({ isKept, ...wanted }) => {
+  const decisions = running();
+  const host = memoryHost();
+  const first = await credentialChanges(host, { user: "alice", password: "pencil" });
+  alter(decisions, ...first);
+  const stored = decisions.state.credentials.of("alice")?.get(1);
+  expect(alter(decisions, ...(await credentialChanges(host, { user: "alice", ...wanted }, first)))).toMatchObject([
+    { errorCode: 0 },
+    { errorCode: 0 },
+  ]);
+  expect(decisions.state.credentials.of("alice")?.get(1) === stored).toBe(isKept);
+});
+
 test.each<[ErrorName, Partial<pb.CredentialChange>, string]>([
   ["UNACCEPTABLE_CREDENTIAL", { iterations: 4095 }, "4096 to 16384 are allowed"],
   ["UNACCEPTABLE_CREDENTIAL", { iterations: 16_385 }, "4096 to 16384 are allowed"],

@@ -1,3 +1,4 @@
+import { sameSecret } from "@ottla/host";
 import { checkUserName, type pb, ProtocolError, SCRAM_ITERATIONS, scramKeys, type ScramMechanism, scramMechanisms } from "@ottla/protocol";
 import { metadataLimits } from "@ottla/settings";
 import type { Context } from "../commands/context.ts";
@@ -47,7 +48,11 @@ export function alterCredential(entry: PendingEntry, change: pb.CredentialChange
       "POLICY_VIOLATION",
       `Cannot add user "${user}": the cluster allows at most ${maxUsers} users; delete some with "ottla user delete", or give the controllers more memory`,
     );
-  const { iterations, salt, saltedPassword } = change;
+  const { iterations, salt, saltedPassword, passwordWithCurrentSalt } = change;
+  const current = credentials.of(user)?.get(mechanism.id);
+  // A new salt would disconnect the user's clients, because brokers cannot tell it from a new password.
+  if (current?.iterations === iterations && passwordWithCurrentSalt !== undefined)
+    if (sameSecret(scramKeys(mechanism, passwordWithCurrentSalt).storedKey, current.storedKey)) return;
   entry.write({
     case: "credential",
     value: { user, mechanism: mechanism.id, iterations, salt, ...scramKeys(mechanism, saltedPassword) },

@@ -36,7 +36,7 @@ interface RegistryRequest {
   authenticate(): Promise<RegistryCaller>;
 }
 
-type RegistryCaller = Pick<Caller, "key" | "user" | "registry">;
+type RegistryCaller = Pick<Caller, "endWithLogin" | "key" | "user" | "registry">;
 type RegistryResponse = Awaited<ReturnType<Caller["registry"]>>;
 
 /** Passes HTTP requests to the schema registry, and responds in the forms of Confluent's API. */
@@ -67,6 +67,7 @@ export class RegistryRequests {
     try {
       const caller = await this.#requests.whileLoggingIn(request, () => received.authenticate());
       using _place = this.#requests.take(ownerOf(caller));
+      using _caller = caller.endWithLogin?.(disconnected);
       const answer = await this.#answer(received, caller, disconnected.signal);
       if (Array.isArray(answer.body)) await this.#sendList(received, answer.status, answer.body);
       else send(received, answer);
@@ -106,7 +107,7 @@ export class RegistryRequests {
     });
     const body = await reading
       .catch((cause: unknown) => {
-        if (!limit.signal.aborted) throw cause;
+        if (signal.aborted || !limit.signal.aborted) throw cause;
         throw new ProtocolError("REQUEST_TIMED_OUT", `Less than ${PROGRESS_BYTES} bytes of the request arrived in ${BODY_STALL_MS} ms`, {
           cause,
         });

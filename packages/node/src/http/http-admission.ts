@@ -58,8 +58,8 @@ export class HttpAdmission {
     const authentication = this.#broker()?.authentication ?? this.#controllerAuthentication;
     const peer = `${host}:${port}`;
     try {
-      const identity = await authentication.identify(authorization, certificate, { peer, host, listener: "HTTP" });
-      const { principal = null, kafkaPrincipal } = identity ?? {};
+      const login = await authentication.identify(authorization, certificate, { peer, host, listener: "HTTP" });
+      const { principal = null, kafkaPrincipal } = login?.identity ?? {};
       const refusal = clusterAuthorizationError({ access: this.#access }, { principal, kafkaPrincipal, peer }, requiredRights.readMetrics);
       if (refusal === null) return null;
       return principal === null ? unauthenticated : { status: 403, text: refusal.message };

@@ -5,11 +5,12 @@ import {
   type Broker,
   clusterAuthorizationError,
   hostOf,
-  type Identity,
+  type Login,
   requesterOf,
   type SentCredentials,
 } from "@ottla/broker";
 import type { Caller, LoggedIn } from "@ottla/gateway";
+import { forwardAbort } from "@ottla/host";
 import { Acls, changingCalls, type Requirement, requiredRights } from "@ottla/metadata";
 import { ProtocolError } from "@ottla/protocol";
 import { configOfListener, httpApiRequiresAuthentication } from "@ottla/settings";
@@ -71,7 +72,8 @@ export class HttpUsers {
     const session = authorization === undefined ? this.#sessionOf(sender, broker) : null;
     // After a login by certificate, authenticate each request again: the certificate may no longer be accepted.
     const trustsSession = session !== null && session.identity.proof !== "certificate";
-    const identity = trustsSession ? session.identity : await this.#identify(broker.authentication, sender);
+    const login = trustsSession ? session : await this.#identify(broker.authentication, sender);
+    const identity = login?.identity ?? null;
     const client = { identity, clientId, peer };
     const requester = { principal: identity?.principal ?? null, kafkaPrincipal: identity?.kafkaPrincipal, clientId, peer };
     return {
@@ -106,7 +108,12 @@ export class HttpUsers {
             },
           },
         }),
-      ...(session === null ? {} : { signal: session.signal }),
+      endWithLogin: (request) => {
+        const watches = new DisposableStack();
+        if (session !== null) watches.use(forwardAbort(session.signal, request));
+        if (login?.credential !== undefined) watches.use(abortWhenLockedOut(broker.authentication, login, authorization, request));
+        return watches;
+      },
     };
   }
 
@@ -117,17 +124,17 @@ export class HttpUsers {
     const broker = this.#readyBroker();
     const { authentication } = broker;
     const credentials = sent ?? sender.authorization;
-    // Without credentials, the client certificate identifies the user. `hasEnded` tells the session when the credentials are no longer
-    // valid. It is always false for a certificate, which `callerOf` checks on each request.
+    // Without credentials, the client certificate identifies the user. Such a login never ends: `callerOf` checks the certificate on each
+    // request.
     const login =
       credentials === undefined
-        ? { identity: await this.#identify(authentication, sender), hasEnded: () => false }
+        ? await this.#identify(authentication, sender)
         : await withClientErrors(() => authentication.logIn(credentials, { ...sender, host: hostOf(sender.peer) }));
-    const { identity, hasEnded } = login;
-    if (identity === null) throw notAuthenticated();
+    if (login === null) throw notAuthenticated();
     // The new session replaces the one that the request's cookie names, if any.
     this.logOut(sender);
-    return { user: identity.principal, cookie: this.#cookie(sender, broker).write(this.#sessions.begin({ identity, hasEnded })) };
+    const token = this.#sessions.begin({ ...login, hasEnded: () => authentication.hasEnded(login) });
+    return { user: login.identity.principal, cookie: this.#cookie(sender, broker).write(token) };
   }
 
   /** Ends the session of a request, if it has one.
@@ -171,16 +178,35 @@ export class HttpUsers {
     );
   }
 
-  #identify(authentication: Authentication, { authorization, certificate, peer, listener }: RequestSender): Promise<Identity | null> {
+  #identify(authentication: Authentication, { authorization, certificate, peer, listener }: RequestSender): Promise<Login | null> {
     return withClientErrors(async () => {
-      const identity = await authentication.identify(authorization, certificate, { peer, host: hostOf(peer), listener });
-      // A null identity is an anonymous client. http.listeners may allow those, for health probes and metrics. Refuse them the API all the
+      const login = await authentication.identify(authorization, certificate, { peer, host: hostOf(peer), listener });
+      // A null login is an anonymous client. http.listeners may allow those, for health probes and metrics. Refuse them the API all the
       // same if grpc.listeners requires authentication.
-      if (identity === null && listener === "HTTP" && httpApiRequiresAuthentication(this.#environment.loaded.config))
+      if (login === null && listener === "HTTP" && httpApiRequiresAuthentication(this.#environment.loaded.config))
         throw new AuthenticationFailed("missing", "it sends no credentials");
-      return identity;
+      return login;
     });
   }
+}
+
+/** Aborts a request when the password with which it was authenticated is no longer right, until the result is disposed. */
+function abortWhenLockedOut(
+  authentication: Authentication,
+  login: Login,
+  authorization: string | undefined,
+  request: AbortController,
+): Disposable {
+  const check = (): void =>
+    void authentication.isLockedOut(login, authorization).then(
+      (isLockedOut) =>
+        isLockedOut &&
+        request.abort(new ProtocolError("SASL_AUTHENTICATION_FAILED", "The password was changed, or the user was deleted; log in again")),
+      (error: unknown) => request.abort(error),
+    );
+  // The password may have changed since the request was authenticated.
+  check();
+  return authentication.watchCredentials(check);
 }
 
 /** Turns a failed authentication into an error for the client, which must not learn whether the user exists. */

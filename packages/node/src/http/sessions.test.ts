@@ -1,11 +1,11 @@
-import type { Identity, AuthenticationResult } from "@ottla/broker";
+import type { Identity } from "@ottla/broker";
 import { memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
-import { Sessions } from "./sessions.ts";
+import { type SessionLogin, Sessions } from "./sessions.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-function proofOf(user: string): AuthenticationResult & { isOver: boolean } {
+function proofOf(user: string): SessionLogin & { isOver: boolean } {
   const identity: Identity = { principal: `User:${user}`, proof: "password", expiresMs: Infinity };
   const proof = { identity, isOver: false, hasEnded: () => proof.isOver };
   return proof;

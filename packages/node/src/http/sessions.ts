@@ -1,4 +1,4 @@
-import type { Identity, AuthenticationResult } from "@ottla/broker";
+import type { Login } from "@ottla/broker";
 import { type Clock, coalescedTimer, hashOf, type Random, type Timer } from "@ottla/host";
 import { ProtocolError } from "@ottla/protocol";
 
@@ -17,14 +17,18 @@ const SESSIONS_PER_USER_MAX = 100;
  */
 const CHECK_MS = 5000;
 
-export interface HttpSession {
-  readonly identity: Identity;
+export interface SessionLogin extends Login {
+  /** True once its token has expired, its password was changed or its user was deleted. */
+  hasEnded(): boolean;
+}
+
+export interface HttpSession extends Login {
   /** Aborts when the session ends. */
   readonly signal: AbortSignal;
 }
 
 /** A stored session. */
-interface Entry extends AuthenticationResult {
+interface Entry extends SessionLogin {
   readonly expiresMs: number;
   readonly ended: AbortController;
 }
@@ -49,7 +53,7 @@ export class Sessions {
 
   /** Starts a session.
    * @returns the session token, for the cookie */
-  begin(proof: AuthenticationResult): string {
+  begin(proof: SessionLogin): string {
     const { principal } = proof.identity;
     const ofUser = this.#keysByUser.get(principal) ?? new Set<string>();
     // The session to evict: the user's oldest at the limit per user, else the oldest of all at the total limit, else none.
@@ -69,7 +73,7 @@ export class Sessions {
     const key = keyOf(token);
     this.#endIfExpired(key);
     const entry = this.#entries.get(key);
-    return entry === undefined ? null : { identity: entry.identity, signal: entry.ended.signal };
+    return entry === undefined ? null : { identity: entry.identity, credential: entry.credential, signal: entry.ended.signal };
   }
 
   /** Ends a session, and the requests that still run in it. */

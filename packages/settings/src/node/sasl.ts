@@ -28,7 +28,7 @@ export const saslSettings = {
   connectionsMaxReauthMs: long({
     default: 0,
     max: 2_147_483_647,
-    doc: "The longest time between two authentications of a Kafka client (KIP-368), in milliseconds. After that its next request closes the connection. 0: a client re-authenticates only when its token expires. A connection stays valid after a password change until the client has to re-authenticate. gRPC clients reconnect instead.",
+    doc: "The longest time between two authentications of a Kafka client (KIP-368), in milliseconds. After that its next request closes the connection. 0: a client re-authenticates only when its token expires. gRPC clients reconnect instead.",
   }),
   connectionFailedAuthenticationDelayMs: int({
     default: 100,

@@ -3,7 +3,7 @@ import { ProtocolError, services } from "@ottla/protocol";
 import { configOfListener } from "@ottla/settings";
 import { PROTOCOL_VERSIONS } from "../../versions.ts";
 import type { Authentication } from "../../authentication/authentication.ts";
-import type { Identity } from "../../authentication/identity.ts";
+import type { Login } from "../../authentication/identity.ts";
 import type { AuthSession, ClientIdentity, ClientProtocol, DiskUse, HandlerComponents, Transport } from "../client-protocol.ts";
 import { call } from "./call.ts";
 import { fetch } from "./fetch.ts";
@@ -43,7 +43,7 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
       if (request.connection.authSession?.hasEnded(request.arrivedMs))
         throw new ProtocolError(
           "NETWORK_EXCEPTION",
-          "The session has ended: its token has expired, its user was deleted, or connections.max.reauth.ms has elapsed; connect again",
+          "The session has ended: its token has expired, its password was changed, its user was deleted, or connections.max.reauth.ms has elapsed; connect again",
         );
       return answer(frame, request);
     },
@@ -65,17 +65,17 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
     throw sessionRejection("BROKER_NOT_AVAILABLE", `Node ${nodeId} ${cluster.notYet}; try again or ask another node`);
   };
   /** Starts to serve a session.
-   * @param identity the authenticated user; null if the client need not authenticate */
+   * @param login null if the client need not authenticate */
   const serveAs = (
-    identity: Identity | null,
+    login: Login | null,
     protocol: ClientProtocol,
     transport: Transport,
     { clientId, dialled }: Pick<ClientIdentity, "clientId" | "dialled">,
   ): void => {
     // Only authentication by password or token can expire. Without an `authSession`, the client never has to authenticate again.
     const authSession =
-      identity === null || identity.proof === "certificate" ? null : authSessionOf(identity, authentication, clock, reauthMs);
-    const { principal = null, kafkaPrincipal } = identity ?? {};
+      login === null || login.identity.proof === "certificate" ? null : authSessionOf(login, authentication, clock, reauthMs);
+    const { principal = null, kafkaPrincipal } = login?.identity ?? {};
     serve(protocol, transport, { principal, kafkaPrincipal, authSession, listener: "GRPC", clientId, dialled });
   };
   /** The attributes that are sent to the client when its session is accepted. */
@@ -93,12 +93,12 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
       // Refuses a client that meant to reach another node.
       requireNode(attributes, nodeId);
       const cluster = clusterIdOrReject();
-      const acceptAs = (identity: Identity | null): Attributes => {
-        serveAs(identity, protocol, session, { clientId: attributes["ottla-client-id"] ?? "", dialled: dialledAddress(attributes) });
+      const acceptAs = (login: Login | null): Attributes => {
+        serveAs(login, protocol, session, { clientId: attributes["ottla-client-id"] ?? "", dialled: dialledAddress(attributes) });
         return sessionAttributes(version, cluster);
       };
-      const identity = identify(authentication, session);
-      return identity instanceof Promise ? identity.then(acceptAs) : acceptAs(identity);
+      const login = identify(authentication, session);
+      return login instanceof Promise ? login.then(acceptAs) : acceptAs(login);
     },
   });
   const relayedService = (name: string, protocol: ClientProtocol): Service => ({
@@ -106,7 +106,7 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
     accept(session) {
       const cluster = clusterIdOrReject();
       const { identity, clientId, peer } = parseRelayedClient(session.attributes);
-      serveAs(identity, protocol, relayedTransport(session, peer), { clientId, dialled: null });
+      serveAs(identity && { identity }, protocol, relayedTransport(session, peer), { clientId, dialled: null });
       return sessionAttributes(PROTOCOL_VERSIONS.max, cluster);
     },
   });
@@ -126,7 +126,8 @@ export function grpcServices(broker: HandlerComponents, { clusterId, serve }: Se
 
 /** How long the authentication of a session is valid.
  * @param reauthMs after this time the client must authenticate again */
-function authSessionOf(identity: Identity, authentication: Authentication, clock: Clock, reauthMs: number): AuthSession {
-  const endsMs = clock.monotonicMs() + Math.min(reauthMs, identity.expiresMs - clock.wallMs());
-  return { hasEnded: (nowMs) => nowMs > endsMs || authentication.isDeleted(identity) };
+function authSessionOf(login: Login, authentication: Authentication, clock: Clock, reauthMs: number): AuthSession {
+  const endsMs = clock.monotonicMs() + Math.min(reauthMs, login.identity.expiresMs - clock.wallMs());
+  const isRevoked = (): boolean => authentication.isRevoked(login);
+  return { isRevoked, hasEnded: (nowMs) => nowMs > endsMs || isRevoked() };
 }

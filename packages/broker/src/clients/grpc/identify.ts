@@ -2,7 +2,7 @@ import { type Session, sessionRejection } from "@ottla/host";
 import { hostOf } from "../../operations/context.ts";
 import type { Authentication } from "../../authentication/authentication.ts";
 import { AuthenticationFailed } from "../../authentication/failure.ts";
-import type { Identity } from "../../authentication/identity.ts";
+import type { Login } from "../../authentication/identity.ts";
 
 /**
  * Authenticates the client of a session. Returns a promise only if the client sends a password or a token, because those take time to
@@ -10,15 +10,15 @@ import type { Identity } from "../../authentication/identity.ts";
  * @returns null if the client need not authenticate
  * @throws NetworkError SASL_AUTHENTICATION_FAILED
  */
-export function identify(authentication: Authentication, session: Session): Identity | null | Promise<Identity> {
+export function identify(authentication: Authentication, session: Session): Login | null | Promise<Login> {
   const { attributes, certificate, peer } = session;
   try {
-    const identity = authentication.identify(attributes["authorization"], certificate, {
+    const login = authentication.identify(attributes["authorization"], certificate, {
       peer,
       host: hostOf(peer),
       listener: "GRPC",
     });
-    return identity instanceof Promise ? identity.catch((error: unknown) => Promise.reject(rejectionFor(error))) : identity;
+    return login instanceof Promise ? login.catch((error: unknown) => Promise.reject(rejectionFor(error))) : login;
   } catch (error) {
     throw rejectionFor(error);
   }

@@ -180,16 +180,15 @@ test("a password that is changed counts no more for new connections", async () =
   expect(await authenticateAs(await KafkaClient.connect(rig), plain("alice", "crayon"))).toMatchObject({ errorCode: 0 });
 });
 
-test("the session of a deleted user ends with its next request", async () => {
+test("a connection is closed when the credential that it has used is removed, and not for another one", async () => {
   const rig = await securedBroker();
   const client = await KafkaClient.connect(rig);
   await authenticateAs(client, plain("alice", "pencil"));
-  rig.controller.commit({ case: "removeCredential", value: { user: "alice", mechanism: 1 } });
-  await rig.host.clock.advance(50);
-  await client.ask(metadata, 9, everything);
   rig.controller.commit({ case: "removeCredential", value: { user: "alice", mechanism: 2 } });
   await rig.host.clock.advance(50);
-  await client.send(metadata, 9, everything);
+  await client.ask(metadata, 9, everything);
+  rig.controller.commit({ case: "removeCredential", value: { user: "alice", mechanism: 1 } });
+  await rig.host.clock.advance(50);
   await client.closed();
 });
 

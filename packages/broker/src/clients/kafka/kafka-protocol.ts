@@ -37,7 +37,7 @@ export function kafkaProtocol(broker: KafkaComponents, arrivingBytes: Budget): C
         );
       if (request.connection.authSession?.hasEnded(request.arrivedMs) && !reauthentication.has(api.key))
         throw new CloseConnection(
-          "its session has ended: its user was deleted, or it did not authenticate again in time (connections.max.reauth.ms, or the expiry of its token)",
+          "its session has ended: its password was changed, its user was deleted, or it did not authenticate again in time (connections.max.reauth.ms, or the expiry of its token)",
         );
       return api.answer(broker, request, header, frame);
     },

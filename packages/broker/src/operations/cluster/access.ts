@@ -47,7 +47,7 @@ export function describeUsers(
       // client that tries to log in.
       const salts = hashOf("sha256", Buffer.concat(stored.map(({ salt }) => salt)));
       const passwordId = Buffer.from(salts).toString("hex", 0, 8);
-      return { name, credentials: stored.map(({ mechanism, iterations }) => ({ mechanism, iterations })), passwordId };
+      return { name, credentials: stored.map(({ mechanism, iterations, salt }) => ({ mechanism, iterations, salt })), passwordId };
     }),
   };
 }

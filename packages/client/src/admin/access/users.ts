@@ -1,4 +1,4 @@
-import { credentialChanges, type pb, scramMechanisms } from "@ottla/protocol";
+import { credentialChanges, pb, ProtocolError, scramMechanisms } from "@ottla/protocol";
 import type { CallLimits, Cluster } from "../../connection/cluster.ts";
 import { countdown } from "../call-options.ts";
 import { waitForBrokers } from "../propagation.ts";
@@ -19,13 +19,21 @@ export async function listUsers(cluster: Cluster, limits: CallLimits): Promise<U
 /** Salts each password for every SCRAM mechanism, and stores the results in the cluster.
  * @throws AdminError naming each user that was refused */
 export async function setPasswords(cluster: Cluster, users: readonly UserPassword[], limits: CallLimits): Promise<void> {
+  const remaining = countdown(cluster, limits);
+  const names = users.map(({ name }) => name);
+  const known = await describe(cluster, names, limits).catch((error: unknown) => {
+    // A caller without permissions should be denied the change itself, which the cluster records as an attempt.
+    if (error instanceof ProtocolError && error.error === "CLUSTER_AUTHORIZATION_FAILED") return [];
+    throw error;
+  });
+  const current = new Map(known.map(({ name, credentials }) => [name, credentials]));
   const changes: pb.CredentialChange[] = [];
   // One at a time, because the salting shares Node's thread pool with all file access of the process.
   for (const { name: user, ...rest } of users) {
     limits.signal?.throwIfAborted();
-    changes.push(...(await credentialChanges(cluster.host, { user, ...rest })));
+    changes.push(...(await credentialChanges(cluster.host, { user, ...rest }, current.get(user))));
   }
-  await alter(cluster, "set the password of", changes, limits);
+  await alter(cluster, "set the password of", changes, remaining());
 }
 
 /** @throws AdminError naming each user that does not exist */
@@ -39,9 +47,8 @@ export async function deleteUsers(cluster: Cluster, names: readonly string[], li
     "delete",
     missing.map((name) => ({ item: `user "${name}"`, error: "RESOURCE_NOT_FOUND", message })),
   );
-  const none = new Uint8Array();
   const changes = known.flatMap(({ name: user, credentials }) =>
-    credentials.map(({ mechanism }) => ({ user, mechanism, remove: true, iterations: 0, salt: none, saltedPassword: none })),
+    credentials.map(({ mechanism }) => pb.CredentialChange.create({ user, mechanism, remove: true })),
   );
   await alter(cluster, "delete", changes, limits);
 }

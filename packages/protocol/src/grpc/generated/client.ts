@@ -7505,9 +7505,12 @@ export interface CredentialChange {
   salt: Uint8Array;
   /** PBKDF2 of the password, with this salt and this number of iterations. */
   saltedPassword: Uint8Array;
+  /** PBKDF2 of the same password, with the salt that the user has now. If the password and the iterations are those that the user has, the
+   * credential stays as it is, and so the user's clients stay connected. */
+  passwordWithCurrentSalt: Uint8Array | undefined;
 }
 export const CredentialChange: MessageType<CredentialChange> = messageType<CredentialChange>({
-  empty: () => ({ user: "", mechanism: 0, remove: false, iterations: 0, salt: NO_BYTES, saltedPassword: NO_BYTES }),
+  empty: () => ({ user: "", mechanism: 0, remove: false, iterations: 0, salt: NO_BYTES, saltedPassword: NO_BYTES, passwordWithCurrentSalt: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("CredentialChange");
@@ -7530,12 +7533,16 @@ export const CredentialChange: MessageType<CredentialChange> = messageType<Crede
         case 50:
           m.saltedPassword = r.bytes("CredentialChange.saltedPassword");
           break;
+        case 58:
+          m.passwordWithCurrentSalt = r.bytes("CredentialChange.passwordWithCurrentSalt");
+          break;
         default:
           r.skip(tag, "CredentialChange");
       }
     }
   },
   write: (w, m) => {
+    if (m.passwordWithCurrentSalt !== undefined) w.bytes(m.passwordWithCurrentSalt).tag(58);
     if (m.saltedPassword.length !== 0) w.bytes(m.saltedPassword).tag(50);
     if (m.salt.length !== 0) w.bytes(m.salt).tag(42);
     if (m.iterations !== 0) w.uint32(m.iterations, "CredentialChange.iterations").tag(32);
@@ -7615,7 +7622,7 @@ export const DescribeUsersAnswer: MessageType<DescribeUsersAnswer> = messageType
 export interface UserDescription {
   name: string;
   credentials: UserCredential[];
-  /** Changes each time that the password is set, and tells nothing about the password. */
+  /** Changes when the password does, or when it is stored with a new salt, and tells nothing about the password. */
   passwordId: string;
 }
 export const UserDescription: MessageType<UserDescription> = messageType<UserDescription>({
@@ -7648,9 +7655,11 @@ export const UserDescription: MessageType<UserDescription> = messageType<UserDes
 export interface UserCredential {
   mechanism: number;
   iterations: number;
+  /** Not a secret: SCRAM sends it to every client that tries to log in. */
+  salt: Uint8Array | undefined;
 }
 export const UserCredential: MessageType<UserCredential> = messageType<UserCredential>({
-  empty: () => ({ mechanism: 0, iterations: 0 }),
+  empty: () => ({ mechanism: 0, iterations: 0, salt: undefined }),
   read: (r, m) => {
     while (r.more()) {
       const tag = r.tag("UserCredential");
@@ -7661,12 +7670,16 @@ export const UserCredential: MessageType<UserCredential> = messageType<UserCrede
         case 16:
           m.iterations = r.uint32("UserCredential.iterations");
           break;
+        case 26:
+          m.salt = r.bytes("UserCredential.salt");
+          break;
         default:
           r.skip(tag, "UserCredential");
       }
     }
   },
   write: (w, m) => {
+    if (m.salt !== undefined) w.bytes(m.salt).tag(26);
     if (m.iterations !== 0) w.uint32(m.iterations, "UserCredential.iterations").tag(16);
     if (m.mechanism !== 0) w.uint32(m.mechanism, "UserCredential.mechanism").tag(8);
   },

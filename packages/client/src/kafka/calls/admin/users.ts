@@ -14,7 +14,9 @@ export async function describeUsers(attempt: KafkaAttempt, call: pb.DescribeUser
     users: found
       .map(({ user, credentialInfos }) => ({
         name: user,
-        credentials: credentialInfos.toSorted((one, other) => one.mechanism - other.mechanism),
+        credentials: credentialInfos
+          .map(({ mechanism, iterations }) => ({ mechanism, iterations, salt: undefined }))
+          .sort((one, other) => one.mechanism - other.mechanism),
         passwordId: "",
       }))
       .sort((one, other) => (one.name < other.name ? -1 : 1)),

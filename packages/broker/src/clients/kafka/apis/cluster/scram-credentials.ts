@@ -48,7 +48,12 @@ export const alterUserScramCredentials = defineApi({
       ...upsertions.map(({ name: user, ...change }) => ({ user, remove: false, ...change })),
       // `mechanism` and `iterations` are unsigned in the call to the controllers, so a negative value is sent as 0, which is just as
       // invalid.
-    ].map((change) => ({ ...change, mechanism: Math.max(0, change.mechanism), iterations: Math.max(0, change.iterations) }));
+    ].map((change) => ({
+      ...change,
+      passwordWithCurrentSalt: undefined,
+      mechanism: Math.max(0, change.mechanism),
+      iterations: Math.max(0, change.iterations),
+    }));
     const users = [...new Set(changes.map(({ user }) => user))];
     try {
       const { outcomes } = await broker.operations.call("alterUsers", withTimeout(broker.components, context), { changes });
