@@ -65,6 +65,6 @@ test.each<[situation: string, verdictOnBroker1: string, brokers: Reported[]]>([
   ["it cannot reach a broker that is fenced", "well", [missing(4), fast, fast]],
 ])("if %s, the verdict on a broker is: %s", (_, expected, reported) => {
   const [suspect = broker(idle, 0), ...peers] = reported.map(broker);
-  const verdict = judgeBroker(suspect, peers, NOW_MS);
+  const verdict = judgeBroker(suspect, peers, { nowMs: NOW_MS, heartbeatMs: 500 });
   expect(typeof verdict === "string" ? verdict : verdict.evidence).toBe(expected);
 });

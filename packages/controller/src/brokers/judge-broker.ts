@@ -1,8 +1,13 @@
 // Decides from the brokers' reports whether one of them is sick. ADR 0034 gives the reasons for the rules and their numbers.
 import { pb } from "@ottla/protocol";
 
-/** A disk must be slow in every report for this long. Older reports are not used. */
+/** A disk must be slow in every report for this long. */
 export const DISK_WINDOW_MS = 5000;
+/** A disk that recovers between its stalls must be slow for `STALLED_MS` in total within this time. Older reports are not used. */
+export const STALL_WINDOW_MS = 30_000;
+const STALLED_MS = 10_000;
+/** With a long heartbeat interval, a few slow syncs must not count as a long time. */
+const MIN_STALLED_REPORTS = 5;
 /** Connections must fail in every report for this long. It is shorter than for a disk, because each failure follows a timeout already. */
 const LINK_WINDOW_MS = 2000;
 /** A disk that syncs faster than this is well, however fast the others are. */
@@ -12,6 +17,8 @@ const SLOWER_BY = 4;
 /** A broker that writes this many times more than every other, and at least `BUSY_BYTES` in the window, may just be busy. */
 const BUSIER_BY = 2;
 const BUSY_BYTES = 16 << 20;
+/** Bursts of writes stall a sound disk too, so a smaller excess of writes already excuses stalls. */
+const BUSIER_IN_BURSTS_BY = 1.25;
 /** One broken connection does not show which of its ends is at fault. */
 const MIN_WITNESSES = 2;
 
@@ -26,20 +33,30 @@ export interface ReportingBroker {
   readonly reports: readonly DatedReport[];
 }
 
+interface Timing {
+  readonly nowMs: number;
+  /** The time between two reports of a broker that is not held up. */
+  readonly heartbeatMs: number;
+}
+
 export interface Sickness extends Pick<pb.Demotion, "cause" | "evidence"> {}
 
 /** "unclear" neither demotes a broker nor lets a demoted one return. */
 export type Verdict = Sickness | "unclear" | "well";
 
 /** Judges a broker against all other live brokers. */
-export function judgeBroker(suspect: ReportingBroker, peers: readonly ReportingBroker[], nowMs: number): Verdict {
-  const verdicts = [judgeDisk(suspect, peers, nowMs), judgeLinks(suspect, peers, nowMs)];
+export function judgeBroker(suspect: ReportingBroker, peers: readonly ReportingBroker[], { nowMs, heartbeatMs }: Timing): Verdict {
+  const verdicts = [
+    judgeDisk(suspect, peers, nowMs),
+    judgeStalls(suspect, peers, { nowMs, heartbeatMs }),
+    judgeLinks(suspect, peers, nowMs),
+  ];
   return verdicts.find((verdict) => typeof verdict === "object") ?? (verdicts.includes("unclear") ? "unclear" : "well");
 }
 
 /** Whether a report gives a reason to ask all brokers for probes. */
-export function hasSymptom({ syncMs = 0, unreached }: pb.HealthReport, isLive: (nodeId: number) => boolean): boolean {
-  return syncMs >= SLOW_SYNC_MS || unreached.some(isLive);
+export function hasSymptom(report: pb.HealthReport, isLive: (nodeId: number) => boolean): boolean {
+  return isSlow(report) || report.unreached.some(isLive);
 }
 
 function judgeDisk(suspect: ReportingBroker, peers: readonly ReportingBroker[], nowMs: number): Verdict {
@@ -53,15 +70,47 @@ function judgeDisk(suspect: ReportingBroker, peers: readonly ReportingBroker[], 
   const othersMs = Math.max(1, ...peerTimesMs);
   if (ownMs < (SLOWER_BY / 2) * othersMs) return "well";
 
-  const isAlwaysSlow = reports.every(({ syncMs = 0 }) => syncMs >= SLOW_SYNC_MS);
   const isDiskBusy = writtenBytes(reports) >= Math.max(BUSY_BYTES, BUSIER_BY * Math.max(...peerReports.map(writtenBytes)));
   const isProcessBusy = ownMs < SLOWER_BY * (median(reports.map(({ turnMs }) => turnMs)) ?? 0);
-  if (!isAlwaysSlow || ownMs < SLOWER_BY * othersMs || isDiskBusy || isProcessBusy) return "unclear";
+  if (!reports.every(isSlow) || ownMs < SLOWER_BY * othersMs || isDiskBusy || isProcessBusy) return "unclear";
   const latestMs = reports.at(-1)?.syncMs ?? 0;
   const evidence =
     latestMs >= DISK_WINDOW_MS
       ? `its disk hangs: no sync has finished for ${(latestMs / 1000).toFixed(1)} s, and one takes at most ${othersMs} ms on the other brokers`
       : `its disk is slow: a sync takes ${ownMs} ms, and at most ${othersMs} ms on the other brokers`;
+  return { cause: pb.Demotion_Cause.DISK, evidence };
+}
+
+/**
+ * Judges a disk that is slow only part of the time. The verdict is "well" between two stalls, so that earlier stalls do not prolong the
+ * probation of a disk that has been fixed. Each further stall starts that probation again.
+ */
+function judgeStalls(suspect: ReportingBroker, peers: readonly ReportingBroker[], { nowMs, heartbeatMs }: Timing): Verdict {
+  const stalls = suspect.reports.flatMap((report, at) => {
+    if (report.atMs <= nowMs - STALL_WINDOW_MS || !isSlow(report)) return [];
+    // A process that stands still notices late that a sync has finished, and its report is late too.
+    const lateMs = report.atMs - (suspect.reports[at - 1]?.atMs ?? report.atMs) - heartbeatMs;
+    return { ...report, heldUpMs: Math.max(report.turnMs, lateMs) };
+  });
+  const [first] = stalls;
+  const stalledMs = stalls.length * heartbeatMs;
+  if (first === undefined || !isSlowNow(suspect) || stalledMs < STALLED_MS / 2 || peers.length === 0) return "well";
+  const reports = reportsSince(suspect, first.atMs) ?? [];
+  const peerReports = peers.map((peer) => reportsSince(peer, first.atMs) ?? []);
+  const peerMeansMs = peerReports.map(meanSyncMs);
+  if (!peerMeansMs.every((ms) => ms !== undefined)) return "unclear";
+  const othersMs = Math.max(1, ...peerMeansMs);
+  const otherStalls = Math.max(...peerReports.map((each) => each.filter(isSlow).length));
+  const slowerBy = Math.min((meanSyncMs(reports) ?? 0) / othersMs, stalls.length / otherStalls);
+  if (slowerBy < SLOWER_BY / 2) return "well";
+
+  const stallMs = medianSyncMs(stalls) ?? 0;
+  const isOften = stalledMs >= STALLED_MS && stalls.length >= MIN_STALLED_REPORTS;
+  const busyBytes = (BUSY_BYTES * stalledMs) / DISK_WINDOW_MS;
+  const isDiskBusy = writtenBytes(reports) >= Math.max(busyBytes, BUSIER_IN_BURSTS_BY * Math.max(...peerReports.map(writtenBytes)));
+  const isProcessBusy = stallMs < SLOWER_BY * (median(stalls.map(({ heldUpMs }) => heldUpMs)) ?? 0);
+  if (!isOften || slowerBy < SLOWER_BY || isDiskBusy || isProcessBusy || peers.some(isSlowNow)) return "unclear";
+  const evidence = `its disk stalls: for ${Math.round(stalledMs / 1000)} of the last ${STALL_WINDOW_MS / 1000} s a sync took ${stallMs} ms, and on the other brokers the mean is at most ${Math.round(othersMs)} ms`;
   return { cause: pb.Demotion_Cause.DISK, evidence };
 }
 
@@ -86,6 +135,19 @@ function judgeLinks(suspect: ReportingBroker, peers: readonly ReportingBroker[],
 function reportsSince({ reports }: ReportingBroker, sinceMs: number): readonly DatedReport[] | null {
   const first = reports.findLastIndex(({ atMs }) => atMs <= sinceMs);
   return first === -1 ? null : reports.slice(first);
+}
+
+function isSlow({ syncMs = 0 }: pb.HealthReport): boolean {
+  return syncMs >= SLOW_SYNC_MS;
+}
+
+function isSlowNow({ reports }: ReportingBroker): boolean {
+  return reports.slice(-1).some(isSlow);
+}
+
+function meanSyncMs(reports: readonly DatedReport[]): number | undefined {
+  const timesMs = reports.flatMap(({ syncMs }) => syncMs ?? []);
+  return timesMs.length === 0 ? undefined : timesMs.reduce((sum, ms) => sum + ms) / timesMs.length;
 }
 
 function medianSyncMs(reports: readonly DatedReport[]): number | undefined {

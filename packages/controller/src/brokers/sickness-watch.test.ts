@@ -31,6 +31,59 @@ test("nobody is demoted while the cluster runs the metadata.version of the last 
   expect(threeBrokers(17).reportFor(10_000, slow, fast, fast)).toEqual([1]);
 });
 
+type Reported = Partial<pb.HealthReport>;
+
+/** A broker that sends `stalled` for `stallMs` of every `periodMs`, and `otherwise` in between. */
+const stalling =
+  (stallMs: number, periodMs: number, { stalled = { syncMs: 1000 } as Reported, otherwise = fast as Reported, shiftMs = 0 } = {}) =>
+  (atMs: number): Reported =>
+    (atMs + shiftMs) % periodMs < stallMs ? stalled : otherwise;
+const well = (): Reported => fast;
+const writing = (megabytes: number, syncMs: number): Reported => ({ syncMs, writtenBytes: megabytes << 20 });
+
+/** @returns the brokers that are demoted after each half second */
+function demotedOver(ms: number, brokers: ((atMs: number) => Reported | null)[], { reportFor } = threeBrokers()): string[] {
+  return Array.from({ length: ms / 500 }, (_, at) => reportFor(500, ...brokers.map((report) => report(at * 500))).join());
+}
+
+test.each([
+  [3500, 5000, 15_000],
+  [500, 1000, 21_000],
+  [2000, 5000, 25_000],
+  [4000, 10_000, 25_000],
+])("a broker whose disk stalls for %i of every %i ms is demoted within %i ms, until the stalls end", (stallMs, periodMs, withinMs) => {
+  const cluster = threeBrokers();
+  const demoted = demotedOver(180_000, [stalling(stallMs, periodMs), well, well], cluster);
+  expect(new Set(demoted.slice(withinMs / 500))).toEqual(new Set(["1"]));
+  expect(cluster.decisions.state.brokers.get(1)?.demotion).toMatchObject({
+    evidence: expect.stringMatching(/^its disk stalls: for 10 of the last 30 s a sync took 1000 ms/),
+    probationMs: 30_000,
+  });
+  expect(cluster.reportFor(35_000, fast, fast, fast)).toEqual([]);
+});
+
+test.each<[string, ((atMs: number) => Reported | null)[]]>([
+  ["one disk stalls for a second now and then", [stalling(1000, 10_000), well, well]],
+  ["all disks stall together", [stalling(3500, 5000), stalling(3500, 5000), stalling(3500, 5000)]],
+  ["all disks stall in turn", [0, 4000, 8000].map((shiftMs) => stalling(4000, 12_000, { shiftMs }))],
+  [
+    "all disks are about as slow as the limit",
+    [stalling(3500, 5000, { stalled: { syncMs: 270 } }), () => ({ syncMs: 230 }), () => ({ syncMs: 230 })],
+  ],
+  ["one disk gets bulk loads", [stalling(3500, 5000, { stalled: writing(50, 1000) }), well, well]],
+  [
+    "one disk gets the largest share of bulk loads",
+    [stalling(3500, 5000, { stalled: writing(30, 1000) }), stalling(3500, 5000, { stalled: writing(20, 40) }), well],
+  ],
+  ["one event loop is overloaded now and then", [stalling(3500, 5000, { stalled: { syncMs: 1000, turnMs: 400 } }), well, well]],
+  [
+    "one process stands still for half of the time",
+    [(atMs) => (atMs % 1000 === 0 ? null : { syncMs: atMs % 3000 === 500 ? 4 : 600 }), well, well],
+  ],
+])("nobody is demoted if %s", (_, brokers) => {
+  expect(new Set(demotedOver(120_000, brokers))).toEqual(new Set([""]));
+});
+
 test("a pause of a broker starts its observation again", () => {
   const { reportFor } = threeBrokers();
   reportFor(3000, slow, fast, fast);

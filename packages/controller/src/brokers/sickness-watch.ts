@@ -6,7 +6,7 @@ import { canMoveLeaders, moveLeadersAway } from "../partitions/elections.ts";
 import type { PendingEntry } from "../state/pending-entry.ts";
 import type { State } from "../state/state.ts";
 import { demote, endDemotion } from "./demotion.ts";
-import { type DatedReport, DISK_WINDOW_MS, hasSymptom, judgeBroker, type Sickness } from "./judge-broker.ts";
+import { type DatedReport, DISK_WINDOW_MS, hasSymptom, judgeBroker, type Sickness, STALL_WINDOW_MS } from "./judge-broker.ts";
 
 /** After a longer silence a broker's earlier reports are dropped, because it was paused or cut off, or this controller was. */
 const MAX_GAP_IN_HEARTBEATS = 3;
@@ -38,7 +38,7 @@ export class SicknessWatch {
 
   onReport(nodeId: number, report: pb.HealthReport, nowMs: number): void {
     const reports = [...this.#unbrokenReports(nodeId, nowMs), { ...report, atMs: nowMs }];
-    while ((reports[1]?.atMs ?? Infinity) <= nowMs - DISK_WINDOW_MS) reports.shift();
+    while ((reports[1]?.atMs ?? Infinity) <= nowMs - STALL_WINDOW_MS) reports.shift();
     this.#reports.set(nodeId, { brokerEpoch: this.#state.brokers.get(nodeId)?.brokerEpoch, reports });
   }
 
@@ -51,11 +51,14 @@ export class SicknessWatch {
       .active()
       .map((record) => ({ record, nodeId: record.nodeId, reports: this.#unbrokenReports(record.nodeId, nowMs) }));
     const demoted = live.find(({ record }) => record.demotion !== undefined)?.record;
-    const hasSymptoms = live.some(({ reports }) => reports.some((report) => hasSymptom(report, (nodeId) => brokers.isActive(nodeId))));
+    const hasSymptoms = live.some(({ reports }) =>
+      reports.some((report) => report.atMs >= nowMs - DISK_WINDOW_MS && hasSymptom(report, (nodeId) => brokers.isActive(nodeId))),
+    );
     this.#wantsProbes = demoted !== undefined || (hasSymptoms && live.length > 1);
     if (!this.#wantsProbes) return;
 
-    const verdicts = new Map(live.map((each, at) => [each.record, judgeBroker(each, live.toSpliced(at, 1), nowMs)]));
+    const timing = { nowMs, heartbeatMs: this.#environment.config.brokerHeartbeatIntervalMs };
+    const verdicts = new Map(live.map((each, at) => [each.record, judgeBroker(each, live.toSpliced(at, 1), timing)]));
     const [sick, ...alsoSick] = [...verdicts].flatMap(([broker, verdict]) => (typeof verdict === "object" ? { broker, verdict } : []));
     // Several sick brokers point to a fault that a demotion does not cure.
     if (sick !== undefined && alsoSick.length === 0 && sick.broker !== demoted) return this.#demote(sick.broker, sick.verdict);
