@@ -59,7 +59,7 @@ export function backupNotice(backup: BackupDescription | undefined): string[] {
 function headlineOf({ enabled, behind, lagMs, newestPointMs, problems, warnings }: BackupDescription): string {
   if (!enabled) return "The backup is off";
   if (problems.some(({ offsets }) => offsets !== null)) return "The backup is damaged";
-  if (newestPointMs === null) return "The backup has no restore point yet";
+  if (newestPointMs === null) return behind ? "The backup has no restore point" : "The backup has no restore point yet";
   if (!behind) return warnings.length === 0 ? "The backup is up to date" : "The backup is up to date, but needs attention";
   return lagMs === 0 ? "The backup is blocked" : `The backup is ${formatAge(lagMs)} behind`;
 }

@@ -11,7 +11,7 @@ export function Backup({ backup }: { backup: BackupDescription }): JSX.Element {
   const facts = [
     ["Object store", url],
     ["Not backed up", lagMs > 0 ? `the last ${durationText(lagMs)}` : backup.behind ? "unknown" : "nothing"],
-    ["Newest restore point", newestPointMs === null ? "none yet" : timeText(newestPointMs)],
+    ["Newest restore point", newestPointMs === null ? "none" : timeText(newestPointMs)],
     ["Oldest restore point", oldestPointMs === null ? "" : timeText(oldestPointMs)],
     ["Last check", checkedMs === null ? "" : timeText(checkedMs)],
     ["Size", bytes(storedBytes)],

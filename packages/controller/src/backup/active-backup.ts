@@ -4,6 +4,7 @@ import type { pb } from "@ottla/protocol";
 export interface BackupStatus {
   readonly url: string;
   readonly lagMs: number;
+  readonly lacksNewestPoint: boolean;
   readonly problems: readonly pb.BackupProblem[];
   readonly warnings: readonly string[];
   readonly checkedMs: number;

@@ -1,6 +1,6 @@
 import { doublingMs, messageOf, ObjectStoreError } from "@ottla/host";
 import { type pb, uuidFromBytes } from "@ottla/protocol";
-import { audit, type AuditFinding, readPoint, unlessLost, without } from "@ottla/remote";
+import { audit, type AuditFinding, listPoints, readPoint, unlessLost, without } from "@ottla/remote";
 import { backupOf, changeBackup, commit } from "./commit.ts";
 import { problem, summaryOf } from "./problems.ts";
 import { damageProblems, missingProblems, writeSuspect } from "./remote-damage.ts";
@@ -192,7 +192,14 @@ export class Checker {
     if (point === 0 || (await unlessLost(readPoint(store, host.codecs, { barrier: point, timeMs: pointMs }, signal))) !== null) return;
     logger.error({}, `The newest restore point in ${store.url} is missing or damaged; a new one is being made`);
     this.#lostPoint = point;
-    await commit(replica.proposer, signal, (entry) => changeBackup(entry, () => ({ fingerprint: new Uint8Array(0) })));
+    // The older points may be gone too. If none is left, the next point becomes the oldest.
+    const oldestPointMs = (await listPoints(store, signal))[0]?.timeMs ?? 0;
+    await commit(replica.proposer, signal, (entry) =>
+      changeBackup(entry, (now) => ({
+        fingerprint: new Uint8Array(0),
+        oldestPointMs: oldestPointMs || (now.point === point ? 0 : now.pointMs),
+      })),
+    );
     this.#options.onPointNeeded();
   }
 }

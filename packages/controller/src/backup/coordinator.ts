@@ -91,6 +91,7 @@ export class Coordinator implements ActiveBackup {
     return {
       url: store.url,
       lagMs,
+      lacksNewestPoint: this.#claim.lacksNewestPoint,
       problems: this.#withDamage(problems),
       warnings: [...this.#claim.warnings(), ...this.#upkeep.warnings()],
       ...this.#upkeep.checkTimes,
@@ -263,7 +264,7 @@ export class Coordinator implements ActiveBackup {
   /** @returns the size of the point */
   async #writePoint(clusterId: string, { number, timeMs, facts }: Barrier, partitions: pb.PointPartition[]): Promise<number> {
     const { host, store, replica } = this.#options;
-    if (!(await this.#claim.check(true))) {
+    if (!(await this.#claim.check())) {
       this.#reacquire();
       throw new BackupDelayedError([problem(`The object in ${store.url} that marks this cluster as the store's owner has changed`)]);
     }

@@ -19,13 +19,15 @@ export function describeBackup({ entry: { state }, config, backup }: Context): p
   const status = backup?.status() ?? null;
   const unreadable = `In ${tieredPartitions} of the partitions, records that tiering has removed from the disks cannot be read without remote.storage.url; set remote.storage.url to its previous value on every node, and restart the nodes`;
   const problems = status?.problems ?? [...(tieredPartitions === 0 ? [] : [problem(unreadable)]), ...lostProblems(state)];
+  // The state remembers the times of restore points that the store may have lost.
+  const points = status?.lacksNewestPoint === true ? null : state.backup;
   return {
     enabled: status !== null,
     url: status?.url ?? "",
     intervalMs: config.remoteBackupIntervalMs,
     retentionMs: config.remoteBackupRetentionMs,
-    newestPointMs: state.backup?.pointMs ?? 0,
-    oldestPointMs: state.backup?.oldestPointMs ?? 0,
+    newestPointMs: points?.pointMs ?? 0,
+    oldestPointMs: points?.oldestPointMs ?? 0,
     lagMs: status?.lagMs ?? 0,
     storedBytes: state.backup?.storedBytes ?? 0,
     remoteLogBytes,

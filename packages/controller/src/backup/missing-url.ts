@@ -40,6 +40,7 @@ export class MissingUrl implements ActiveBackup {
     return {
       url: "",
       lagMs,
+      lacksNewestPoint: false,
       problems: [problem(this.#reason(), { nodeId }), ...damageProblems(replica.state)],
       warnings: [],
       checkedMs: 0,

@@ -87,6 +87,37 @@ test("the backup starts again when the bucket has been emptied", async () => {
   expect((await cluster.events()).at(-1)).toContain("everything is uploaded again");
 });
 
+/** An idle cluster with several restore points, whose objects below `prefix` were deleted a little over an interval ago. */
+async function idleAfterLosing(prefix: string): Promise<BackedUpCluster> {
+  const cluster = await withRecords();
+  await cluster.backedUp();
+  const bucket = cluster.stores.bucket(URL);
+  for (const key of bucket.keys()) if (key.startsWith(prefix)) bucket.delete(key);
+  await cluster.pass(INTERVAL_MS + 5000);
+  return cluster;
+}
+
+test.each(["", "points/"])(
+  'an idle cluster replaces the lost objects below "%s" within an interval, and lists only the new point',
+  async (prefix) => {
+    const cluster = await idleAfterLosing(prefix);
+    const [point, ...others] = await cluster.points();
+    expect([endsOf(point), others]).toEqual([[5, 0], []]);
+    expect(await cluster.status()).toMatchObject({ newestPointMs: point?.timeMs, oldestPointMs: point?.timeMs, problems: [] });
+  },
+);
+
+test("an idle cluster reports within an interval that its store rejects requests, and only warns if the store is down", async () => {
+  const cluster = await withRecords();
+  cluster.stores.down = true;
+  await cluster.pass(INTERVAL_MS + 5000);
+  expect(await cluster.status()).toMatchObject({ problems: [], warnings: [expect.stringContaining("Cannot look at the object store")] });
+  cluster.stores.down = false;
+  cluster.stores.fault = () => "refuse";
+  await cluster.pass(INTERVAL_MS);
+  expect(await cluster.status()).toMatchObject({ problemCount: 1 });
+});
+
 test(
   "a cluster started from an old copy of its disk backs up nothing, and only notes the conflict in the store",
   { tags: "slow" },

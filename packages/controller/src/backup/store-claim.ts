@@ -71,6 +71,8 @@ export class StoreClaim {
    * been rolled back to a snapshot and lack other objects too, so `acquire` asks for a check of the store, and then sets `isReported`.
    */
   #missingPoint = { barrier: 0, isReported: true };
+  /** The number of the cluster's newest restore point at the last listing, if that listing lacked it. */
+  #unlistedPoint: number | null = null;
   /** The store's clock minus the monotonic clock; null if the store's clock agreed with the wall clock. */
   #storeClockOffsetMs: number | null = null;
 
@@ -93,6 +95,11 @@ export class StoreClaim {
     return (this.#options.replica.state.backup?.ownership?.place ?? this.#place) !== this.#place;
   }
 
+  /** Whether the store lacks the newest restore point that the controllers' state names. */
+  get lacksNewestPoint(): boolean {
+    return this.#unlistedPoint === this.#options.replica.state.backup?.point;
+  }
+
   warnings(): string[] {
     const { host, store } = this.#options;
     const warnings = this.#hasRival ? [rivalWarning(store.url)] : [];
@@ -109,15 +116,14 @@ export class StoreClaim {
   }
 
   /**
-   * Checks that this cluster still owns the store.
-   * @param withPoints whether to look for restore points of another copy too, which takes a second request
+   * Checks that this cluster still owns the store, and that the store has the newest restore point.
    * @returns false if the store must be acquired again
    * @throws StoreConflictError, ObjectStoreError
    */
-  check(withPoints: boolean): Promise<boolean> {
+  check(): Promise<boolean> {
     return this.#oneAtATime.run(async () => {
       const { listed, found } = await this.#look();
-      if (found.store !== "same" || found.hasForeignOwner || (withPoints && (await this.#hasLaterPoints()))) return false;
+      if (found.store !== "same" || found.hasForeignOwner || (await this.#hasLaterPoints())) return false;
       if (!this.#missingPoint.isReported) return false;
       return this.#deletesFromMs !== null && this.#ownOwnerIn(listed) !== undefined;
     });
@@ -271,7 +277,8 @@ export class StoreClaim {
     const { store, replica, signal } = this.#options;
     const point = replica.state.backup?.point ?? 0;
     const listed = await listPoints(store, signal, point === 0 ? this.#ownPointsTo : point - 1);
-    if (point > this.#missingPoint.barrier && listed[0]?.barrier !== point) this.#missingPoint = { barrier: point, isReported: false };
+    this.#unlistedPoint = point === 0 || listed[0]?.barrier === point ? null : point;
+    if (point > this.#missingPoint.barrier && this.#unlistedPoint !== null) this.#missingPoint = { barrier: point, isReported: false };
     // `#ownPointsTo` is read after the listing, because this cluster may have written a point meanwhile.
     return listed.some(({ barrier }) => barrier > this.#ownPointsTo);
   }

@@ -1,4 +1,4 @@
-import { messageOf } from "@ottla/host";
+import { messageOf, ObjectStoreError } from "@ottla/host";
 import type { Change } from "@ottla/metadata";
 import type { pb } from "@ottla/protocol";
 import { BackgroundJob } from "./background-job.ts";
@@ -24,7 +24,7 @@ export class Upkeep {
   readonly #checker: Checker;
   readonly #collector: Collector;
   /**
-   * The job that looks in the store for other copies of this cluster. It is a separate job, so that a long check or collection cannot delay
+   * The job that looks in the store for other copies of this cluster, and for the newest restore point. It is a separate job, so that a long check or collection cannot delay
    * it: a copy that has become the store's owner starts deleting objects unless this cluster announces itself soon (see
    * {@link StoreClaim}).
    */
@@ -92,6 +92,8 @@ export class Upkeep {
   onBarrierCompleted(backup: pb.BackupRecord): void {
     if (backup.barrier > (this.#repairedAt ?? 0)) this.#repairedAt = null;
     if (backup.barrier > (this.#verifiedAt ?? 0)) this.#verifiedAt = null;
+    // Writing a restore point begins with a look at the store. An idle cluster writes none, and must still notice that its backup is gone.
+    if (backup.point < backup.barrier) this.#watchDueMs = 0;
     if (this.#check.isRunning || !this.#collector.isDue(backup)) return;
     this.#collection.start(
       (signal) => this.#collector.run(backup, signal),
@@ -121,14 +123,17 @@ export class Upkeep {
   async #look(nowMs: number): Promise<void> {
     const { claim, signal } = this.#options;
     this.#watchDueMs = nowMs + claim.watchMs;
-    const isHeld = await claim.check(false);
+    const isHeld = await claim.check();
     this.#watchFailure = null;
     if (!isHeld && !signal.aborted) this.#options.onClaimLost();
     else if (!claim.mayDelete) this.#collection.stop();
   }
 
   #onWatchFailed(error: unknown): void {
-    if (error instanceof StoreConflictError) return this.#options.onClaimLost();
+    // A store that rejects requests, such as a deleted bucket, does not come back by itself. Acquiring it fails, which the status lists as
+    // a problem.
+    const isRefused = error instanceof ObjectStoreError && error.kind === "refused";
+    if (isRefused || error instanceof StoreConflictError) return this.#options.onClaimLost();
     this.#watchFailure = `Cannot look at the object store, and will retry: ${messageOf(error)}`;
   }
 
