@@ -43,9 +43,12 @@ export class ObjectStoreError extends Error {
   override readonly name = "ObjectStoreError";
   /** "missing": there is no such object. "refused": the URL, the bucket or the credentials are wrong. "unavailable": a retry may help. */
   readonly kind: "missing" | "refused" | "unavailable";
+  /** Whether the store's directory or bucket does not exist. */
+  readonly isStoreGone: boolean;
 
-  constructor(kind: ObjectStoreError["kind"], message: string, options?: ErrorOptions) {
+  constructor(kind: ObjectStoreError["kind"], message: string, options?: ErrorOptions & { readonly isStoreGone?: boolean }) {
     super(message, options);
     this.kind = kind;
+    this.isStoreGone = options?.isStoreGone ?? false;
   }
 }

@@ -91,7 +91,7 @@ export class Coordinator implements ActiveBackup {
     return {
       url: store.url,
       lagMs,
-      lacksNewestPoint: this.#claim.lacksNewestPoint,
+      lacksNewestPoint: this.#claim.lacksNewestPoint || (this.#failure instanceof ObjectStoreError && this.#failure.isStoreGone),
       problems: this.#withDamage(problems),
       warnings: [...this.#claim.warnings(), ...this.#upkeep.warnings()],
       ...this.#upkeep.checkTimes,

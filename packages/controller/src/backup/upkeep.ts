@@ -130,10 +130,9 @@ export class Upkeep {
   }
 
   #onWatchFailed(error: unknown): void {
-    // A store that rejects requests, such as a deleted bucket, does not come back by itself. Acquiring it fails, which the status lists as
-    // a problem.
-    const isRefused = error instanceof ObjectStoreError && error.kind === "refused";
-    if (isRefused || error instanceof StoreConflictError) return this.#options.onClaimLost();
+    // A store that is gone or rejects requests does not recover by itself. Acquiring it fails, which the status lists as a problem.
+    const isLasting = error instanceof ObjectStoreError && (error.isStoreGone || error.kind === "refused");
+    if (isLasting || error instanceof StoreConflictError) return this.#options.onClaimLost();
     this.#watchFailure = `Cannot look at the object store, and will retry: ${messageOf(error)}`;
   }
 

@@ -58,7 +58,7 @@ test("a directory that disappears, as when it is unmounted, is neither created a
   const unmounted = { kind: "unavailable", message: expect.stringContaining("is mounted") };
   await expect(store.put("b", [], signal)).rejects.toMatchObject(unmounted);
   await expect(store.get("a", null, signal)).rejects.toMatchObject(unmounted);
-  await expect(listed(store)).rejects.toMatchObject(unmounted);
+  await expect(listed(store)).rejects.toMatchObject({ ...unmounted, isStoreGone: true });
   expect(fs.existsSync(directory)).toBe(false);
 });
 

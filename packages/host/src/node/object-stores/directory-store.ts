@@ -178,8 +178,13 @@ export class DirectoryStore implements ObjectStore {
   /** Null if the file is missing, but not if the whole store has disappeared since the first upload. */
   async #unlessAbsent<T>(operation: Promise<T>): Promise<T | null> {
     const result = await unlessMissing(operation);
-    if (result === null && this.#sweptAtMs !== null) await fs.stat(path.join(this.#root, UPLOADS));
-    return result;
+    if (result !== null || this.#sweptAtMs === null || (await unlessMissing(fs.stat(path.join(this.#root, UPLOADS)))) !== null)
+      return result;
+    throw new ObjectStoreError(
+      "unavailable",
+      "the directory no longer has the backup; check that it is mounted. If the backup is gone for good, restart the nodes and run ottla backup take-over",
+      { isStoreGone: true },
+    );
   }
 
   #pathOf(key: string): string {
@@ -199,7 +204,8 @@ export class DirectoryStore implements ObjectStore {
       return await threads.run(run, limit.signal);
     } catch (error) {
       signal.throwIfAborted();
-      if (error instanceof ObjectStoreError) throw new ObjectStoreError(error.kind, `Cannot ${what} in ${this.url}: ${error.message}`);
+      if (error instanceof ObjectStoreError)
+        throw new ObjectStoreError(error.kind, `Cannot ${what} in ${this.url}: ${error.message}`, { isStoreGone: error.isStoreGone });
       const isRefused = REFUSED_CODES.some((code) => hasCode(error, code));
       const fix = isRefused ? "it must be a directory to which this user has access" : "check that the directory is mounted and has room";
       throw new ObjectStoreError(isRefused ? "refused" : "unavailable", `Cannot ${what} in ${this.url}: ${messageOf(error)}; ${fix}`, {

@@ -44,11 +44,13 @@ export function responseFailure({ status, headers, body }: HttpResponse, context
   const xml = body.toString();
   const code = textOf(xml, "Code") ?? "";
   const said = quoted([`HTTP ${status}`, code, textOf(xml, "Message")].filter(Boolean).join(" "), context.credentials);
-  const refused = (fix: string): ObjectStoreError => new ObjectStoreError("refused", `${said}; ${fix}`);
+  const refused = (fix: string, options?: { isStoreGone: boolean }): ObjectStoreError =>
+    new ObjectStoreError("refused", `${said}; ${fix}`, options);
 
   if (context.proxy !== null && code === "" && status >= 400) return proxyRefusal(context.proxy, status, said);
   if (code === "NoSuchKey") return new ObjectStoreError("missing", "there is no such object");
-  if (code === "NoSuchBucket") return refused(`create the bucket "${context.bucket}", or correct its name or the endpoint`);
+  if (code === "NoSuchBucket")
+    return refused(`create the bucket "${context.bucket}", or correct its name or the endpoint`, { isStoreGone: true });
   if (isTransientStatus(status) || TRANSIENT_CODES.some((pattern) => pattern.test(code.replace(/^KMS\./, ""))))
     return new ObjectStoreError("unavailable", said);
   const region = String(headers["x-amz-bucket-region"] ?? textOf(xml, "Region") ?? context.region);

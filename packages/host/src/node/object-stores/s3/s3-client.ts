@@ -139,10 +139,10 @@ export class S3Client {
       return await work(stop.signal);
     } catch (error) {
       signal.throwIfAborted();
-      const kind = error instanceof ObjectStoreError ? error.kind : "unavailable";
+      const { kind, isStoreGone } = error instanceof ObjectStoreError ? error : ({ kind: "unavailable", isStoreGone: false } as const);
       const { proxy } = this.#connections;
       const route = proxy === null ? "" : ` through the proxy ${proxy.url.origin} (${proxy.variable})`;
-      throw new ObjectStoreError(kind, `Cannot ${what} in ${this.#url}${route}: ${messageOf(error)}`);
+      throw new ObjectStoreError(kind, `Cannot ${what} in ${this.#url}${route}: ${messageOf(error)}`, { isStoreGone });
     } finally {
       stopListening();
       this.#running.delete(stop);
