@@ -97,17 +97,19 @@ for (const [name, follow] of Object.entries(followers)) {
   test(`a consumer over ${name} continues when the same password is set again`, async () => {
     expect(await nextRecordAfter(follow, ({ admin }) => admin.setPasswords([{ name: "ann", password: "pencil" }]))).toBe("after");
   });
-
-  // A session keeps no password with which it could log in again.
-  if (!name.includes("session"))
-    test(`a consumer over ${name} continues when a Kafka tool sets the same password with a new salt`, async () => {
-      const setAgain = ({ connect }: Rig): Promise<void> =>
-        connect({ user: "admin", password: "secret", protocol: "kafka" })
-          .admin()
-          .setPasswords([{ name: "ann", password: "pencil" }]);
-      expect(await nextRecordAfter(follow, setAgain)).toBe("after");
-    });
 }
+
+// A session keeps no password with which it could log in again.
+test.for(Object.entries(followers).filter(([name]) => !name.includes("session")))(
+  "a consumer over %s continues when a Kafka tool sets the same password with a new salt",
+  async ([, follow]) => {
+    const setAgain = ({ connect }: Rig): Promise<void> =>
+      connect({ user: "admin", password: "secret", protocol: "kafka" })
+        .admin()
+        .setPasswords([{ name: "ann", password: "pencil" }]);
+    expect(await nextRecordAfter(follow, setAgain)).toBe("after");
+  },
+);
 
 test("a read of the gRPC service Records ends when the password is changed", async () => {
   await using rig = await start();

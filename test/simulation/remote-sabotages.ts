@@ -11,7 +11,7 @@ export const remoteSabotages = {
   "cut-after-later-markers": [
     {
       file: "packages/broker/src/membership/membership.ts",
-      intact: "this.#options.onRolesTaken();",
+      intact: "this.#options.onRolesTaken(change);",
       broken: "this.#options.host.clock.after(200, () => this.#options.onRolesTaken());",
     },
   ],

@@ -33,11 +33,11 @@ test("nobody is demoted while the cluster runs the metadata.version of the last 
 
 type Reported = Partial<pb.HealthReport>;
 
-/** A broker that sends `stalled` for `stallMs` of every `periodMs`, and `otherwise` in between. */
+/** A broker that sends `stalled` for `stallMs` of every `periodMs`, and is fast in between. */
 const stalling =
-  (stallMs: number, periodMs: number, { stalled = { syncMs: 1000 } as Reported, otherwise = fast as Reported, shiftMs = 0 } = {}) =>
+  (stallMs: number, periodMs: number, { stalled = { syncMs: 1000 }, shiftMs = 0 }: { stalled?: Reported; shiftMs?: number } = {}) =>
   (atMs: number): Reported =>
-    (atMs + shiftMs) % periodMs < stallMs ? stalled : otherwise;
+    (atMs + shiftMs) % periodMs < stallMs ? stalled : fast;
 const well = (): Reported => fast;
 const writing = (megabytes: number, syncMs: number): Reported => ({ syncMs, writtenBytes: megabytes << 20 });
 
