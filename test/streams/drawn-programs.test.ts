@@ -1,7 +1,7 @@
 // `npm run suite streams` runs many more seeds.
 import { expect, test } from "vitest";
 import { type Case, FIRST_MS, HOUR_MS, KEYS, MAIN_TOPIC } from "./drawn/case.ts";
-import { drawBasicCase, drawCase } from "./drawn/draw.ts";
+import { drawBasicCase, drawCase, drawCaseWithPlainTables } from "./drawn/draw.ts";
 import { runLocally } from "./drawn/run-locally.ts";
 import { runOnCluster } from "./drawn/run-on-cluster.ts";
 
@@ -17,7 +17,7 @@ test.each([924, 1787])("a random program that once failed agrees with the refere
 // Seed 12284 repeats the changes of a grouped table. In 14641 a join gets a record while it asks whether its writers are done. In 30032
 // alarms follow a join that has nothing more to emit.
 test.each([12284, 14641, 30032])("a random program with all steps that once failed agrees with the reference (seed %i)", async (seed) => {
-  const drawn = drawCase(seed);
+  const drawn = drawCaseWithPlainTables(seed);
   expect([...(await runLocally(drawn)), ...(await runOnCluster(drawn))]).toEqual([]);
 });
 

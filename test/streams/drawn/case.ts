@@ -6,6 +6,8 @@ export const TABLE_TOPIC = "factors";
 export const GLOBAL_TOPIC = "global-factors";
 /** A table that is read by time. */
 export const RATES_TOPIC = "rates";
+/** The rows from which tables with the same values as in {@link TABLE_TOPIC} are computed; see {@link SHARES}. */
+export const SHARES_TOPIC = "shares";
 export const KEYS = ["k0", "k1", "k2", "k3", "k4"] as const;
 export const HOUR_MS = 3_600_000;
 /** The time of the first record, long before the simulated clock starts. */
@@ -76,6 +78,9 @@ export interface Restart {
   readonly downMs: number;
 }
 
+export const COMPUTED_TABLES = ["grouped table", "grouped twice", "foreign key", "grouped stream"] as const;
+export type ComputedTable = (typeof COMPUTED_TABLES)[number];
+
 export interface Case {
   readonly seed: number;
   readonly steps: readonly DrawnStep[];
@@ -91,6 +96,8 @@ export interface Case {
   readonly guarantee: "exactly-once" | "at-least-once";
   /** Whether the program runs with `idleAfter`. */
   readonly idles: boolean;
+  /** How the table of the `lookup` steps is computed through repartition topics. By default it is read from its topic. */
+  readonly computed?: ComputedTable | undefined;
 }
 
 /** Whether a crash may make the program write records twice, to its output and to internal topics. */
@@ -128,6 +135,10 @@ export const mapped = (value: number): number => add(value, 11);
 export const copies = (value: number): number[] => Array.from({ length: value % 3 }, (_, at) => value + at);
 export const paired = (left: number | null, right: number | null): number => add(left ?? 0, 3 * (right ?? 0));
 export const factorOf = (key: string): number => 1 + Number(key.slice(1));
+/** A key has as many rows as its factor, with the values from 1 up. They are older than all input. */
+export const SHARES = KEYS.flatMap((key) =>
+  Array.from({ length: factorOf(key) }, (_, at) => ({ key: `${key} ${at}`, value: at + 1, timestamp: FIRST_MS - 1_000 * HOUR_MS })),
+);
 export const rateOf = (key: string, atMs: number): number => factorOf(key) + 10 * RATE_TIMES_MS.findLastIndex((ms) => ms <= atMs);
 export const newKey = (keys: number, key: string, value: number): string => `k${(value + factorOf(key)) % keys}`;
 export const parityOf = (count: number): string => `k${count % 2}`;

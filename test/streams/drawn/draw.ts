@@ -2,6 +2,7 @@ import { SeededRandom } from "@ottla/host";
 import { partitionOfKey } from "@ottla/protocol";
 import {
   type Case,
+  COMPUTED_TABLES,
   type DrawnStep,
   FIRST_MS,
   hasOneOrder,
@@ -22,6 +23,13 @@ const MAX_STEPS = 4;
 
 /** Draws a program, its input, and how it is run. */
 export function drawCase(seed: number): Case {
+  const drawn = drawCaseWithPlainTables(seed);
+  const random = new SeededRandom(seed + 2 ** 30);
+  return random.below(4) === 0 ? drawn : { ...drawn, computed: pick(random, COMPUTED_TABLES) };
+}
+
+/** The case that {@link drawCase} extends with computed tables. */
+export function drawCaseWithPlainTables(seed: number): Case {
   const basic = drawBasicCase(seed);
   const random = new SeededRandom(seed + 2 ** 31);
   // With stragglers, the sum is taken from the final entries of a window that emits updates, so it must stay the last step.
@@ -71,7 +79,7 @@ function withOneResult(step: DrawnStep, before: readonly DrawnStep[]): DrawnStep
   return step.kind === "alarms" && !hasOneOrder(before) ? { ...step, behavior: "batching" } : step;
 }
 
-/** The case that {@link drawCase} extends. It does not change, so that a seed that has once found a fault can be kept. */
+/** The case that {@link drawCaseWithPlainTables} extends. It does not change, so that a seed that has once found a fault can be kept. */
 export function drawBasicCase(seed: number): Case {
   const random = new SeededRandom(seed);
   const hasStragglers = random.below(8) === 0;

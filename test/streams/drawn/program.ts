@@ -31,6 +31,7 @@ import {
   parityOf,
   rateOf,
   RATES_TOPIC,
+  SHARES_TOPIC,
   subtract,
   TABLE_TOPIC,
   tableTopic,
@@ -52,6 +53,9 @@ export class DrawnProgram {
   readonly parts: ProgramPart[] = [];
   /** In cases that may repeat records, called for each record that leaves a step. */
   onRecord: () => void = () => {};
+  /** Reads the topic from which the table of the `lookup` steps is computed; null if that table is {@link factors}. */
+  shares: Stream<number> | Table<number> | null = null;
+  readonly #lookedUp: Table<number>;
   readonly #case: Case;
   readonly #wait: (ms: number) => Promise<void>;
 
@@ -59,6 +63,7 @@ export class DrawnProgram {
   constructor(drawn: Case, wait: (ms: number) => Promise<void>) {
     this.#case = drawn;
     this.#wait = wait;
+    this.#lookedUp = drawn.steps.some(({ kind }) => kind === "lookup") ? this.#computedFactors() : this.factors;
     const watched = (records: Stream<number>): Stream<number> => (mayRepeat(drawn) ? records.peek(() => this.onRecord()) : records);
     const last = drawn.steps.reduce(
       (input, step, at) => watched(this.#apply(rekeyed(input, step.keys), step, at)),
@@ -85,7 +90,7 @@ export class DrawnProgram {
       case "merge":
         return input.merge(this.#read(step.topic));
       case "lookup":
-        return this.#keepingSum(input.join(this.factors, paired), factorOf);
+        return this.#keepingSum(input.join(this.#lookedUp, paired), factorOf);
       case "global lookup":
         return this.#keepingSum(
           input.join(this.globalFactors, (_, { key }) => key, paired),
@@ -135,6 +140,27 @@ export class DrawnProgram {
         return results.keyBy((_, { key }) => key?.key ?? null);
       }
     }
+  }
+
+  #computedFactors(): Table<number> {
+    const { computed } = this.#case;
+    if (computed === undefined) return this.factors;
+    const keyOfRow = (row: string | null): string | null => row?.split(" ")[0] ?? null;
+    if (computed === "grouped stream") {
+      this.shares = stream(SHARES_TOPIC, numbers);
+      // Unlike a count, the maximum is the same if a crash repeats records.
+      return this.shares.groupBy((_, { key }) => keyOfRow(key)).reduce((one, other) => Math.max(one, other));
+    }
+    const shares = table(SHARES_TOPIC, numbers);
+    this.shares = shares;
+    if (computed === "foreign key")
+      return this.factors.join(
+        shares,
+        (factor, key) => `${key} ${factor - 1}`,
+        (_, share) => share,
+      );
+    const rows = computed === "grouped table" ? shares : shares.groupBy((_, row) => `${row} again`).count({ name: "rows" });
+    return rows.groupBy((_, row) => keyOfRow(row)).count({ name: "counted-factors" });
   }
 
   /** With stragglers, subtracts what a lookup should have added. The sum is then kept only if the lookup has found the right value. */

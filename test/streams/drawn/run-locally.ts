@@ -1,5 +1,5 @@
 import { testProgram } from "@ottla/streams";
-import { type Case, factorOf, KEYS, RATE_TIMES_MS, rateOf } from "./case.ts";
+import { type Case, factorOf, KEYS, RATE_TIMES_MS, rateOf, SHARES } from "./case.ts";
 import { checkerOf, type Written } from "./compare.ts";
 import { DrawnProgram } from "./program.ts";
 
@@ -15,6 +15,8 @@ export async function runLocally(onCluster: Case): Promise<string[]> {
     if (drawn.steps.some(({ kind }) => kind === "global lookup")) test.set(program.globalFactors, key, factorOf(key));
     for (const timestamp of RATE_TIMES_MS) await test.send(program.rates, rateOf(key, timestamp), { key, timestamp });
   }
+  const { shares } = program;
+  if (shares !== null) for (const { key, value, timestamp } of SHARES) await test.send(shares, value, { key, timestamp });
   for (const { topic, key, value, timestamp } of drawn.input) await test.send(program.sourceOf(topic), value, { key, timestamp });
   const written = program.outputs.flatMap((topic) => test.received(topic).map((record) => ({ ...record, topic }) as Written));
   return checkerOf(drawn)(written);

@@ -13,6 +13,8 @@ import {
   rateOf,
   RATES_TOPIC,
   type Restart,
+  SHARES,
+  SHARES_TOPIC,
   TABLE_TOPIC,
 } from "./case.ts";
 import { checkerOf, type Written } from "./compare.ts";
@@ -57,12 +59,14 @@ async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promi
   await using ottla = new Ottla({ bootstrap: BOOTSTRAP, host: driver, logger: silentLogger });
   const { sources, outputs } = new DrawnProgram(drawn, () => Promise.resolve());
   const configs = { "retention.ms": "-1" };
-  await ottla
-    .admin()
-    .createTopics([
-      ...[...sources.keys(), TABLE_TOPIC, GLOBAL_TOPIC, RATES_TOPIC].map((name) => ({ name, partitions: drawn.partitions, configs })),
-      ...outputs.map((name) => ({ name, partitions: 1, configs })),
-    ]);
+  await ottla.admin().createTopics([
+    ...[...sources.keys(), TABLE_TOPIC, GLOBAL_TOPIC, RATES_TOPIC, SHARES_TOPIC].map((name) => ({
+      name,
+      partitions: drawn.partitions,
+      configs,
+    })),
+    ...outputs.map((name) => ({ name, partitions: 1, configs })),
+  ]);
   const producer = ottla.producer({ lingerMs: 0 });
   // The table is newer than all other records, and must not advance their time.
   const factors = KEYS.map((key) => ({ key, value: String(factorOf(key)) }));
@@ -71,6 +75,10 @@ async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promi
     producer.sendAll(TABLE_TOPIC, factors),
     producer.sendAll(GLOBAL_TOPIC, factors),
     producer.sendAll(RATES_TOPIC, rates),
+    producer.sendAll(
+      SHARES_TOPIC,
+      SHARES.map((row) => ({ ...row, value: String(row.value) })),
+    ),
   ]);
   const batches = batchesOf(drawn.input);
   let sent = 0;

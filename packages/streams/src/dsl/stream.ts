@@ -294,9 +294,17 @@ export class Stream<V, K = string> {
     const keyed = key === undefined ? (this as Stream<V, unknown>) : this.keyBy(key, table.keys);
     checkSameKeyCodec(keyed.internals, table);
     const { internals } = keyed.#repartitioned(`${this.internals.name}-by-${table.name}`);
+    // A repeated record would be joined twice, which does not happen to a stream that is not repartitioned.
+    const queue = {
+      name: `${internals.name}-for-${table.name}`,
+      key: internals.keys,
+      value: internals.values,
+      isInternal: true,
+      isTransactional: true,
+    };
     // With `needsKey`, an inner join counts a record without a key in the statistics of dropped records. The user's key function may return
     // null on purpose, so such records are not counted.
-    const step = streamTableJoin({ kind, input: internals.step, table, isOuter, needsKey: key === undefined, pair });
+    const step = streamTableJoin({ kind, input: internals.step, table, isOuter, needsKey: key === undefined, pair, queue });
     return new Stream({ ...internals, step, values: json() });
   }
 

@@ -3,6 +3,7 @@ import type { StoreDefinition } from "../state/store.ts";
 import { describeArgument } from "./arguments.ts";
 import type { GlobalTable } from "./global-table.ts";
 import { heldTopics, isInCycle } from "./held-topics.ts";
+import { type InputOrder, inputOrders } from "./input-order.ts";
 import { findLoops, type Loops } from "./loops.ts";
 import { Step, type TopicUse } from "./step.ts";
 import { checkStoreNames } from "./store-names.ts";
@@ -37,7 +38,12 @@ export interface Stage {
    */
   readonly convertingLoops: Loops["convertingLoops"];
   readonly timing: StageTiming;
+  /** By the name of each topic that the stage reads. */
+  readonly inputOrders: ReadonlyMap<string, InputOrder>;
 }
+
+/** A stage without the parts that depend on the other stages. */
+type BareStage = Omit<Stage, "timing" | "inputOrders">;
 
 export interface Plan {
   readonly stages: readonly Stage[];
@@ -66,7 +72,7 @@ export function planOf(program: Program): Plan {
   if (steps.length === 0) throw new OptionError("program", "Cannot run a program without streams");
   const topicNames = namesOf(steps);
   const loops = findLoops(steps);
-  const stages: Omit<Stage, "timing">[] = [];
+  const stages: BareStage[] = [];
   const placedSteps = new Set<Step>();
   for (const first of steps) {
     if (placedSteps.has(first)) continue;
@@ -86,8 +92,17 @@ export function planOf(program: Program): Plan {
     const name = topic === null ? undefined : topicNames.get(topic);
     return name !== undefined && held.has(name) ? name : undefined;
   });
+  const orders = inputOrders(
+    steps,
+    stages.map(({ sourceSteps }) => sourceSteps),
+    topicNames,
+  );
   return {
-    stages: stages.map((stage) => ({ ...stage, timing: timingOf(stage.steps, isInCycle(stage, held)) })),
+    stages: stages.map((stage) => ({
+      ...stage,
+      timing: timingOf(stage.steps, isInCycle(stage, held)),
+      inputOrders: new Map([...orders].filter(([topic]) => stage.sourceSteps.has(topic))),
+    })),
     topicNames,
     globalTables: new Set(steps.flatMap(({ looksIn }) => looksIn ?? [])),
     loopTopics: loops.topics,
@@ -119,7 +134,7 @@ function sameStage(first: Step, all: readonly Step[], names: Plan["topicNames"])
   return found;
 }
 
-function stageOf(steps: readonly Step[], names: Plan["topicNames"], convertingLoops: Loops["convertingLoops"]): Omit<Stage, "timing"> {
+function stageOf(steps: readonly Step[], names: Plan["topicNames"], convertingLoops: Loops["convertingLoops"]): BareStage {
   const reads = new Map<string, Step[]>();
   for (const step of steps) {
     const name = step.reads === null ? undefined : names.get(step.reads);

@@ -31,7 +31,9 @@ export function pendingInputs(
     const reason = waitOf(task);
     if (reason !== null) {
       const isReceiving = task.laggingInputs.some((lagging) => consumer.isReceiving(lagging));
-      return { topic, partition, progress: committedOffsets(task.inputs.map((each) => each.input)), reason, isReceiving };
+      const upstream = task.waitingInputs.map((each) => each.input.upstreamProgress);
+      const own = committedOffsets(task.inputs.map((each) => each.input));
+      return { topic, partition, progress: upstream.length === 0 ? own : `${own} after ${upstream.join()}`, reason, isReceiving };
     }
     // Records are processed in the order of their times, so a task may wait for its turn while others make progress.
     const uncommitted =
@@ -64,11 +66,13 @@ function ofUnopenedTask(restoring: readonly StoreRestorer[]): Pick<PendingInput,
 }
 
 /** Why a task cannot process its next record; null if it can. */
-function waitOf({ laggingInputs: [lagging], isAhead }: RunningTask): string | null {
+function waitOf({ laggingInputs: [lagging], waitingInputs: [waiting], isAhead }: RunningTask): string | null {
   if (isAhead) return "the task is far ahead of another one, and waits for it; check the lag and the logs of the other processes";
-  if (lagging === undefined) return null;
+  if (lagging === undefined)
+    return waiting === undefined
+      ? null
+      : `the next record of ${partitionName(waiting.input)} waits until earlier records have reached its join through a repartition topic; check the lag and the logs of all processes`;
   const name = partitionName(lagging);
   if (lagging.isPreparing) return `the next record of ${name} waits for its schema from the registry`;
-  if (lagging.isBeingFilled) return `the task waits until a table is copied to ${name}`;
   return `the records of ${name} do not arrive; it has no leader, or an open transaction`;
 }

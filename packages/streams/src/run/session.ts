@@ -26,7 +26,7 @@ import { SavedOffsets } from "./saved-offsets.ts";
 import { Standbys } from "./standbys.ts";
 import type { StoreRestorer } from "./store-restorer.ts";
 import { withStuckTopicErrors } from "./stuck-topics.ts";
-import { awaitTableCopy } from "./table-copy.ts";
+import { TableWaits } from "./table-waits.ts";
 import type { Task } from "../task/task.ts";
 import { TaskOpener, type TaskOpenerOptions } from "./task-opener.ts";
 import { hasPartialTask, positionOf, Tasks } from "./tasks.ts";
@@ -72,6 +72,7 @@ export class Session implements AsyncDisposable {
   /** Advances the stream time of idle tasks with the clock (the option `idleAfter`). */
   readonly #idle: IdleTimeAdvancer;
   readonly #waiting: WaitingResults;
+  readonly #tableWaits: TableWaits;
   /** While records with old timestamps are processed, makes the other inputs wait briefly for an input that has run empty. */
   readonly #oldRecords: BacklogWait;
   /** Commits output, state changes and offsets, exactly once or at least once. */
@@ -155,6 +156,7 @@ export class Session implements AsyncDisposable {
     // With `idleAfter` the results come by themselves, so there is nothing to warn of.
     this.#waiting = new WaitingResults(clock, idleMs < Infinity ? null : (result) => options.dropped.warnOfWaiting(result));
     this.#oldRecords = new BacklogWait(clock);
+    this.#tableWaits = new TableWaits({ ottla, clock, id, layout, signal, onAdmitted: () => this.#tasks.wake(), onFailed: fail });
     this.#time = new SharedTime({
       ottla,
       clock,
@@ -322,23 +324,19 @@ export class Session implements AsyncDisposable {
     );
   }
 
-  /** Arranges the waits of an input: for the schemas of its records, and for the table that is copied to it. */
+  /** Makes an input wait for the schemas of its records. */
   #setUp(input: Input): void {
-    const { ottla, clock, settings, layout, codecs } = this.#options;
+    const { codecs } = this.#options;
     const { signal } = this.#ending;
-    const watch = (waiting: Promise<void> | null): Promise<void> | null => {
+    if (!codecs.needsPreparing(input.topic)) return;
+    input.prepare = (record) => {
+      const waiting = codecs.prepare(record, signal);
       waiting?.then(
         () => this.#tasks.wake(),
         (error: unknown) => (signal.aborted ? undefined : this.#fail(error)),
       );
       return waiting;
     };
-    if (codecs.needsPreparing(input.topic)) input.prepare = (record) => watch(codecs.prepare(record, signal));
-    const read = layout.inputs.get(input.topic);
-    const topic = read?.stage.sourceSteps.get(read.name)?.[0]?.reads?.copyOf;
-    if (topic === undefined) return;
-    const source = { topic, partitions: layout.inputs.get(topic)?.partitions ?? 0 };
-    void watch(awaitTableCopy({ ottla, clock, id: settings.id, source, input, signal }));
   }
 
   /** Restores the state of a task, and the source times that were committed with its offsets. */
@@ -381,6 +379,7 @@ export class Session implements AsyncDisposable {
       // change.
       if (tasks !== this.#tasks.all) continue;
       this.#oldRecords.update(tasks);
+      this.#tableWaits.update(tasks);
       const behind = tasks.flatMap((task) => task.laggingInputs);
       const nowMs = clock.monotonicMs();
       this.#idle.update(tasks);

@@ -122,9 +122,7 @@ export class Tasks {
     const needed = [...layout.inputs].filter(([, input]) => input.stage === stage && partition < input.partitions);
     const inputs = needed.flatMap(([topic, { name, isInternal }]) => {
       const input = this.#inputs.get(partitionName({ topic, partition }));
-      // `isReadFirst`: the topic is processed before the task's other inputs, whatever the timestamps. Every step that reads the topic must
-      // ask for that.
-      const isReadFirst = stage.sourceSteps.get(name)?.every(({ isReadFirst }) => isReadFirst) === true;
+      const isReadFirst = stage.inputOrders.get(name)?.isReadFirst === true;
       return input === undefined ? [] : [{ input, name, isReadFirst, isInternal }];
     });
     return inputs.length < needed.length ? null : { stage, partition, inputs };

@@ -1,7 +1,8 @@
 import type { GlobalTable } from "../program/global-table.ts";
 import { checkedKey } from "../program/keys.ts";
 import { type StreamRecord, withValue } from "../record.ts";
-import { Step } from "../program/step.ts";
+import { tryAwaitTable } from "../program/input-order.ts";
+import { Step, type TopicUse, unchanged } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
 import type { TableInternals } from "../program/table-internals.ts";
 import type { StepTime } from "../state/step-time.ts";
@@ -24,15 +25,19 @@ export interface StreamTableJoin extends LookupJoin {
    * Whether a record without a key is counted as dropped. False if the key comes from a user's function, which may return null on purpose.
    */
   readonly needsKey: boolean;
+  /** The internal topic in which the stream's records wait, if the table can only be computed after they have been processed. */
+  readonly queue: TopicUse;
 }
 
 /** Joins each record of a stream with the value that a table has for its key. */
-export function streamTableJoin({ kind, input, isOuter, pair, table, needsKey }: StreamTableJoin): Step {
+export function streamTableJoin({ kind, input: original, isOuter, pair, table, needsKey, queue }: StreamTableJoin): Step {
+  const input = tryAwaitTable(original, table.step) ? original : throughTopic(original, queue);
   // A versioned table has `former`: the steps that store its earlier values, so that a record is joined with the value at its timestamp.
   const { former = [] } = table;
   return new Step({
     kind,
-    inputs: [input, table.step, ...former.map(({ step }) => step)],
+    // As an input, the original stream stays in the join's stage, so that the queue has as many partitions as the stream.
+    inputs: [input, table.step, ...former.map(({ step }) => step), ...(input === original ? [] : [original])],
     recordInputs: [input],
     open(context) {
       const lookup = table.lookup(context);
@@ -51,6 +56,18 @@ export function streamTableJoin({ kind, input, isOuter, pair, table, needsKey }:
       };
     },
   });
+}
+
+/** Passes records through an internal topic, each in its own partition. */
+function throughTopic(input: Step, topic: TopicUse): Step {
+  const writer = new Step({
+    kind: "to",
+    inputs: [input],
+    writes: topic,
+    convert: unchanged,
+    open: ({ send, partition }) => ({ take: (record) => send(topic, record, partition) }),
+  });
+  return new Step({ kind: "from", reads: topic, after: writer, convert: unchanged, open: ({ forward }) => ({ take: forward }) });
 }
 
 export interface GlobalTableJoin extends LookupJoin {

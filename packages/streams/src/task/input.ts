@@ -1,5 +1,6 @@
 import type { ConsumerRecord, TopicPartition } from "@ottla/client";
 import type { UnreadBatch } from "@ottla/client/internal";
+import { OutOfOrderTimes } from "./out-of-order-times.ts";
 
 /**
  * Fetching a partition pauses when this many of its records or bytes are buffered, and resumes at half of that. While a program catches up,
@@ -50,8 +51,12 @@ export class Input implements TopicPartition {
    * `BacklogWait`.
    */
   isAwaited = false;
-  /** Whether the other inputs wait while this one is empty, because the program is still copying a table to it. */
-  isBeingFilled = false;
+  /** If the records wait for a table, those before this offset may be processed; see `TableWaits`. */
+  admittedUntil = 0;
+  /** Rises whenever the topics for which the records wait make progress. */
+  upstreamProgress = 0;
+  /** Filled only for a repartition topic that a join processes in timestamp order. */
+  readonly outOfOrder = new OutOfOrderTimes();
   /** Returns a promise if a record cannot be decoded yet. Until that resolves, the record counts as not fetched. */
   prepare: ((record: ConsumerRecord) => Promise<void> | null) | null = null;
   #isPreparing = false;
@@ -77,7 +82,7 @@ export class Input implements TopicPartition {
    * inputs then wait, because the expected records may have earlier timestamps than theirs.
    */
   get isBehind(): boolean {
-    return this.isEmpty && (this.isAwaited || this.isBeingFilled || this.#isPreparing || this.position < this.endOffset);
+    return this.isEmpty && (this.isAwaited || this.#isPreparing || this.position < this.endOffset);
   }
 
   get isFull(): boolean {

@@ -1,4 +1,5 @@
 import type { ConsumerRecord } from "@ottla/client";
+import type { InputOrder } from "../program/input-order.ts";
 import type { Input } from "./input.ts";
 import type { Task } from "./task.ts";
 
@@ -27,7 +28,15 @@ export class RunningTask {
   constructor(task: Task, inputs: readonly TaskInput[]) {
     this.task = task;
     this.inputs = inputs;
-    this.#heads = inputs.map((input) => new Head(task, input));
+    // Among equals the first head wins, so a table comes before the records that look up its values.
+    this.#heads = inputs
+      .map((input) => new Head(task, input))
+      .sort((one, other) => one.order.tableTopics.length - other.order.tableTopics.length);
+  }
+
+  /** The inputs whose next record waits until `TableWaits` admits it. */
+  get waitingInputs(): readonly TaskInput[] {
+    return this.#heads.flatMap((head) => (head.isWaiting ? head.from : []));
   }
 
   /** The inputs that are behind: their buffer is empty, but more records are expected; see {@link Input.isBehind}. */
@@ -57,7 +66,7 @@ export class RunningTask {
 
   /** Whether the task has processed nothing since it had this {@link recordCount}, and has no records ready or still to fetch. */
   isIdleSince({ recordCount }: { readonly recordCount: number }): boolean {
-    return this.nextMs === Infinity && !this.isBehind && this.recordCount === recordCount;
+    return this.nextMs === Infinity && !this.isBehind && this.waitingInputs.length === 0 && this.recordCount === recordCount;
   }
 
   /** Processes up to `maxRecords` records with times up to `untilMs`, the earliest first.
@@ -79,21 +88,28 @@ export class RunningTask {
    * next record may be the earliest.
    */
   #next(): Head | undefined {
-    let next: Head | undefined;
-    for (const head of this.#heads) {
-      const { input, isReadFirst } = head.from;
-      if (this.#heads.length > 1 && input.isBehind) return undefined;
-      if (input.isEmpty) continue;
-      if (isReadFirst) return head;
-      if (next === undefined || head.ms < next.ms) next = head;
-    }
-    return next;
+    const heads = this.#heads;
+    if (heads.length > 1) for (const { from } of heads) if (from.input.isBehind) return undefined;
+    const next = earliestOf(heads);
+    if (next === undefined || !next.isWaiting) return next;
+    // The wait may be for other inputs of this task, and would never end if they stood still too.
+    const isHeld = ({ from, order }: Head): boolean =>
+      heads.some((other) => other.isWaiting && (other.from === from || order.tableTopics.includes(other.from.name)));
+    const upstream = earliestOf(heads.filter((head) => head.order.isUpstream && !isHeld(head)));
+    return upstream && earliestOf(heads.filter((head) => head === upstream || upstream.order.tableTopics.includes(head.from.name)));
   }
+}
+
+function earliestOf(heads: readonly Head[]): Head | undefined {
+  let next: Head | undefined;
+  for (const head of heads) if (!head.from.input.isEmpty && (next === undefined || head.ms < next.ms)) next = head;
+  return next;
 }
 
 /** The next record of one input, and its event time. */
 class Head {
   readonly from: TaskInput;
+  readonly order: InputOrder;
   readonly #task: Task;
   /** Caches the time of the next record, so that it is extracted only once. */
   #cachedRecord: ConsumerRecord | null = null;
@@ -102,6 +118,12 @@ class Head {
   constructor(task: Task, from: TaskInput) {
     this.#task = task;
     this.from = from;
+    this.order = task.stage.inputOrders.get(from.name) as InputOrder;
+  }
+
+  get isWaiting(): boolean {
+    const { input } = this.from;
+    return this.order.wait !== null && (input.peek()?.offset ?? -1) >= input.admittedUntil;
   }
 
   /**
@@ -127,6 +149,7 @@ class Head {
       this.#cachedRecord = record;
       this.#cachedMs = this.#task.timeOf(name, record);
     }
-    return this.#cachedMs;
+    // A table's record counts as early as any behind it, which a stream would miss otherwise.
+    return Math.min(this.#cachedMs, input.outOfOrder.earliestMsFrom(input.position));
   }
 }

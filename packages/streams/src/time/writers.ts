@@ -12,7 +12,7 @@ export class HeldTopicWriters {
   readonly heldTopics: ReadonlySet<string>;
   /** The stages whose tasks publish notes: those that write held topics, and those that combine one with external topics. */
   readonly stages: ReadonlySet<Stage>;
-  /** Those of the {@link stages} that read no held topic, and so can run ahead of the others. */
+  /** Those of the {@link stages} that read no held topic and wait for no table, and so can run ahead of the others. */
   readonly firstStages: readonly Stage[];
   readonly #layout: Pick<TopicLayout, "inputs">;
   readonly #writers: ReadonlyMap<string, Stage>;
@@ -26,7 +26,9 @@ export class HeldTopicWriters {
     this.#allStages = plan.stages;
     const readers = plan.stages.filter((stage) => stage.timing.sources.length > 0 && plan.stages.some((other) => feeds(other, stage)));
     this.stages = new Set([...this.#writers.values(), ...readers]);
-    this.firstStages = [...this.stages].filter(({ sourceSteps }) => ![...sourceSteps.keys()].some((topic) => this.heldTopics.has(topic)));
+    this.firstStages = [...this.stages].filter(
+      ({ inputOrders }) => ![...inputOrders].some(([topic, { wait }]) => this.heldTopics.has(topic) || wait !== null),
+    );
     // Lists all tasks. The list of group members is empty, because it does not matter here who runs them.
     for (const task of ownedTasks([], layout.inputs)) {
       const tasks = this.#tasks.get(task.stage) ?? [];
