@@ -19,7 +19,7 @@ test("a task's state is restored only once its committed offset is known, which 
   const restored: number[] = [];
   const open = (_stage: Task["stage"], partition: number): Promise<Task> => {
     restored.push(partition);
-    return Promise.resolve({} as Task);
+    return Promise.resolve({ stage } as Task);
   };
   const tasks = new Tasks({ layout, open });
   /** Partition 0 begins at once; the consumer does not know yet where partition 1 does. */

@@ -1,6 +1,9 @@
+import { json } from "@ottla/client";
 import { memoryHost } from "@ottla/host";
 import { expect, test } from "vitest";
 import { waitingBatch } from "../testing/waiting-batch.test.kit.ts";
+import { stream } from "../dsl/stream.ts";
+import { planOf } from "../program/plan.ts";
 import { Input } from "../task/input.ts";
 import { BacklogWait } from "./old-records.ts";
 import { RunningTask } from "../task/running-task.ts";
@@ -9,7 +12,8 @@ import type { Task } from "../task/task.ts";
 /** A partition of a topic with a task of its own. */
 function partitionOf(topic: string, partition: number, isInternal = false) {
   const input = new Input({ topic, partition }, 0, 0);
-  const task = { process: () => {}, timeOf: (_, { timestamp }) => timestamp } as Pick<Task, "process" | "timeOf"> as Task;
+  const [stage] = planOf(stream(topic, json()).to("out")).stages;
+  const task = { stage, process: () => {}, timeOf: (_, { timestamp }) => timestamp } as Pick<Task, "stage" | "process" | "timeOf"> as Task;
   const running = new RunningTask(task, [{ input, name: topic, isReadFirst: false, isInternal }]);
   let offset = 0;
   return {

@@ -21,7 +21,7 @@ test("a partition that is revoked and assigned again while its state is being re
   restorations[0]?.fail(new Error("another copy has begun"));
   await first;
   expect(tasks.all).toEqual([]);
-  restorations[1]?.done({} as Task);
+  restorations[1]?.done({ stage } as Task);
   await second;
   expect(tasks.all).toHaveLength(1);
 });
