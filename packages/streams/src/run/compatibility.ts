@@ -5,6 +5,7 @@ import { describeContent, type StoreDefinition } from "../state/store.ts";
 import { LostTopicError } from "../errors.ts";
 import { checkOffsets } from "./lost-offsets.ts";
 import { checkMovedOffsets } from "./moved-offsets.ts";
+import { checkReplacedSteps, continuesOtherMethod, stepTopicEntries } from "./replaced-steps.ts";
 import { SavedOffsets } from "./saved-offsets.ts";
 import { warnOfChangedSteps } from "./warnings.ts";
 import { createProgramTopic, programTopic, readProgramTopic } from "../topics/program-topic.ts";
@@ -22,6 +23,8 @@ const MARKS_OFFSETS_KEY = "@marks-offsets";
 const INCARNATION_KEY = "@incarnation";
 /** Prefix of the keys for the ids that the input topics had when the program first read them. */
 const INPUT_TOPIC_PREFIX = "@read/";
+
+type Entry = readonly [key: string, value: string];
 
 export type CompatibilityOptions = Pick<ProcessParts, "ottla" | "clock" | "logger" | "plan" | "layout" | "id">;
 
@@ -42,8 +45,10 @@ export async function checkCompatibility(options: CompatibilityOptions, newIncar
   // A process records its state before it commits. So the offsets are fetched first, or its first commit could seem to lack that record.
   const committed = await ottla.admin().fetchGroupOffsets(id);
   let recorded = await readProgramTopic(ottla, id);
-  const record = async (entries: readonly (readonly [key: string, value: string])[]): Promise<void> => {
-    const added = entries.flatMap(([key, value]) => (recorded.has(key) ? [] : [{ key, value }]));
+  /** @param current entries that replace the recorded ones, while `entries` keep their first value */
+  const record = async (entries: readonly Entry[], current: readonly Entry[] = []): Promise<void> => {
+    const changed = [...entries.filter(([key]) => !recorded.has(key)), ...current.filter(([key, value]) => recorded.get(key) !== value)];
+    const added = changed.map(([key, value]) => ({ key, value }));
     if (added.length === 0) return;
     await using producer = ottla.producer();
     await producer.sendAll(programTopic<string>(id), added);
@@ -62,6 +67,7 @@ export async function checkCompatibility(options: CompatibilityOptions, newIncar
   checkStores(stores, recorded, id);
   for (const [name, topicId] of layout.ownTopicIds)
     if (!isSameTopicId(name, recorded.get(OWN_TOPIC_PREFIX + name) ?? topicId, topicId)) throw new LostTopicError(name, id);
+  await checkReplacedSteps(options, recorded);
   // Earlier versions did not record the ids of input topics.
   const hasInputIds = [...recorded.keys()].some((key) => key.startsWith(INPUT_TOPIC_PREFIX));
   const isNew = (name: string): boolean =>
@@ -73,14 +79,17 @@ export async function checkCompatibility(options: CompatibilityOptions, newIncar
 
   const lacksTopicIds = [...layout.changelogs.values()].some(({ ends }) => ends !== undefined);
   const incarnation = lacksTopicIds ? (recorded.get(INCARNATION_KEY) ?? newIncarnation()) : null;
-  await record([
-    ...stores.map((store) => [store.name, describeContent(store)] as const),
-    [FORMAT_KEY, FORMAT],
-    [MARKS_OFFSETS_KEY, "true"],
-    ...ownTopics,
-    ...Array.from(layout.externalTopicIds, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
-    ...(incarnation === null ? [] : [[INCARNATION_KEY, incarnation] as const]),
-  ]);
+  await record(
+    [
+      ...stores.map((store) => [store.name, describeContent(store)] as const),
+      [FORMAT_KEY, FORMAT],
+      [MARKS_OFFSETS_KEY, "true"],
+      ...ownTopics,
+      ...Array.from(layout.externalTopicIds, ([name, topicId]) => [INPUT_TOPIC_PREFIX + name, topicId] as const),
+      ...(incarnation === null ? [] : [[INCARNATION_KEY, incarnation] as const]),
+    ],
+    stepTopicEntries(plan, recorded),
+  );
   return incarnation;
 }
 
@@ -95,12 +104,14 @@ function checkStores(stores: readonly StoreDefinition[], recorded: ReadonlyMap<s
     );
   const changed = stores.flatMap((store) => {
     const [former, present] = [recorded.get(store.name), describeContent(store)];
-    return former === undefined || former === present ? [] : [`"${store.name}" was "${former}" and is now "${present}"`];
+    return former === undefined || former === present || continuesOtherMethod(store, former)
+      ? []
+      : [`"${store.name}" was "${former}" and is now "${present}"`];
   });
   if (changed.length > 0)
     throw new OptionError(
       "program",
-      `Cannot continue program "${id}", which has changed: ${changed.join("; ")}. Give each changed step a new name, as in count({ name: "…" }): it then starts empty, with the next records. Or give the program a new id to recompute everything`,
+      `Cannot continue program "${id}", which has changed: ${changed.join("; ")}. Give each changed step a new name, as in count({ name: "…" }), and delete its changelog topic unless its windows have changed: it then starts empty, with the next records. Or give the program a new id to recompute everything`,
     );
   for (const { name, follows = [] } of stores) {
     // A new store cannot be added if an upstream store whose whole history it needs already has state.
