@@ -173,7 +173,7 @@ test("a record that fails ends the program, is left out, or goes to a topic with
   expect(described?.configs).toMatchObject([{ value: "-1" }]);
 });
 
-test("when an input topic gets more partitions, a stateless program reads them and a stateful program fails", async () => {
+test("when an input topic gets more partitions, a stateless program reads them, and so does one that repartitions its records", async () => {
   await using rig = await counting({ logger: silentLogger });
   const { ottla, node } = rig;
   await using counter = await rig.start();
@@ -184,7 +184,7 @@ test("when an input topic gets more partitions, a stateless program reads them a
   await ottla.producer().send(words, { value: "new", partition: 2 });
   await using consumer = ottla.consumer({ assign: ["copies"], offsetReset: "earliest", count: 1 });
   for await (const { value } of consumer) expect(String(value)).toBe("new");
-  await expect(counter.finished).rejects.toThrow(/has 2 partitions, and the program's input now has 3.*new id/);
+  await expect.poll(() => counter.status.partitions.filter(({ topic }) => topic === "words")).toHaveLength(3);
 });
 
 test("a program whose store has changed its meaning is rejected under the same store name, and starts under a new name", async () => {

@@ -24,15 +24,24 @@ export const OWN_TOPIC_PREFIX = "@topic/";
  */
 export type StreamState = "tables" | "results";
 
-/** Adds the field that {@link streamStateOf} reads to the metadata of an offset. */
-export function withStreamState(metadata: string, state: StreamState | null): string {
+/**
+ * What state belongs to. The state of a `partition` is lost if its keys go to other partitions. If a topic's records are repartitioned
+ * before they reach any state, the state belongs only to the `application`, and the topic may get more partitions.
+ */
+type StateOwner = "partition" | "application";
+
+const REPARTITIONED_FIELD = "streams-repartitioned";
+
+/** Adds the fields that {@link streamStateOf} reads to the metadata of an offset. */
+export function withStreamState(metadata: string, state: StreamState | null, owner: StateOwner = "partition"): string {
   if (state === null) return metadata;
-  return `${metadata === "" ? "" : `${metadata};`}streams-state=${state}`;
+  return [metadata, `streams-state=${state}`, owner === "partition" ? "" : REPARTITIONED_FIELD].filter((field) => field !== "").join(";");
 }
 
 /** @returns null for an offset that a consumer, a tool, a stateless application or version 0.1 has committed */
-export function streamStateOf(metadata: string): StreamState | null {
+export function streamStateOf(metadata: string, owner: StateOwner = "application"): StreamState | null {
   const fields = metadata.split(";");
+  if (owner === "partition" && fields.includes(REPARTITIONED_FIELD)) return null;
   return (["tables", "results"] as const).find((state) => fields.includes(`streams-state=${state}`)) ?? null;
 }
 

@@ -15,7 +15,7 @@ export function alterCommand(context: CommandContext): Command {
     .option("-p, --partitions <total>", "the new total number")
     .option(
       "--force",
-      "add partitions or set retention.ms even if that reorders or deletes waiting jobs, or leaves stale values in a compacted topic",
+      "add partitions or set retention.ms even if that reorders or deletes waiting jobs, ends a stream application, or leaves stale values in a compacted topic",
       false,
     )
     .option("-r, --replication-factor <count>", "the new number of replicas of each partition; changed without interrupting clients")

@@ -135,7 +135,7 @@ function AddPartitions({
       </p>
       <label class="check">
         <input type="checkbox" checked={force} onChange={(event) => setForce(event.currentTarget.checked)} /> Force: add them even if that
-        breaks the order of a share group's waiting jobs, or leaves stale values in a compacted topic
+        breaks the order of a share group's waiting jobs, ends a stream application, or leaves stale values in a compacted topic
       </label>
     </Dialog>
   );

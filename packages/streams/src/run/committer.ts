@@ -183,7 +183,16 @@ export class Committer {
     const inputs = tasks.flatMap((running) =>
       running.inputs.flatMap(({ input, name }) =>
         input.position !== input.committed || advanced.has(running)
-          ? [{ input, metadata: withStreamState(running.task.time.sources.metadataOf(name), this.#options.layout.state) }]
+          ? [
+              {
+                input,
+                metadata: withStreamState(
+                  running.task.time.sources.metadataOf(name),
+                  this.#options.layout.state,
+                  running.task.stage.stores.length > 0 ? "partition" : "application",
+                ),
+              },
+            ]
           : [],
       ),
     );

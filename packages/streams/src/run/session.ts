@@ -15,6 +15,7 @@ import { atLeastOnce, type Delivery, exactlyOnce } from "./delivery.ts";
 import { ChangedTopicError } from "../errors.ts";
 import { IdleTimeAdvancer } from "./idle-time.ts";
 import type { Input } from "../task/input.ts";
+import { growableTopics, watchForGrowth } from "../topics/grown-topics.ts";
 import { watchOwnTopics } from "../topics/lost-topics.ts";
 import { BacklogWait } from "./old-records.ts";
 import { Outbox } from "../task/outbox.ts";
@@ -269,6 +270,7 @@ export class Session implements AsyncDisposable {
    * @throws ProcessError of a record that fails; errors of the cluster */
   async run(): Promise<void> {
     this.#watchOwnTopics();
+    this.#watchForGrowth();
     const reading = this.#read();
     try {
       await Promise.all([reading, this.#work()]);
@@ -322,6 +324,13 @@ export class Session implements AsyncDisposable {
       (error) => this.#fail(error),
       () => {}, // the session has ended
     );
+  }
+
+  #watchForGrowth(): void {
+    const { ottla, clock, layout } = this.#options;
+    const { signal } = this.#ending;
+    if (this.#time.heldTopics.size === 0 || growableTopics(layout).length === 0) return;
+    watchForGrowth(ottla.admin(), clock, layout, signal).catch((error: unknown) => (signal.aborted ? undefined : this.#fail(error)));
   }
 
   /** Makes an input wait for the schemas of its records. */

@@ -5,6 +5,7 @@ import { type Input, partitionName } from "../task/input.ts";
 import type { ProcessParts } from "../task/process-parts.ts";
 import type { RunningTask, TaskInput } from "../task/running-task.ts";
 import { carriedSourceTime } from "../task/source-times.ts";
+import { checkNotGrown, growableTopics } from "../topics/grown-topics.ts";
 
 /** The pause between two requests for offsets doubles from the first value to the second. */
 const [MIN_POLL_MS, MAX_POLL_MS] = [10, 100];
@@ -72,7 +73,8 @@ export class TableWaits {
     const partitions = [...layout.inputs].flatMap(([topic, read]) =>
       read.name === name ? Array.from({ length: read.partitions }, (_, partition) => ({ topic, partition })) : [],
     );
-    const ends = await this.#endsOf(partitions);
+    const growable = growableTopics(layout).filter((topic) => topic === name);
+    const [ends] = await Promise.all([this.#endsOf(partitions), checkNotGrown(ottla.admin(), layout, growable, signal)]);
     const processedOf = (partition: TopicPartition): number => this.#processed.get(partitionName(partition)) ?? 0;
     const unfinished = (): TopicPartitionOffset[] => ends.filter((end) => processedOf(end) < end.offset);
     const advance = (to: TopicPartitionOffset): boolean => {

@@ -1,6 +1,6 @@
 import { type Admin, OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import { type StreamState, streamTopic } from "@ottla/protocol";
+import { ottlaCommand, type StreamState, streamTopic } from "@ottla/protocol";
 import { type Traits, traitsOf } from "@ottla/client/internal";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
@@ -116,8 +116,10 @@ export async function prepareTopics(
   const ownTopics = new Map<string, string>();
   const changelogs = new Map<string, Changelog>();
   for (const stage of stages) {
-    // A stage that reads only internal topics gets as many partitions as the program's largest input topic.
-    const partitions = partitionsOf(stage, counts) ?? Math.max(...counts.values());
+    // A stage that reads only internal topics begins with as many partitions as the program's largest input topic. It keeps that count if
+    // the input grows, because its keys then stay with their state.
+    const formerTopics = Array.from(stage.sourceSteps.keys(), prefixed).filter((name) => listed.has(name));
+    const partitions = partitionsOf(stage, counts) ?? (await partitionCountOfFirst(admin, formerTopics)) ?? Math.max(...counts.values());
     const needed: OwnTopic[] = [];
     for (const name of stage.sourceSteps.keys()) {
       // Only external topics have a count.
@@ -139,7 +141,7 @@ export async function prepareTopics(
         listed,
       );
     const existing = await createOwnTopics(ottla, needed);
-    checkPartitionCounts(existing, needed);
+    checkPartitionCounts(existing, needed, id);
     for (const topic of existing) ownTopics.set(topic.name, topic.id);
     const inForce = traits.mayRestrictTopicSettings ? await checkSettingsInForce(admin, clock, needed) : null;
     for (const store of stage.stores) {
@@ -197,14 +199,20 @@ function partitionsOf(stage: Stage, counts: ReadonlyMap<string, number>): number
   return largest.partitions;
 }
 
+/** @returns null without topics */
+async function partitionCountOfFirst(admin: Admin, [name]: readonly string[]): Promise<number | null> {
+  const [described] = name === undefined ? [] : await admin.describeTopics([name]);
+  return described?.partitions.length ?? null;
+}
+
 /** @throws OptionError if an existing topic has another partition count */
-function checkPartitionCounts(existing: readonly ExistingTopic[], topics: readonly OwnTopic[]): void {
+function checkPartitionCounts(existing: readonly ExistingTopic[], topics: readonly OwnTopic[], id: string): void {
   for (const [at, { name, partitions }] of existing.entries()) {
     const wanted = topics[at]?.partitions;
     if (partitions === wanted) continue;
     throw new OptionError(
       "id",
-      `Cannot use the topic "${name}" of this program: it has ${partitions} partitions, and the program's input now has ${wanted}. The existing results depend on the former partition count: run the program under a new id to recompute them`,
+      `Cannot use the topic "${name}" of this program: it has ${partitions} partitions, and the program's input now has ${wanted}. The existing results depend on the former partition count: to recompute them, give the program a new id, or run ${ottlaCommand("streams reset", [id])}`,
     );
   }
 }

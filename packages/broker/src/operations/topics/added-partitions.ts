@@ -6,6 +6,7 @@ import type { Components } from "../components.ts";
 import type { RequestContext } from "../context.ts";
 import { compactedKeysError } from "./compacted-keys.ts";
 import { orderedJobsError } from "./ordered-jobs.ts";
+import { streamStateError } from "./stream-state.ts";
 
 /** A retention of more than a year counts as keeping records forever. */
 const EXPIRY_MAX_MS = 366 * 86_400_000;
@@ -27,7 +28,8 @@ export async function addedPartitionsError(
   // A mirror must have the partitions of its source.
   if (isMirror(settings)) return null;
   const howToForce = `use the option force, which Kafka's protocol lacks, or run: ${ottlaCommand("topic alter", [name], ["--partitions", String(total), "--force"])}`;
-  const error = await orderedJobsError(components, context, topic, howToForce);
+  const error =
+    (await orderedJobsError(components, context, topic, howToForce)) ?? (await streamStateError(components, context, topic, howToForce));
   const staleValuesExpire = hasRetention(settings) && settings.retentionMs >= 0 && settings.retentionMs <= EXPIRY_MAX_MS;
   return error ?? (isCompacted(settings) && !staleValuesExpire ? await compactedKeysError(components, context, topic, howToForce) : null);
 }
