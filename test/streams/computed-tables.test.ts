@@ -1,5 +1,5 @@
 import { json, topic as topicOf } from "@ottla/client";
-import { type Program, stream, table, testProgram } from "@ottla/streams";
+import { type Program, stream, table, testProgram, tumbling } from "@ottla/streams";
 import { describe, expect, test } from "vitest";
 import { PROTOCOLS, simulated } from "./simulated.test.kit.ts";
 
@@ -128,6 +128,15 @@ const inTimeOrder: Record<string, () => Program> = {
   "a count of the stream itself": () => {
     const orders = stream("in", text).merge(stream("accounts", text));
     return orders.join(orders.groupBy((company) => company).count(), pair).to("out");
+  },
+  "a count of the stream itself, before a window": () => {
+    const orders = stream("in", text).merge(stream("accounts", text));
+    const joined = orders.join(orders.groupBy((company) => company).count(), (_, count) => count);
+    const windows = joined.group().window(tumbling(20, { grace: 0, emit: "on-close" }));
+    return windows
+      .reduce((sum, count) => sum + count)
+      .map((sum, { key, start }) => pair(`${key} ${start}`, sum))
+      .to("out");
   },
   "a count of a stream that is joined with a count of this one": () => {
     const [orders, accounts] = [stream("in", text), stream("accounts", text)];

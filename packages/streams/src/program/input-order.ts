@@ -94,7 +94,7 @@ const awaitedSources = new WeakMap<Step, readonly Step[]>();
  * @returns false if they would
  */
 export function tryAwaitTable(stream: Step, table: Step): boolean {
-  const own = sourcesOf(stream);
+  const own = lookupsBetween(stream, table).map(({ from }) => from);
   const awaited = new Set(sourcesBehind(sourcesOf(table)));
   for (const source of awaited) for (const other of awaitedSources.get(source) ?? []) awaited.add(other);
   const isOwn = (source: Step): boolean =>
@@ -106,8 +106,14 @@ export function tryAwaitTable(stream: Step, table: Step): boolean {
 
 function lookupsOf(step: Step): Lookup[] {
   const tables = step.inputs.filter((input) => input.table !== null && !step.recordInputs.includes(input));
-  const sources = tables.flatMap(sourcesOf);
-  return tables.length === 0 ? [] : sourcesOf(step).map((from) => ({ from, sources }));
+  return tables.flatMap((table) => lookupsBetween(step, table));
+}
+
+function lookupsBetween(stream: Step, table: Step): Lookup[] {
+  const [own, sources] = [sourcesOf(stream), sourcesOf(table)];
+  // If the stream comes from all sources of the table, each of their records updates the table before it looks values up.
+  const isInStep = sources.every((source) => own.includes(source));
+  return own.flatMap((from) => (isInStep && sources.includes(from) ? [] : { from, sources }));
 }
 
 /** A table that is copied to an internal topic is read before all other topics of its stage, as if it were read from its own topic. */

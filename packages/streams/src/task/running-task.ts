@@ -89,7 +89,11 @@ export class RunningTask {
    */
   #next(): Head | undefined {
     const heads = this.#heads;
-    if (heads.length > 1) for (const { from } of heads) if (from.input.isBehind) return undefined;
+    for (const head of heads) {
+      const { input, isReadFirst } = head.from;
+      if (heads.length > 1 && input.isBehind) return undefined;
+      if (isReadFirst && !input.isEmpty && head.order.wait === null && head.order.tableTopics.length === 0) return head;
+    }
     const next = earliestOf(heads);
     if (next === undefined || !next.isWaiting) return next;
     // The wait may be for other inputs of this task, and would never end if they stood still too.
