@@ -97,6 +97,7 @@ Unlike in Kafka, you need write permission on a topic to make it a dead-letter t
 - With replication factor 2, writes with \`acks=all\` stop while either broker is down. \`min.insync.replicas\` defaults to a majority, so that acknowledged records are on both disks, while Kafka's default is 1. Use replication factor 3.
 - \`max.compaction.lag.ms\` defaults to seven days, so that a deleted value does not stay for ever. Kafka has no limit by default.
 - Adding partitions to a compacted topic whose records do not expire within a year fails with \`POLICY_VIOLATION\`, because keys would leave stale values behind for good. \`ottla topic alter NAME --partitions N --force\` adds them anyway.
+- Adding partitions also fails with \`POLICY_VIOLATION\` if an [\`@ottla/streams\` application](../guides/streams-in-production.md#add-partitions-to-an-input-topic) keeps state for each of the topic's partitions. Kafka Streams applications are not checked.
 - \`max.message.bytes\` is at most 64 MiB, and a record has at most 10,000 headers.
 - A compressed batch whose offset deltas are not 0, 1, 2, … is rejected, where Kafka rewrites it. Some compressed batches are [stored unchecked](compression.md#unchecked-batches).
 - A duplicate is recognized among a producer's last five batches, as in Kafka, and usually also among its last five in each of four earlier leader epochs.

@@ -172,17 +172,25 @@ test.each(Object.entries(inTimeOrder))("a backlog that is joined with %s has the
   }),
 );
 
-test("a record finds an earlier change that lies behind a later one in the repartition topic", () =>
+test("a version without the join skips the records that the former version has processed after its committed offset", () =>
   simulated({}, async (scene) => {
-    await scene.ottla.admin().createTopic({ name: "accounts", partitions: 1, configs: { "retention.ms": "-1" } });
-    // The last record follows later ones in the repartition topic, as if a slower process had written it.
-    const companies = range(10).map((at) => `c${at}`);
-    await send(
-      scene,
-      "accounts",
-      companies.map((value, at) => ({ key: value, value, timestamp: FIRST_MS + (at < 9 ? 2_000 : 0) })),
-    );
-    await send(scene, "in", [{ key: "c9", value: "order", timestamp: FIRST_MS + 1_000 }]);
-    await using _app = await scene.start(stream("in", text).join(seatsOfStream(), pair).to("out"));
-    expect(await results(scene)).toEqual(["order: 1"]);
+    const counts = () =>
+      stream("in", text)
+        .groupBy((company) => company)
+        .reduce((all, company) => all + company, { name: "all" })
+        .to("out");
+    await (await scene.start(counts())).close();
+    await using producer = scene.ottla.producer();
+    const written = (value: string, writer: number) => ({
+      key: "c0",
+      value: JSON.stringify(value),
+      partition: 0,
+      headers: { "ottla.source-time": `0;${writer}` },
+    });
+    await producer.sendAll("p-all-input", [written("a", 0), written("b", 1), written("c", 1)]);
+    // The records of writer 1 before offset 2 are processed.
+    const progress = { topic: "p-all-input", partition: 0, offset: 0, metadata: "processed=0,,,2;streams-state=results" };
+    await scene.ottla.admin().commitGroupOffsets("p", [progress], { force: true });
+    await using _app = await scene.start(counts());
+    expect(await results(scene)).toEqual(["a", "ac"]);
   }));

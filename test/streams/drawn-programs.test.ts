@@ -1,6 +1,7 @@
 // `npm run suite streams` runs many more seeds.
 import { expect, test } from "vitest";
 import { type Case, FIRST_MS, HOUR_MS, KEYS, MAIN_TOPIC } from "./drawn/case.ts";
+import { drawChangingTables } from "./drawn/changing-tables.ts";
 import { drawBasicCase, drawCase, drawCaseWithPlainTables } from "./drawn/draw.ts";
 import { runLocally } from "./drawn/run-locally.ts";
 import { runOnCluster } from "./drawn/run-on-cluster.ts";
@@ -69,6 +70,14 @@ test.each(seedsUpTo(Math.floor(160 / stride)))(
 test.each(seedsUpTo(Math.ceil(16 / stride)))("a random program agrees with the reference on Kafka's protocol (seed %i)", async (seed) => {
   expect(await runOnCluster(drawCase(seed), "kafka")).toEqual([]);
 });
+
+test.each(seedsUpTo(Math.ceil(80 / stride)))(
+  "a random join with a computed table finds the changes up to each record's time, and no later ones (seed %i)",
+  async (seed) => {
+    const { drawn, subject, joins } = drawChangingTables(seed);
+    expect(await runOnCluster(drawn, seed % 5 === 0 ? "kafka" : "grpc", subject), JSON.stringify(joins)).toEqual([]);
+  },
+);
 
 test("random programs agree with the reference in `testProgram`", async () => {
   for (const seed of seedsUpTo(1_000 / stride))

@@ -70,7 +70,7 @@ function nameOf(key: Written["key"]): string {
 }
 
 /** Removes each of `others` once. */
-function without(lines: readonly string[], others: readonly string[]): string[] {
+export function without(lines: readonly string[], others: readonly string[]): string[] {
   const counts = new Map<string, number>();
   for (const line of others) counts.set(line, (counts.get(line) ?? 0) + 1);
   return lines.filter((line) => {

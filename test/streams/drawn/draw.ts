@@ -180,7 +180,7 @@ const drawKeyCount = (random: SeededRandom): number => 1 + random.below(KEYS.len
 const drawHours = (random: SeededRandom, max: number): number => (1 + random.below(max)) * HOUR_MS;
 const drawGrace = (random: SeededRandom): number => (random.below(2) === 0 ? 0 : drawHours(random, 6));
 
-function pick<T>(random: SeededRandom, choices: readonly T[]): T {
+export function pick<T>(random: SeededRandom, choices: readonly T[]): T {
   return choices[random.below(choices.length)] as T;
 }
 

@@ -72,6 +72,10 @@ export class DrawnProgram {
     this.parts.push(last.to(OUTPUT_TOPIC));
   }
 
+  get inputs(): string[] {
+    return [...this.sources.keys()];
+  }
+
   sourceOf(topic: string): Stream<number> {
     return this.sources.get(topic) as Stream<number>;
   }

@@ -37,10 +37,22 @@ const STABLE_MS = 2_000;
 /** Longer than it takes to write the input, so that no record is late because of it. */
 const IDLE_AFTER_MS = 10_000;
 
+/** The program that a case runs, and how its results are checked. */
+export interface Subject {
+  /** @param wait makes the calls of `mapAsync` take time */
+  program(wait: (ms: number) => Promise<void>): Pick<DrawnProgram, "parts" | "inputs" | "outputs" | "onRecord">;
+  /** @returns how the records differ from the expected ones */
+  check(written: readonly Written[]): string[];
+}
+
 /** Runs a case on simulated machines: one node, and a machine for each process.
  * @param protocol what the processes speak
  * @returns how the results differ from the rule, and the errors that have ended a process */
-export async function runOnCluster(drawn: Case, protocol: Protocol = "grpc"): Promise<string[]> {
+export async function runOnCluster(
+  drawn: Case,
+  protocol: Protocol = "grpc",
+  subject: Subject = { program: (wait) => new DrawnProgram(drawn, wait), check: checkerOf(drawn) },
+): Promise<string[]> {
   const driver = memoryHost({ seed: drawn.seed, hostName: "driver" });
   const host = memoryHost({ seed: drawn.seed, beside: driver, hostName: "node" });
   const config = { "node.id": 1, "data.dir": "/data", "grpc.listeners": BOOTSTRAP, "http.listeners": "", "node.listeners": "node:9095" };
@@ -51,16 +63,16 @@ export async function runOnCluster(drawn: Case, protocol: Protocol = "grpc"): Pr
   await driver.clock.run(
     Node.start({ host, config: { ...config, ...kafka, "controller.quorum.voters": "1@node:9095" }, logger: silentLogger, inspector }),
   );
-  return await driver.clock.run(drive(drawn, driver, protocol));
+  return await driver.clock.run(drive(drawn, subject, driver, protocol));
 }
 
-async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promise<string[]> {
+async function drive(drawn: Case, subject: Subject, driver: MemoryHost, protocol: Protocol): Promise<string[]> {
   const { clock, random } = driver;
   await using ottla = new Ottla({ bootstrap: BOOTSTRAP, host: driver, logger: silentLogger });
-  const { sources, outputs } = new DrawnProgram(drawn, () => Promise.resolve());
+  const { inputs, outputs } = subject.program(() => Promise.resolve());
   const configs = { "retention.ms": "-1" };
   await ottla.admin().createTopics([
-    ...[...sources.keys(), TABLE_TOPIC, GLOBAL_TOPIC, RATES_TOPIC, SHARES_TOPIC].map((name) => ({
+    ...[...inputs, TABLE_TOPIC, GLOBAL_TOPIC, RATES_TOPIC, SHARES_TOPIC].map((name) => ({
       name,
       partitions: drawn.partitions,
       configs,
@@ -85,7 +97,7 @@ async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promi
   while (sent < drawn.backlog) sent += await sendBatch(producer, batches.shift() ?? []);
 
   const errors: string[] = [];
-  const processes = Array.from({ length: drawn.processes }, (_, at) => new Process(drawn, driver, at, errors, protocol));
+  const processes = Array.from({ length: drawn.processes }, (_, at) => new Process(drawn, subject, driver, at, errors, protocol));
   const starting = Promise.all(processes.map((process) => process.start()));
   if (drawn.backlog === 0) await starting;
   const restarting = (async () => {
@@ -102,7 +114,7 @@ async function drive(drawn: Case, driver: MemoryHost, protocol: Protocol): Promi
   void consumer.run({
     eachRecord: ({ topic, key, value, timestamp }) => void written.push({ topic, key: keyOf(key ?? ""), value, timestamp }),
   });
-  const check = checkerOf(drawn);
+  const { check } = subject;
   const limitMs = clock.monotonicMs() + COMPLETE_WITHIN_MS;
   if (drawn.idles) await delay(clock, 1.5 * IDLE_AFTER_MS);
   while (check(written).length > 0 && clock.monotonicMs() < limitMs) await delay(clock, 500);
@@ -136,6 +148,7 @@ function keyOf(text: string): Written["key"] {
 /** A process of the program on a machine of its own, with its own pace. */
 class Process {
   readonly #case: Case;
+  readonly #subject: Subject;
   readonly #driver: MemoryHost;
   readonly #errors: string[];
   readonly #protocol: Protocol;
@@ -144,9 +157,10 @@ class Process {
   #networkDelayMs = 0;
   #onRecord: () => void = () => {};
 
-  constructor(drawn: Case, driver: MemoryHost, number: number, errors: string[], protocol: Protocol) {
+  constructor(drawn: Case, subject: Subject, driver: MemoryHost, number: number, errors: string[], protocol: Protocol) {
     this.#protocol = protocol;
     this.#case = drawn;
+    this.#subject = subject;
     this.#driver = driver;
     this.#errors = errors;
     this.#host = memoryHost({ seed: driver.random.below(2 ** 32), beside: driver, hostName: `process-${number}` });
@@ -159,7 +173,7 @@ class Process {
     const report = (error: unknown): void => void (host.crashed || this.#errors.push(`a process has ended: ${messageOf(error)}`));
     this.#networkDelayMs = [0, 1, 5, 20][random.below(4)] ?? 0;
     host.network.setFault({ delayMs: this.#networkDelayMs });
-    const program = new DrawnProgram(this.#case, (ms) => delay(host.clock, ms));
+    const program = this.#subject.program((ms) => delay(host.clock, ms));
     program.onRecord = () => this.#onRecord();
     const options = { id: "drawn", stateDirectory: STATE_DIRECTORY, commitInterval: [1, 100, 300][random.below(3)] ?? 1 };
     const cluster =

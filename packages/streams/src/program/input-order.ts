@@ -8,6 +8,8 @@ export interface InputOrder {
   readonly isReadFirst: boolean;
   /** The task's topics that update the tables in which the records look up values, directly or through further joins. */
   readonly tableTopics: readonly string[];
+  /** The task's topics whose earlier records must be processed first. */
+  readonly follows: readonly string[];
   /** null if the records wait for nothing. */
   readonly wait: UpstreamWait | null;
   /** Whether other records wait for these, so that the task must process them even while an earlier record of another input waits. */
@@ -21,105 +23,133 @@ export interface UpstreamWait {
   readonly filled: readonly string[];
 }
 
+export interface InputOrders {
+  /** By each topic that the program reads. */
+  readonly orders: ReadonlyMap<string, InputOrder>;
+  /** The repartition topics whose records are processed in time order instead of offset order; see `WriterQueues`. */
+  readonly sortedTopics: ReadonlySet<string>;
+  /** A join whose records would wait for themselves. The orders are of no use until it has got its {@link Step.queue}. */
+  readonly blockedJoin: Step | null;
+}
+
 /** A source step whose records look up values in a table, and the source steps of that table in the same stage. */
 interface Lookup {
+  readonly join: Step | null;
   readonly from: Step;
   readonly sources: readonly Step[];
 }
 
-/** @param stages the source steps of each stage, by topic
- * @returns the order of each topic that the program reads */
+/** The records of `topic` must not overtake earlier ones of the `others`, which are written from the topics `upstream`. */
+interface Rule {
+  readonly topic: string;
+  readonly others: readonly string[];
+  readonly upstream: readonly string[];
+  /** If false, it is enough to compare the records that have been fetched. */
+  readonly waits: boolean;
+}
+
+/** @param stages the source steps of each stage, by topic */
 export function inputOrders(
   steps: readonly Step[],
   stages: readonly ReadonlyMap<string, readonly Step[]>[],
   topicNames: ReadonlyMap<TopicUse, string>,
-): ReadonlyMap<string, InputOrder> {
+): InputOrders {
   const readers = new Map(stages.flatMap((stage) => [...stage]));
   const nameOf = ({ reads }: Step): string => topicNames.get(reads as TopicUse) as string;
-  const namesOf = (sources: readonly Step[]): string[] => [...new Set(sources.toSorted((a, b) => a.order - b.order).map(nameOf))];
+  const namesOf = (sources: readonly Step[]): string[] => [...new Set(sources.map(nameOf))];
+  const ruleOf = (from: Step, others: readonly Step[], waits: boolean): Rule => ({
+    topic: nameOf(from),
+    others: namesOf(others),
+    upstream: namesOf(sourcesBehind(others)),
+    waits,
+  });
   // Every step that reads a topic must ask for that.
   const asksToBeFirst = (source: Step): boolean => (readers.get(nameOf(source)) ?? []).every(({ isReadFirst }) => isReadFirst);
-
   const lookups = [...steps.flatMap(lookupsOf), ...stages.flatMap((stage) => copyLookupsOf([...stage.values()].flat(), asksToBeFirst))];
-  const tableSourcesOf = (topic: string): Step[] => lookups.flatMap(({ from, sources }) => (nameOf(from) === topic ? sources : []));
-  const streamsOf = (topic: string): Step[] => lookups.flatMap(({ from, sources }) => (namesOf(sources).includes(topic) ? from : []));
-  const withDependencies = (topics: readonly string[]): ReadonlySet<string> => {
-    const found = new Set(topics);
-    for (const sources of Iterator.from(found).map(tableSourcesOf))
-      for (const other of namesOf([...sources, ...sourcesBehind(sources)])) found.add(other);
-    return found;
-  };
-  const tableTopicsOf = (topic: string): string[] => {
-    const found = new Set(namesOf(tableSourcesOf(topic)));
-    for (const each of found) for (const other of namesOf(tableSourcesOf(each))) found.add(other);
-    return [...found];
-  };
-  const upstream = namesOf(lookups.flatMap(({ from, sources }) => (sources.some(isInternal) ? sourcesBehind([from, ...sources]) : [])));
-  const neededUpstream = withDependencies(upstream);
 
-  const readFirst = new Set(
-    lookups.flatMap(({ sources }) => {
-      // If a table's records return to its stage, as in a foreign-key join, their first pass is ahead of the stream. The rest must be too.
-      const returns = namesOf(sourcesBehind(sources)).some((topic) => namesOf(sources).includes(topic));
-      const isOfTables = (source: Step): boolean =>
-        [...stepsBefore([source])].every((step) => step.time === "unused" && (step.reads?.isInternal !== false || asksToBeFirst(step)));
-      return namesOf(sources.filter((source) => isInternal(source) && (returns || isOfTables(source))));
-    }),
+  // If a table's records return to its stage, as in a foreign-key join, their first pass is ahead of the stream. The rest must be too.
+  const returns = ({ sources }: Lookup): boolean => namesOf(sourcesBehind(sources)).some((topic) => namesOf(sources).includes(topic));
+  const isOfTables = (source: Step): boolean =>
+    [...stepsBefore([source])].every((step) => step.time === "unused" && (step.reads?.isInternal !== false || asksToBeFirst(step)));
+  const computedFirst = lookups.flatMap((lookup) =>
+    lookup.sources.filter((one) => isInternal(one) && (returns(lookup) || isOfTables(one))),
   );
+  const isReadFirst = (source: Step): boolean => computedFirst.includes(source) || asksToBeFirst(source);
 
-  const waitFor = (topic: string, sources: readonly Step[]): UpstreamWait | null => {
-    if (!sources.some(isInternal)) return null;
-    // Two topics must not wait for each other. `Stream.join` avoids most such cycles with an internal topic.
-    const awaited = namesOf(sourcesBehind(sources)).filter((other) => !withDependencies([other]).has(topic));
-    return { upstream: awaited, filled: namesOf(sources) };
+  // Each group has sources whose records must be processed in exact time order, although some of them lag in repartition topics. A table
+  // with `read: "by-time"` is in no group, because it keeps its former values.
+  const groups = lookups.flatMap((lookup) => {
+    const changing = returns(lookup) ? [] : lookup.sources.filter((source) => !isReadFirst(source) && source.table === null);
+    return changing.length === 0 ? [] : [[lookup.from, ...changing]];
+  });
+  const sorted = new Set<Step>();
+  // A topic can only be sorted if each task has written it in time order, so the sources of its writer are a further group.
+  for (const group of groups)
+    for (const source of group) {
+      if (!isInternal(source) || isReadFirst(source) || sorted.has(source)) continue;
+      sorted.add(source);
+      groups.push(sourcesOf(source.topicPeer as Step).filter((other) => !isReadFirst(other)));
+    }
+
+  const ofLookups = lookups.map(({ from, sources }) => ruleOf(from, sources, sources.some(isInternal)));
+  const blocked = lookups.findLast(({ join }, at) => (join?.queue ?? null) !== null && waitsForItself(ofLookups[at] as Rule, ofLookups));
+  const rules: Rule[] = ofLookups.map((rule) => ({
+    ...rule,
+    upstream: rule.upstream.filter((topic) => !waitsForItself({ ...rule, upstream: [topic] }, ofLookups)),
+  }));
+  for (const group of groups.filter((sources) => sources.some(isInternal)))
+    for (const rule of group.flatMap((one) => group.map((other) => ruleOf(one, [other], true)))) {
+      // A table cannot wait for a stream that is computed with it. The table then goes ahead.
+      const extended = [...rules, rule];
+      if (!extended.some((each) => waitsForItself(each, extended))) rules.push(rule);
+    }
+
+  const firstReaderOf = (topic: string): Step => readers.get(topic)?.[0] as Step;
+  const orderOf = (topic: string): InputOrder => {
+    const waiting = rules.filter((rule) => rule.topic === topic && rule.waits);
+    const upstream = [...new Set(waiting.flatMap((rule) => rule.upstream))].sort((a, b) => firstReaderOf(a).order - firstReaderOf(b).order);
+    const followed = (some: readonly Rule[]): string[] => [...reachedFrom([topic], some, ({ others }) => others)].slice(1);
+    return {
+      isReadFirst: isReadFirst(firstReaderOf(topic)),
+      tableTopics: followed(ofLookups),
+      follows: followed(rules),
+      wait: waiting.length === 0 ? null : { upstream, filled: [...new Set(waiting.flatMap(({ others }) => others))] },
+      isUpstream: rules.some((rule) => rule.upstream.includes(topic)),
+    };
   };
-
-  return new Map(
-    Array.from(readers, ([topic, [source]]) => {
-      const isReadFirst = readFirst.has(topic) || asksToBeFirst(source as Step);
-      // A table that is processed in timestamp order must not overtake a repartitioned stream either.
-      const streams = isReadFirst || neededUpstream.has(topic) || !isInternal(source as Step) ? [] : streamsOf(topic);
-      const wait = waitFor(topic, [...tableSourcesOf(topic), ...streams]);
-      return [topic, { isReadFirst, tableTopics: tableTopicsOf(topic), wait, isUpstream: upstream.includes(topic) }];
-    }),
-  );
+  return {
+    orders: new Map(Array.from(readers.keys(), (topic) => [topic, orderOf(topic)])),
+    sortedTopics: new Set(namesOf([...sorted])),
+    blockedJoin: blocked?.join ?? null,
+  };
 }
 
-/** The source steps for whose topics the records of a source step wait, because of the joins that were defined so far. */
-const awaitedSources = new WeakMap<Step, readonly Step[]>();
-
-/**
- * Notes that a stream is joined with a table, unless its records would then wait for themselves. They would if the table is computed from
- * the stream's topic through an internal topic, or from another stream that waits for this one.
- * @returns false if they would
- */
-export function tryAwaitTable(stream: Step, table: Step): boolean {
-  const own = lookupsBetween(stream, table).map(({ from }) => from);
-  const awaited = new Set(sourcesBehind(sourcesOf(table)));
-  for (const source of awaited) for (const other of awaitedSources.get(source) ?? []) awaited.add(other);
-  const isOwn = (source: Step): boolean =>
-    own.some((each) => each === source || (!isInternal(each) && !isInternal(source) && each.reads?.name === source.reads?.name));
-  if (awaited.values().some(isOwn)) return false;
-  for (const source of own) awaitedSources.set(source, [...(awaitedSources.get(source) ?? []), ...awaited]);
-  return true;
+/** Whether the topics for which a rule waits cannot be processed to their end before the rule's own topic is. */
+function waitsForItself({ topic, upstream }: Rule, rules: readonly Rule[]): boolean {
+  return reachedFrom(upstream, rules, (rule) => [...rule.others, ...rule.upstream]).has(topic);
 }
 
-function lookupsOf(step: Step): Lookup[] {
-  const tables = step.inputs.filter((input) => input.table !== null && !step.recordInputs.includes(input));
-  return tables.flatMap((table) => lookupsBetween(step, table));
+/** The given topics, followed by those to which the rules lead from them. */
+function reachedFrom(topics: readonly string[], rules: readonly Rule[], targetsOf: (rule: Rule) => readonly string[]): ReadonlySet<string> {
+  const found = new Set(topics);
+  for (const topic of found) for (const target of rules.filter((rule) => rule.topic === topic).flatMap(targetsOf)) found.add(target);
+  return found;
 }
 
-function lookupsBetween(stream: Step, table: Step): Lookup[] {
-  const [own, sources] = [sourcesOf(stream), sourcesOf(table)];
-  // If the stream comes from all sources of the table, each of their records updates the table before it looks values up.
-  const isInStep = sources.every((source) => own.includes(source));
-  return own.flatMap((from) => (isInStep && sources.includes(from) ? [] : { from, sources }));
+function lookupsOf(join: Step): Lookup[] {
+  const tables = join.inputs.filter((input) => input.table !== null && !join.recordInputs.includes(input));
+  return tables.flatMap((table) => {
+    const [own, sources] = [sourcesOf(join), sourcesOf(table)];
+    // If the stream comes from all sources of the table, each of their records updates the table before it looks values up.
+    const isInStep = sources.every((source) => own.includes(source));
+    return own.flatMap((from) => (isInStep && sources.includes(from) ? [] : { join, from, sources }));
+  });
 }
 
 /** A table that is copied to an internal topic is read before all other topics of its stage, as if it were read from its own topic. */
 function copyLookupsOf(stageSources: readonly Step[], isReadFirst: (source: Step) => boolean): Lookup[] {
   const sources = stageSources.filter(({ reads }) => reads?.copyOf !== undefined);
-  return sources.length === 0 ? [] : stageSources.flatMap((from) => (isReadFirst(from) ? [] : { from, sources }));
+  return sources.length === 0 ? [] : stageSources.flatMap((from) => (isReadFirst(from) ? [] : { join: null, from, sources }));
 }
 
 function isInternal({ reads }: Step): boolean {

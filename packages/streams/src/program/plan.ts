@@ -40,10 +40,12 @@ export interface Stage {
   readonly timing: StageTiming;
   /** By the name of each topic that the stage reads. */
   readonly inputOrders: ReadonlyMap<string, InputOrder>;
+  /** The repartition topics of the program whose records are processed in time order instead of offset order. */
+  readonly sortedTopics: ReadonlySet<string>;
 }
 
 /** A stage without the parts that depend on the other stages. */
-type BareStage = Omit<Stage, "timing" | "inputOrders">;
+type BareStage = Omit<Stage, "timing" | "inputOrders" | "sortedTopics">;
 
 export interface Plan {
   readonly stages: readonly Stage[];
@@ -92,16 +94,21 @@ export function planOf(program: Program): Plan {
     const name = topic === null ? undefined : topicNames.get(topic);
     return name !== undefined && held.has(name) ? name : undefined;
   });
-  const orders = inputOrders(
+  const { orders, sortedTopics, blockedJoin } = inputOrders(
     steps,
     stages.map(({ sourceSteps }) => sourceSteps),
     topicNames,
   );
+  if (blockedJoin !== null) {
+    blockedJoin.insertQueue();
+    return planOf(program);
+  }
   return {
     stages: stages.map((stage) => ({
       ...stage,
       timing: timingOf(stage.steps, isInCycle(stage, held)),
       inputOrders: new Map([...orders].filter(([topic]) => stage.sourceSteps.has(topic))),
+      sortedTopics,
     })),
     topicNames,
     globalTables: new Set(steps.flatMap(({ looksIn }) => looksIn ?? [])),

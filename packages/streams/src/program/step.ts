@@ -136,6 +136,8 @@ export interface StepOptions {
   readonly stores?: readonly StoreDefinition[];
   /** The global table in which the step looks up values. */
   readonly looksIn?: GlobalTable<unknown, unknown>;
+  /** For a join with a table: an internal topic in which the records of the first input can wait; see {@link Step.insertQueue}. */
+  readonly queue?: TopicUse;
   /** The step that writes the internal topic that this step reads. */
   readonly after?: Step;
   /**
@@ -158,11 +160,11 @@ let stepCount = 0;
  */
 export class Step {
   /** A serial number. A step has a higher one than its inputs. */
-  readonly order = stepCount++;
+  order = stepCount++;
   readonly kind: string;
-  readonly inputs: readonly Step[];
-  readonly recordInputs: readonly Step[];
-  readonly leadingInputs: readonly Step[];
+  inputs: readonly Step[];
+  recordInputs: readonly Step[];
+  leadingInputs: readonly Step[];
   readonly time: TimeUse;
   readonly reads: TopicUse | null;
   readonly isReadFirst: boolean;
@@ -178,6 +180,8 @@ export class Step {
   topicPeer: Step | null = null;
   /** The table whose changes this step emits; null for streams. */
   table: Table<unknown, unknown> | null = null;
+  /** The topic that {@link insertQueue} uses; null if the step has none, or uses it already. */
+  queue: TopicUse | null;
 
   constructor(options: StepOptions) {
     const { kind, inputs = [], reads, timeOf, isReadFirst = false, writes, stores = [], looksIn, after, convert, open } = options;
@@ -194,10 +198,33 @@ export class Step {
     this.looksIn = looksIn ?? null;
     this.convert = convert ?? null;
     this.open = open;
+    this.queue = options.queue ?? null;
     if (writes !== undefined) for (const input of inputs) input.outputs.push(this);
     if (after === undefined) return;
     this.topicPeer = after;
     after.topicPeer = this;
+  }
+
+  /**
+   * Passes the records of the first input through {@link queue}, each in its own partition. A join needs that if its table can only be
+   * computed after those records have been read, which only the whole program shows.
+   */
+  insertQueue(): void {
+    const [input, ...tables] = this.inputs as [Step, ...Step[]];
+    const topic = this.queue as TopicUse;
+    const writer = new Step({
+      kind: "to",
+      inputs: [input],
+      writes: topic,
+      convert: unchanged,
+      open: ({ send, partition }) => ({ take: (record) => send(topic, record, partition) }),
+    });
+    const reader = new Step({ kind: "from", reads: topic, after: writer, convert: unchanged, open: ({ forward }) => ({ take: forward }) });
+    [writer.order, reader.order] = [this.order - 0.5, this.order - 0.25];
+    // As an input, the original stream stays in this step's stage, so that the queue has as many partitions as the stream.
+    this.inputs = [reader, ...tables, input];
+    this.recordInputs = this.leadingInputs = [reader];
+    this.queue = null;
   }
 }
 

@@ -180,31 +180,27 @@ export class Committer {
    * unchanged offsets makes the group reject the transaction if another process now owns the task's partitions
    */
   async #offsetsOf(tasks: readonly RunningTask[], advanced: ReadonlySet<RunningTask>): Promise<InputOffset[]> {
-    const inputs = tasks.flatMap((running) =>
-      running.inputs.flatMap(({ input, name }) =>
-        input.position !== input.committed || advanced.has(running)
-          ? [
-              {
-                input,
-                metadata: withStreamState(
-                  running.task.time.sources.metadataOf(name),
-                  this.#options.layout.state,
-                  running.task.stage.stores.length > 0 ? "partition" : "application",
-                ),
-              },
-            ]
-          : [],
-      ),
-    );
+    const inputs = tasks.flatMap((running) => {
+      // A sorted input can make progress while its position stays.
+      const hasProcessed = running.recordCount > running.committedCount;
+      const hasChanged = (input: Input): boolean => input.position !== input.committed || (hasProcessed && input.sortingMetadata !== null);
+      return running.inputs.flatMap(({ input, name }) =>
+        hasChanged(input) || advanced.has(running) ? { input, name, task: running.task } : [],
+      );
+    });
     for (const { input } of inputs) if (input.isEmpty) await this.#options.skipOffsetGaps(input);
-    return inputs.map(({ input, metadata }) => ({
-      topic: input.topic,
-      partition: input.partition,
-      offset: input.position,
-      // The last field says that the application skips the dead letters of other groups. The client adds it to empty metadata by itself.
-      metadata: metadata === "" ? "" : `${metadata};${ONLY_FOR}`,
-      input,
-    }));
+    return inputs.map(({ input, name, task }) => {
+      const owner = task.stage.stores.length > 0 ? "partition" : "application";
+      const metadata = withStreamState(input.sortingMetadata ?? task.time.sources.metadataOf(name), this.#options.layout.state, owner);
+      return {
+        topic: input.topic,
+        partition: input.partition,
+        offset: input.position,
+        // The last field says that the application skips the dead letters of other groups. The client adds it to empty metadata by itself.
+        metadata: metadata === "" ? "" : `${metadata};${ONLY_FOR}`,
+        input,
+      };
+    });
   }
 
   /** Sends the output of the tasks. Waits if too many calls are in flight. */

@@ -47,7 +47,9 @@ function hasUnread(input: Input): boolean {
 }
 
 function committedOffsets(inputs: readonly Input[]): string | null {
-  return inputs.some(({ committed }) => committed >= 0) ? inputs.map(({ committed }) => committed).join() : null;
+  return inputs.some(({ committed }) => committed >= 0)
+    ? inputs.map(({ committed, sortingMetadata }) => `${committed}${sortingMetadata ?? ""}`).join()
+    : null;
 }
 
 /** Only a few tasks are restored at a time, so the others count each restore as progress. */

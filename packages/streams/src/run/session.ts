@@ -8,6 +8,7 @@ import { sharedCall } from "./shared-call.ts";
 import { SharedTime } from "./shared-time.ts";
 import { type WaitingResult, WaitingResults } from "../time/waiting-results.ts";
 import { Assignments } from "./assignments.ts";
+import { batchesFrom } from "./batches-from.ts";
 import { classicTaskAssignor } from "./classic-assignor.ts";
 import { requireNoSuccessor } from "./successor.ts";
 import { Committer } from "./committer.ts";
@@ -29,6 +30,7 @@ import type { StoreRestorer } from "./store-restorer.ts";
 import { withStuckTopicErrors } from "./stuck-topics.ts";
 import { TableWaits } from "./table-waits.ts";
 import type { Task } from "../task/task.ts";
+import { WriterQueues } from "../task/writer-queues.ts";
 import { TaskOpener, type TaskOpenerOptions } from "./task-opener.ts";
 import { hasPartialTask, positionOf, Tasks } from "./tasks.ts";
 import { warnOfSavedOffsets, warnUser } from "./warnings.ts";
@@ -348,16 +350,30 @@ export class Session implements AsyncDisposable {
     };
   }
 
-  /** Restores the state of a task, and the source times that were committed with its offsets. */
+  /** Restores the state of a task, and what was committed with its offsets: source times, and the progress in sorted topics. */
   async #openTask(stage: Stage, partition: number): Promise<Task> {
+    const { ottla, layout } = this.#options;
+    const { signal } = this.#ending;
+    const timed = new Set(stage.timing.sources.flatMap(({ reads }) => reads?.name ?? []));
+    const inputs = [...layout.inputs].flatMap(([topic, read]) => {
+      const input = read.stage === stage && (read.isInternal || timed.has(topic)) ? this.#tasks.find({ topic, partition }) : undefined;
+      return input === undefined ? [] : { ...read, input };
+    });
     const task = await this.#opener.open(stage, partition);
-    const topics = new Set(stage.timing.sources.flatMap(({ reads }) => reads?.name ?? []));
-    const inputs = Array.from(topics, (topic) => ({ topic, partition })).filter((input) => this.#tasks.find(input) !== undefined);
     if (inputs.length === 0) return task;
-    const committed = (await this.#fetchOffsets(inputs)).filter((each) => each.partition === partition);
-    for (const input of inputs) {
-      const metadata = committed.find(({ topic }) => topic === input.topic)?.metadata ?? this.#savedOffsets?.metadataOf(input);
-      task.time.sources.restore(input.topic, metadata ?? "");
+    const committed = await this.#fetchOffsets(inputs.map(({ input }) => ({ topic: input.topic, partition })));
+    for (const { input, name, isInternal } of inputs) {
+      const { topic } = input;
+      const found = committed.find((each) => each.topic === topic && each.partition === partition);
+      const metadata = found?.metadata ?? this.#savedOffsets?.metadataOf(input) ?? "";
+      if (!isInternal) task.time.sources.restore(topic, metadata);
+      // An earlier version of the program may have sorted a topic that this one does not.
+      else if (stage.sortedTopics.has(name) || WriterQueues.hasProcessedRecords(metadata))
+        input.sort({
+          queues: new WriterQueues(input.position, metadata),
+          readFrom: (offset) => batchesFrom(ottla, [{ topic, partition, offset }], signal),
+          onFailed: (error) => (signal.aborted || this.#tasks.find(input) !== input ? undefined : this.#fail(error)),
+        });
     }
     return task;
   }
@@ -418,7 +434,7 @@ export class Session implements AsyncDisposable {
     // The consumer may have returned records from before `position` that `#read` has not buffered yet, and these must not be skipped. So
     // wait one turn of the event loop, in which `#read` buffers them, and move the input only if no records have arrived.
     await new Promise<void>((resolve) => this.#options.clock.soon(resolve));
-    if (input.isEmpty && !input.isPreparing && input.arrivalCount === arrivalCount) input.position = Math.max(input.position, position);
+    if (input.isEmpty && !input.isPreparing && input.arrivalCount === arrivalCount) input.skipTo(position);
   }
 
   /** Which topics belong to one stage, and which tasks this process could take over at once. */

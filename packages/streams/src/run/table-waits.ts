@@ -1,11 +1,11 @@
-import type { ConsumerRecord, TopicPartition, TopicPartitionOffset } from "@ottla/client";
+import type { TopicPartition, TopicPartitionOffset } from "@ottla/client";
 import { delay } from "@ottla/host";
 import type { UpstreamWait } from "../program/input-order.ts";
-import { type Input, partitionName } from "../task/input.ts";
+import { partitionName } from "../task/input.ts";
 import type { ProcessParts } from "../task/process-parts.ts";
 import type { RunningTask, TaskInput } from "../task/running-task.ts";
-import { carriedSourceTime } from "../task/source-times.ts";
 import { checkNotGrown, growableTopics } from "../topics/grown-topics.ts";
+import { batchesFrom } from "./batches-from.ts";
 
 /** The pause between two requests for offsets doubles from the first value to the second. */
 const [MIN_POLL_MS, MAX_POLL_MS] = [10, 100];
@@ -77,21 +77,21 @@ export class TableWaits {
     const [ends] = await Promise.all([this.#endsOf(partitions), checkNotGrown(ottla.admin(), layout, growable, signal)]);
     const processedOf = (partition: TopicPartition): number => this.#processed.get(partitionName(partition)) ?? 0;
     const unfinished = (): TopicPartitionOffset[] => ends.filter((end) => processedOf(end) < end.offset);
-    const advance = (to: TopicPartitionOffset): boolean => {
-      if (to.offset <= processedOf(to)) return false;
-      this.#processed.set(partitionName(to), to.offset);
-      return true;
-    };
-    let progressMs = clock.monotonicMs();
+    const advance = (to: TopicPartitionOffset): void => void this.#processed.set(partitionName(to), Math.max(to.offset, processedOf(to)));
+    let [progress, progressMs] = ["", clock.monotonicMs()];
     for (let pollMs = MIN_POLL_MS; unfinished().length > 0; pollMs = Math.min(2 * pollMs, MAX_POLL_MS)) {
       const committed = await ottla.admin().fetchGroupOffsets(id, unfinished().map(withoutOffset), { signal });
-      if (committed.filter(advance).length > 0) {
-        progressMs = clock.monotonicMs();
+      committed.forEach(advance);
+      // In a sorted topic, progress may show only in the metadata.
+      const present = committed.map(({ offset, metadata }) => `${offset} ${metadata}`).join();
+      // The wait of another topic may have found meanwhile that nothing is left.
+      const left = unfinished();
+      if (present !== progress) {
+        [progress, progressMs] = [present, clock.monotonicMs()];
         onProgress();
-      } else if (clock.monotonicMs() - progressMs >= STALLED_MS) {
-        const left = unfinished();
+      } else if (left.length > 0 && clock.monotonicMs() - progressMs >= STALLED_MS) {
         const positions = left.map((end) => ({ ...withoutOffset(end), offset: processedOf(end) }));
-        if ((await this.#areStable(left)) && !(await this.#hasRecordsFrom(positions))) for (const end of left) advance(end);
+        if ((await this.#areStable(left)) && !(await this.#hasRecordsFrom(positions))) left.forEach(advance);
         progressMs = clock.monotonicMs();
       }
       if (unfinished().length > 0) await delay(clock, pollMs, signal);
@@ -101,31 +101,7 @@ export class TableWaits {
   /** Makes tasks wait for the records that these partitions of one topic have now. */
   async #extendToEnd(inputs: readonly TaskInput[]): Promise<void> {
     const ends = new Map((await this.#endsOf(inputs.map(({ input }) => input))).map(({ partition, offset }) => [partition, offset]));
-    const endOf = ({ partition }: Input): number => ends.get(partition) ?? 0;
-    const inTimeOrder = inputs.flatMap(({ input, isInternal, isReadFirst }) => (isInternal && !isReadFirst ? input : []));
-    await this.#findOutOfOrder(inTimeOrder, endOf);
-    for (const { input } of inputs) input.endOffset = Math.max(input.endOffset, endOf(input));
-  }
-
-  /** Reads ahead in partitions of one repartition topic, whose buffers may be too small to show all their records. */
-  async #findOutOfOrder(all: readonly Input[], endOf: (input: Input) => number): Promise<void> {
-    const { clock, signal } = this.#options;
-    const startOf = ({ position, outOfOrder }: Input): number => Math.max(position, outOfOrder.endOffset);
-    const inputs = new Map(all.flatMap((input) => (startOf(input) < endOf(input) ? [[input.partition, input]] : [])));
-    if (inputs.size === 0) return;
-    const at = (offsetOf: (input: Input) => number): TopicPartitionOffset[] =>
-      Array.from(inputs.values(), (input) => ({ ...withoutOffset(input), offset: offsetOf(input) }));
-    for (let pollMs = MIN_POLL_MS; !(await this.#areStable(at(endOf))); pollMs = Math.min(2 * pollMs, MAX_POLL_MS))
-      await delay(clock, pollMs, signal);
-    for await (const records of this.#batchesFrom(at(startOf)))
-      for (const record of records) {
-        const { outOfOrder } = inputs.get(record.partition) as Input;
-        // The wait of another topic may be reading the same records.
-        if (record.offset < outOfOrder.endOffset) continue;
-        outOfOrder.add(record.offset, carriedSourceTime(record));
-        outOfOrder.endOffset = record.offset + 1;
-      }
-    for (const input of inputs.values()) input.outOfOrder.endOffset = Math.max(input.outOfOrder.endOffset, endOf(input));
+    for (const { input } of inputs) input.expectUntil(ends.get(input.partition) ?? 0);
   }
 
   /**
@@ -150,22 +126,8 @@ export class TableWaits {
   }
 
   async #hasRecordsFrom(positions: TopicPartitionOffset[]): Promise<boolean> {
-    for await (const records of this.#batchesFrom(positions)) if (records.length > 0) return true;
+    for await (const records of batchesFrom(this.#options.ottla, positions, this.#options.signal)) if (records.length > 0) return true;
     return false;
-  }
-
-  async *#batchesFrom(positions: TopicPartitionOffset[]): AsyncGenerator<readonly ConsumerRecord[]> {
-    await using consumer = this.#options.ottla.consumer({
-      assign: positions,
-      until: "end",
-      expectsOpenTransactions: true,
-      expectsDeletedRecords: true,
-      includesSentBack: true,
-    });
-    for await (const { records } of consumer.batches()) {
-      this.#options.signal.throwIfAborted();
-      yield records;
-    }
   }
 }
 

@@ -1,8 +1,7 @@
 import type { GlobalTable } from "../program/global-table.ts";
 import { checkedKey } from "../program/keys.ts";
 import { type StreamRecord, withValue } from "../record.ts";
-import { tryAwaitTable } from "../program/input-order.ts";
-import { Step, type TopicUse, unchanged } from "../program/step.ts";
+import { Step, type TopicUse } from "../program/step.ts";
 import { checkedSync } from "../program/synchronous.ts";
 import type { TableInternals } from "../program/table-internals.ts";
 import type { StepTime } from "../state/step-time.ts";
@@ -30,14 +29,13 @@ export interface StreamTableJoin extends LookupJoin {
 }
 
 /** Joins each record of a stream with the value that a table has for its key. */
-export function streamTableJoin({ kind, input: original, isOuter, pair, table, needsKey, queue }: StreamTableJoin): Step {
-  const input = tryAwaitTable(original, table.step) ? original : throughTopic(original, queue);
+export function streamTableJoin({ kind, input, isOuter, pair, table, needsKey, queue }: StreamTableJoin): Step {
   // A versioned table has `former`: the steps that store its earlier values, so that a record is joined with the value at its timestamp.
   const { former = [] } = table;
   return new Step({
     kind,
-    // As an input, the original stream stays in the join's stage, so that the queue has as many partitions as the stream.
-    inputs: [input, table.step, ...former.map(({ step }) => step), ...(input === original ? [] : [original])],
+    inputs: [input, table.step, ...former.map(({ step }) => step)],
+    queue,
     recordInputs: [input],
     open(context) {
       const lookup = table.lookup(context);
@@ -56,18 +54,6 @@ export function streamTableJoin({ kind, input: original, isOuter, pair, table, n
       };
     },
   });
-}
-
-/** Passes records through an internal topic, each in its own partition. */
-function throughTopic(input: Step, topic: TopicUse): Step {
-  const writer = new Step({
-    kind: "to",
-    inputs: [input],
-    writes: topic,
-    convert: unchanged,
-    open: ({ send, partition }) => ({ take: (record) => send(topic, record, partition) }),
-  });
-  return new Step({ kind: "from", reads: topic, after: writer, convert: unchanged, open: ({ forward }) => ({ take: forward }) });
 }
 
 export interface GlobalTableJoin extends LookupJoin {

@@ -1,6 +1,6 @@
 import type { ConsumerRecord, TopicPartition } from "@ottla/client";
 import type { UnreadBatch } from "@ottla/client/internal";
-import { OutOfOrderTimes } from "./out-of-order-times.ts";
+import type { WriterQueues } from "./writer-queues.ts";
 
 /**
  * Fetching a partition pauses when this many of its records or bytes are buffered, and resumes at half of that. While a program catches up,
@@ -16,6 +16,14 @@ export function partitionName({ topic, partition }: TopicPartition): string {
 
 /** A fetched batch whose `next` returns its records one by one, and null at the end. */
 type BufferedBatch = Pick<UnreadBatch, "recordCount" | "sizeBytes"> & { next(): ConsumerRecord | null };
+
+/** What an input needs to yield its records in time order. */
+export interface Sorting {
+  readonly queues: WriterQueues;
+  /** Yields the partition's records from an offset on. */
+  readFrom(offset: number): AsyncIterable<readonly ConsumerRecord[]>;
+  onFailed(error: unknown): void;
+}
 
 /** Buffers the fetched records of one partition until their task processes them. */
 export class Input implements TopicPartition {
@@ -35,7 +43,7 @@ export class Input implements TopicPartition {
   #bufferedBytes = 0;
   /** The end offset of the partition when it was assigned, or when its latest records arrived. */
   endOffset: number;
-  /** The offset of the next record to process; -1 until the consumer knows the start offset or the first record arrives. */
+  /** The offset before which all records are processed; -1 until the consumer knows the start offset or the first record arrives. */
   position: number;
   /**
    * The offset that this process has committed; -1 before its first commit. The first commit includes idle inputs too. That makes the
@@ -55,11 +63,14 @@ export class Input implements TopicPartition {
   admittedUntil = 0;
   /** Rises whenever the topics for which the records wait make progress. */
   upstreamProgress = 0;
-  /** Filled only for a repartition topic that a join processes in timestamp order. */
-  readonly outOfOrder = new OutOfOrderTimes();
   /** Returns a promise if a record cannot be decoded yet. Until that resolves, the record counts as not fetched. */
   prepare: ((record: ConsumerRecord) => Promise<void> | null) | null = null;
   #isPreparing = false;
+  /** null if records are processed in the order of their offsets. */
+  #sorting: Sorting | null = null;
+  /** A sorted input has no next record until it has fetched this far, because the earliest one may be the last. */
+  #requiredUntil = 0;
+  #isRefilling = false;
 
   constructor({ topic, partition }: TopicPartition, position: number, end: number) {
     this.topic = topic;
@@ -71,6 +82,11 @@ export class Input implements TopicPartition {
   /** Whether the input is empty only because its next record waits for {@link prepare}. */
   get isPreparing(): boolean {
     return this.#isPreparing;
+  }
+
+  /** A field for the metadata of the committed offset, which says what is processed after {@link position}; null unless sorted. */
+  get sortingMetadata(): string | null {
+    return this.#sorting?.queues.metadata ?? null;
   }
 
   get isEmpty(): boolean {
@@ -103,7 +119,30 @@ export class Input implements TopicPartition {
     }
     this.endOffset = Math.max(this.endOffset, highWatermark);
     this.arrivalCount++;
-    if (this.#record === null && !this.#isPreparing) this.#findNext();
+    if (this.#sorting !== null) this.#findEarliest(this.#sorting);
+    else if (this.#record === null && !this.#isPreparing) this.#findNext();
+  }
+
+  /** Makes an input of which no record is processed yet yield its records in time order. */
+  sort(sorting: Sorting): void {
+    this.#sorting = sorting;
+    if (this.#record !== null) sorting.queues.add(this.#record);
+    this.#findEarliest(sorting);
+  }
+
+  /** Makes the task wait for the records before this offset. */
+  expectUntil(offset: number): void {
+    this.endOffset = Math.max(this.endOffset, offset);
+    this.#requiredUntil = Math.max(this.#requiredUntil, offset);
+    if (this.#sorting !== null) this.#findEarliest(this.#sorting);
+  }
+
+  /** Tells an empty input that all records before this offset have been added. */
+  skipTo(offset: number): void {
+    const sorting = this.#sorting;
+    if (sorting === null) return void (this.position = Math.max(this.position, offset));
+    sorting.queues.fetchedUntil = Math.max(sorting.queues.fetchedUntil, offset);
+    this.#findEarliest(sorting);
   }
 
   peek(): ConsumerRecord | null {
@@ -113,6 +152,10 @@ export class Input implements TopicPartition {
   /** Removes the record that {@link peek} returns. */
   shift(): void {
     if (this.#record === null) return;
+    if (this.#sorting !== null) {
+      this.#sorting.queues.remove(this.#record);
+      return this.#findEarliest(this.#sorting);
+    }
     this.position = this.#record.offset + 1;
     this.#processedInBatch++;
     this.#bufferedRecords--;
@@ -125,6 +168,23 @@ export class Input implements TopicPartition {
     [this.#record, this.#isPreparing] = [null, true];
     const release = (): void => void ([this.#record, this.#isPreparing] = [record, false]);
     prepared.then(release, () => {}); // the owner of `prepare` reports the error
+  }
+
+  /** Moves all fetched records to the queues, which bound their memory by themselves, and advances to the earliest record. */
+  #findEarliest(sorting: Sorting): void {
+    const { queues, readFrom, onFailed } = sorting;
+    for (let batch = this.#batches.shift(); batch !== undefined; batch = this.#batches.shift())
+      for (let record = batch.next(); record !== null; record = batch.next()) queues.add(record);
+    this.#bufferedRecords = this.#bufferedBytes = 0;
+    this.position = queues.position;
+    this.#record = null;
+    if (this.#isRefilling || queues.fetchedUntil < this.#requiredUntil) return;
+    if (!queues.isStarved) return void (this.#record = queues.earliest());
+    this.#isRefilling = true;
+    queues.refill(readFrom).then(() => {
+      this.#isRefilling = false;
+      this.#findEarliest(sorting);
+    }, onFailed);
   }
 
   /** Advances to the next record, and discards exhausted batches. */

@@ -97,10 +97,12 @@ export class RunningTask {
     const next = earliestOf(heads);
     if (next === undefined || !next.isWaiting) return next;
     // The wait may be for other inputs of this task, and would never end if they stood still too.
-    const isHeld = ({ from, order }: Head): boolean =>
-      heads.some((other) => other.isWaiting && (other.from === from || order.tableTopics.includes(other.from.name)));
-    const upstream = earliestOf(heads.filter((head) => head.order.isUpstream && !isHeld(head)));
-    return upstream && earliestOf(heads.filter((head) => head === upstream || upstream.order.tableTopics.includes(head.from.name)));
+    const unblocking = heads.flatMap((head) => {
+      const { from, order } = head;
+      if (!order.isUpstream || from.input.isEmpty) return [];
+      return earliestOf(heads.filter((other) => other === head || order.follows.includes(other.from.name))) ?? [];
+    });
+    return earliestOf(unblocking.filter(({ isWaiting }) => !isWaiting));
   }
 }
 
@@ -153,7 +155,6 @@ class Head {
       this.#cachedRecord = record;
       this.#cachedMs = this.#task.timeOf(name, record);
     }
-    // A table's record counts as early as any behind it, which a stream would miss otherwise.
-    return Math.min(this.#cachedMs, input.outOfOrder.earliestMsFrom(input.position));
+    return this.#cachedMs;
   }
 }

@@ -6,17 +6,23 @@ import type { Step } from "../program/step.ts";
 
 /**
  * Carries the source time through an internal topic, as decimal text. It is the last header, and is left out if the source time is the
- * timestamp.
+ * timestamp. In a sorted topic (see `WriterQueues`) each record has it, and a semicolon and the writing task's partition follow the time.
  */
 const HEADER = "ottla.source-time";
 /** The first field in the metadata of a committed offset is this prefix, and the source time of each step that reads the partition. */
 const METADATA_PREFIX = "source-time=";
 
-/** The headers of a record for an internal topic. */
-export function withSourceTime(headers: readonly RecordHeader[], timestamp: number, sourceMs: number): readonly RecordHeader[] {
+/** The headers of a record for an internal topic.
+ * @param writer the partition of the writing task, if the topic is sorted */
+export function withSourceTime(
+  headers: readonly RecordHeader[],
+  timestamp: number,
+  sourceMs: number,
+  writer: number | null = null,
+): readonly RecordHeader[] {
   // A user's header with the same name must not be the last one, or the reader would remove it.
-  if (sourceMs <= timestamp && headers.at(-1)?.key !== HEADER) return headers;
-  return [...headers, { key: HEADER, value: Buffer.from(String(sourceMs)) }];
+  if (writer === null && sourceMs <= timestamp && headers.at(-1)?.key !== HEADER) return headers;
+  return [...headers, { key: HEADER, value: Buffer.from(writer === null ? String(sourceMs) : `${sourceMs};${writer}`) }];
 }
 
 /** The headers that the writer of an internal topic has passed to {@link withSourceTime}. */
@@ -27,8 +33,16 @@ export function withoutSourceTime(headers: readonly RecordHeader[]): readonly Re
 /** The source time of a record of an internal topic. */
 export function carriedSourceTime({ headers, timestamp }: Pick<ConsumerRecord, "headers" | "timestamp">): number {
   const last = headers.at(-1);
-  const ms = last?.key === HEADER ? Number(String(last.value)) : timestamp;
+  const ms = last?.key === HEADER ? parseFloat(String(last.value)) : timestamp;
   return ms > timestamp ? ms : timestamp;
+}
+
+/** The partition of the task that has written a record of an internal topic; null if the record does not say. */
+export function carriedWriter({ headers }: Pick<ConsumerRecord, "headers">): number | null {
+  const last = headers.at(-1);
+  const text = last?.key === HEADER ? String(last.value) : "";
+  const at = text.indexOf(";");
+  return at < 0 ? null : Number(text.slice(at + 1));
 }
 
 /** The latest source time that each source step of a task has read. Two steps that read one topic may define its time differently. */

@@ -332,7 +332,8 @@ export class Task implements Stores {
     const isTimed = topic.isInternal && this.stage.timing.timedOutputs.includes(name);
     if (isTimed) this.#current.hasReachedTimedStep = true;
     const sourceMs = isTimed ? this.#current.sourceMs : 0;
-    const headers = topic.isInternal ? withSourceTime(record.headers, timestamp, sourceMs) : record.headers;
+    const writer = topic.isInternal && this.stage.sortedTopics.has(name) ? this.partition : null;
+    const headers = topic.isInternal ? withSourceTime(record.headers, timestamp, sourceMs, writer) : record.headers;
     const output: { -readonly [Name in keyof Output]: Output[Name] } = {
       topic: name,
       isInternal: topic.isInternal,
