@@ -26,7 +26,7 @@ export async function counting(partitions = 1) {
   const stateDirectory = join(node.directory, "state");
   const start = () => run(counts, { bootstrap: node.bootstrap, id: "program", stateDirectory, logger });
   const app = await start();
-  const send = (value = "a") => ottla.producer().send(letters, { value });
+  const send = (value = "a") => ottla.producer().send(letters, { value, partition: 0 });
   await send();
   await expect.poll(() => app.store(counts).get("a")).toBe(1);
   return {

@@ -14,11 +14,12 @@ test("a deleted input topic is logged, and read again once it is recreated", asy
   await expect.poll(() => rig.app.store(rig.counts).get("a")).toBe(2);
 });
 
-test("a program that counts by key ends when its input is made again with fewer partitions", async () => {
+test("counts behind groupBy continue when the input is recreated with fewer partitions", async () => {
   await using rig = await counting(2);
   await rig.admin.deleteTopics([letters.name]);
   await rig.create(letters);
-  await expect(rig.app.finished).rejects.toMatchObject({ name: "OptionError", option: "id" });
+  await rig.send();
+  await expect.poll(() => rig.app.store(rig.counts).get("a")).toBe(2);
 });
 
 test("a program with several inputs goes on once all of them are there again", async () => {
