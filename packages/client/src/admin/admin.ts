@@ -227,8 +227,9 @@ export class Admin {
   /**
    * Raises the number of partitions to `total`. Afterwards keys go to other partitions than before.
    * @param options `ifTopicId` as in {@link DeleteRecordsBefore.ifTopicId}
-   * @throws AdminError POLICY_VIOLATION while a share group with `share.order=key` has unfinished jobs in the topic, or the topic is
-   *   compacted and has records, unless `force` is set. Kafka's protocol cannot carry `force`.
+   * @throws AdminError POLICY_VIOLATION while a share group with `share.order=key` has unfinished jobs in the topic, a stream
+   *   application keeps state for each of its partitions, or the topic is compacted and has records, unless `force` is set. Kafka's
+   *   protocol cannot carry `force`.
    */
   async createPartitions(
     topic: string,
