@@ -1,8 +1,11 @@
-import type { Ottla } from "@ottla/client";
+import { type Acl, type ConsumerRecord, type GroupConsumerOptions, json, type Ottla, topic, UnrecoverableError } from "@ottla/client";
+import { delay } from "@ottla/host";
 import type { Settings } from "@ottla/node";
 import { sendBack } from "@ottla/records";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { SimulatedNodes } from "../rigs/simulated-nodes.ts";
+
+const typed = topic("payments", json<number>());
 
 const SECURED = {
   listeners: "SASL_PLAINTEXT://node-1:9092",
@@ -12,11 +15,12 @@ const SECURED = {
   "super.users": "User:admin",
 };
 
-/** Those of docs/reference/groups.md, except for the groups. */
+/** Those of docs/reference/groups.md. */
 const PERMISSIONS = [
   ["topic", "ottla-send-back", ["create", "read", "write"]],
   ["topic", "failed", ["read"]],
   ["topic", "orders", ["read", "write", "describeConfigs"]],
+  ["group", "ottla-send-back.failed", ["describe"]],
   ["transactionalId", "ottla-send-back.failed", ["write"]],
 ] as const;
 
@@ -27,13 +31,16 @@ async function shop(values: readonly string[], settings?: Settings) {
   await nodes.start([1], [1], settings);
   const ottla = nodes.client("node-1:9093", settings === SECURED ? { user: "admin", password: "pencil" } : {});
   const run = <T>(promise: Promise<T>): Promise<T> => nodes.clock.run(promise);
-  const drain = async (group: string, { isBroken = false } = {}): Promise<string[]> => {
+  const drain = async (
+    group: string,
+    { isBroken = false, client = ottla, topics = ["orders"] as string[] | RegExp } = {},
+  ): Promise<string[]> => {
     const found: string[] = [];
     const eachRecord = ({ value }: { value: unknown }): void => {
       if (isBroken) throw new Error("on purpose");
       found.push(String(value));
     };
-    const consumer = ottla.consumer({ group, topics: ["orders"], until: "end" });
+    const consumer = client.consumer({ group, topics, until: "end" });
     await run(consumer.run({ deadLetterTopic: "failed", eachRecord }).then(() => consumer.close()));
     return found;
   };
@@ -45,15 +52,7 @@ async function shop(values: readonly string[], settings?: Settings) {
   return { nodes, ottla, run, drain };
 }
 
-const send = (ottla: Ottla, { force = false } = {}) =>
-  sendBack(ottla, "failed", { again: false, force, signal: new AbortController().signal });
-
-test("a group that was reset is still known to skip the dead letters of others", { tags: "slow" }, async () => {
-  const { ottla, run, drain } = await shop(["tea"]);
-  await run(ottla.admin().resetGroupOffsets("billing", ["orders"], "beginning"));
-  await run(send(ottla));
-  expect(await drain("billing")).toEqual(["tea"]);
-});
+const send = (ottla: Ottla, options = {}) => sendBack(ottla, "failed", { again: false, signal: new AbortController().signal, ...options });
 
 test("what the first format of the memory topic lists is not sent again", { tags: "slow" }, async () => {
   const { ottla, run, drain } = await shop(["a", "b", "c", "d"]);
@@ -68,184 +67,134 @@ test("what the first format of the memory topic lists is not sent again", { tags
   expect(await drain("mail")).toEqual(["b", "d"]);
 });
 
-test("a consumer commits although the cluster allows no metadata in offsets", { tags: "slow" }, async () => {
-  const { drain } = await shop(["tea"], { "offset.metadata.max.bytes": 0 });
-  expect(await drain("billing")).toEqual([]);
-});
-
-describe.each([
-  ["gRPC", "node-1:9093"],
-  ["Kafka's protocol", "node-1:9092"],
-])("over %s", (_, bootstrap) => {
-  async function securedShop(visibleGroup: string) {
-    const { nodes, ottla, run, drain } = await shop(["tea"], SECURED);
-    const acls = [...PERMISSIONS, ["group", visibleGroup, ["describe"]] as const].flatMap(([resourceType, resource, operations]) =>
-      operations.map((operation) => ({ principal: "User:support", resourceType, resource, operation })),
-    );
-    await run(ottla.admin().createAcls(acls));
-    return { run, drain, support: nodes.client(bootstrap, { user: "support", password: "crayon" }) };
-  }
-
-  test("a user with the documented permissions sends a dead letter back to its group", { tags: "slow" }, async () => {
-    const { run, drain, support } = await securedShop("*");
-    await run(send(support));
-    expect([await drain("mail"), await drain("billing")]).toEqual([["tea"], []]);
-  });
-
-  test("a user who cannot see the groups needs force, and still reaches only the group that failed", { tags: "slow" }, async () => {
-    const { run, drain, support } = await securedShop("ottla-send-back.failed");
-    await expect(run(send(support))).rejects.toThrow(/^Nothing was sent back.*Describe on all groups/);
-    await run(send(support, { force: true }));
-    expect([await drain("mail"), await drain("billing")]).toEqual([["tea"], []]);
-  });
-
-  test("of two senders at once, one is told of the other, and each dead letter goes back once", { tags: "slow" }, async () => {
-    const { nodes, run, drain } = await shop(["tea", "jam"]);
-    const outcomes = await run(Promise.allSettled([send(nodes.client(bootstrap)), send(nodes.client(bootstrap))]));
-    const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [String(each.reason)] : []));
-    expect(errors).toEqual([expect.stringMatching(/Somebody else has begun to send back the dead letters of "failed"/)]);
-    expect(await drain("mail")).toEqual(["tea", "jam"]);
-  });
-});
-
-test("a consumer without a group skips a copy that is meant for a group", { tags: "slow" }, async () => {
-  const { ottla, run } = await shop(["tea"]);
-  await run(send(ottla));
-  const records = await run(Array.fromAsync(ottla.consumer({ assign: ["orders"], until: "end" })));
-  expect(records.map(({ offset }) => offset)).toEqual([0]);
-});
+test(
+  "a copy that release 0.2.0 has stored reaches only its group, without the header that would hide a new record",
+  { tags: "slow" },
+  async () => {
+    const { ottla, run, drain } = await shop(["tea"]);
+    await run(ottla.producer().send("orders", { value: "tea", headers: { trace: "7", "ottla-only-for": "orders mail" } }));
+    const [copy] = await run(Array.fromAsync(ottla.consumer({ group: "mail", topics: ["orders"], until: "end" })));
+    expect(copy?.headers.map(({ key }) => key)).toEqual(["trace"]);
+    expect(await drain("billing")).toEqual([]);
+    expect(await run(Array.fromAsync(ottla.consumer({ assign: ["orders"], until: "end" })))).toHaveLength(1);
+  },
+);
 
 test("a dead letter is not sent back to a deleted group, which would start over and read both", { tags: "slow" }, async () => {
   const { ottla, run, drain } = await shop(["tea"]);
-  await run(ottla.admin().deleteGroups(["mail", "billing"]));
-  await expect(run(send(ottla))).rejects.toThrow(/^Nothing was sent back.*"mail", which does not exist/);
+  await run(ottla.admin().deleteGroups(["mail"]));
+  expect((await run(send(ottla))).leftBehind).toEqual([expect.stringMatching(/0\/0.*"mail" does not exist.*--all-groups/)]);
   expect(await drain("mail")).toEqual(["tea"]);
 });
 
 describe.each([
   ["gRPC", "node-1:9093"],
   ["Kafka's protocol", "node-1:9092"],
-])("a reset after a send-back, over %s", { tags: "slow" }, (_, bootstrap) => {
-  const ORDERS = { topic: "orders", partition: 0 };
-  const REFUSAL = /"mail" would process.*twice.*offset 2 of orders-0/;
-
-  /** The originals have the offsets 0 and 1, and their copies 2 and 3. The later one is sent back first. */
-  async function repairedShop() {
-    const { nodes, ottla, run, drain } = await shop(["tea", "jam"]);
-    const { signal } = new AbortController();
-    for (const place of ["0/1", "0/0"]) await run(sendBack(ottla, "failed", { records: [place], again: false, force: false, signal }));
-    await drain("mail");
-    return { admin: nodes.client(bootstrap).admin(), run, drain };
-  }
-
-  test("is refused if the group would read an original and its copy, unless it is forced", async () => {
-    const { admin, run, drain } = await repairedShop();
-    await expect(run(admin.planGroupReset("mail", ["orders"], "beginning"))).rejects.toThrow(REFUSAL);
-    await expect(run(admin.resetGroupOffsets("mail", ["orders"], 1))).rejects.toThrow(REFUSAL);
-    await expect(run(admin.commitGroupOffsets("mail", [{ ...ORDERS, offset: 0 }]))).rejects.toThrow(REFUSAL);
-    expect(await drain("mail")).toEqual([]);
-    await run(admin.resetGroupOffsets("mail", ["orders"], "beginning", { force: true }));
-    expect(await drain("mail")).toEqual(["tea", "jam", "jam", "tea"]);
+])("over %s", { tags: "slow" }, (_, bootstrap) => {
+  const allow = (resourceType: Acl["resourceType"], resource: string, operation: Acl["operation"]): Acl => ({
+    principal: "User:support",
+    resourceType,
+    resource,
+    operation,
   });
 
-  test("replays each record once from the offset that the refusal names, or in a new group", async () => {
-    const { admin, run, drain } = await repairedShop();
-    await run(admin.resetGroupOffsets("mail", ["orders"], 2));
-    expect(await drain("mail")).toEqual(["jam", "tea"]);
-    expect(await drain("mail-2")).toEqual(["tea", "jam"]);
-  });
-
-  test("replays the copies once the originals are deleted", async () => {
-    const { admin, run, drain } = await repairedShop();
-    await run(admin.deleteRecords([{ ...ORDERS, before: 2 }]));
-    await run(admin.commitGroupOffsets("mail", [{ ...ORDERS, offset: 0 }]));
-    expect(await drain("mail")).toEqual(["jam", "tea"]);
-  });
-
-  test("is not refused for another group", async () => {
-    const { admin, run, drain } = await repairedShop();
-    await run(admin.resetGroupOffsets("billing", ["orders"], "beginning"));
-    expect(await drain("billing")).toEqual(["tea", "jam"]);
-  });
-});
-
-test("a user who may not read what was sent back can still reset a group", { tags: "slow" }, async () => {
-  const { nodes, ottla, run, drain } = await shop(["tea"], SECURED);
-  const resources = [
-    { resourceType: "topic", resource: "orders" },
-    { resourceType: "group", resource: "billing" },
-  ] as const;
-  await run(ottla.admin().createAcls(resources.map((each) => ({ ...each, principal: "User:support", operation: "read" }))));
-  await run(send(ottla));
-  await run(
-    nodes.client("node-1:9093", { user: "support", password: "crayon" }).admin().resetGroupOffsets("billing", ["orders"], "beginning"),
-  );
-  expect(await drain("billing")).toEqual(["tea"]);
-});
-
-describe.each([
-  ["gRPC", "node-1:9093"],
-  ["Kafka's protocol", "node-1:9092"],
-])("a user who may read only a group and its topic, over %s", { tags: "slow" }, (_, bootstrap) => {
-  async function shopOfMailTeam() {
+  test("a user with the documented permissions sends a dead letter back to its group", async () => {
     const { nodes, ottla, run, drain } = await shop(["tea"], SECURED);
-    const resources = [
-      { resourceType: "topic", resource: "orders" },
-      { resourceType: "group", resource: "mail" },
-    ] as const;
-    await run(ottla.admin().createAcls(resources.map((each) => ({ ...each, principal: "User:support", operation: "read" }))));
-    return { ottla, run, drain, admin: nodes.client(bootstrap, { user: "support", password: "crayon" }).admin() };
-  }
-
-  test("cannot make the group read an original and its copy, except by force", async () => {
-    const { ottla, run, drain, admin } = await shopOfMailTeam();
-    await run(send(ottla));
-    await run(ottla.producer().send("orders", { value: "jam" }));
-    expect(await drain("mail")).toEqual(["tea", "jam"]);
-    await expect(run(admin.resetGroupOffsets("mail", ["orders"], "beginning"))).rejects.toThrow(
-      /"mail" may process.*twice.*offset 1 of orders-0/,
+    await run(
+      ottla.admin().createAcls(PERMISSIONS.flatMap(([type, name, operations]) => operations.map((each) => allow(type, name, each)))),
     );
-    expect(await drain("mail")).toEqual([]);
-    await run(admin.resetGroupOffsets("mail", ["orders"], 2));
-    expect(await drain("mail")).toEqual(["jam"]);
-    await run(admin.resetGroupOffsets("mail", ["orders"], "beginning", { force: true }));
-    expect(await drain("mail")).toEqual(["tea", "tea", "jam"]);
+    await run(send(nodes.client(bootstrap, { user: "support", password: "crayon" })));
+    expect([await drain("mail"), await drain("billing")]).toEqual([["tea"], []]);
   });
 
-  test("cannot replay an original whose edited copy went to another partition, but can replay what follows it", async () => {
-    const { ottla, run, drain, admin } = await shopOfMailTeam();
-    await run(ottla.admin().createPartitions("orders", 2));
-    const { signal } = new AbortController();
-    const edited = { key: "d", value: "green tea", headers: [] };
-    await run(sendBack(ottla, "failed", { records: ["0/0"], edited, again: false, force: false, signal }));
-    await run(ottla.producer().send("orders", { value: "jam", partition: 0 }));
-    expect((await drain("mail")).toSorted()).toEqual(["green tea", "jam"]);
-    const rewind = (...offsets: number[]) =>
-      run(
-        admin.commitGroupOffsets(
-          "mail",
-          offsets.map((offset, partition) => ({ topic: "orders", partition, offset })),
-        ),
-      );
-    const refusal = /"mail" may process.*twice.*offset 0 of orders-1/;
-    await expect(rewind(0)).rejects.toThrow(refusal);
-    await run(ottla.producer().send("orders", { value: "ham", partition: 1 }));
-    expect(await drain("mail")).toEqual(["ham"]);
-    await expect(rewind(0, 1)).rejects.toThrow(refusal);
-    await rewind(1, 1);
-    expect((await drain("mail")).toSorted()).toEqual(["ham", "jam"]);
-  });
-
-  test("resets the group if nothing was ever sent back, which is all that the cluster tells of other topics", async () => {
-    const { ottla, run, drain, admin } = await shopOfMailTeam();
-    const errorOf = (topic: string) => run(admin.describeTopics([topic])).catch(({ error }: { error: string }) => error);
-    expect([await errorOf("ottla-send-back"), await errorOf("absent")]).toEqual([
-      "UNKNOWN_TOPIC_OR_PARTITION",
-      "TOPIC_AUTHORIZATION_FAILED",
-    ]);
-    await run(admin.resetGroupOffsets("mail", ["orders"], "beginning"));
-    expect(await drain("mail")).toEqual(["tea"]);
+  test("the ACLs of the original topic decide who may read a copy", async () => {
+    const { nodes, ottla, run, drain } = await shop(["tea"], SECURED);
     await run(send(ottla));
-    expect(await errorOf("ottla-send-back")).toBe("TOPIC_AUTHORIZATION_FAILED");
+    const client = nodes.client(bootstrap, { user: "support", password: "crayon" });
+    await run(ottla.admin().createAcls([allow("group", "mail", "read"), allow("topic", "orders", "read")]));
+    expect(await drain("mail", { client })).toEqual(["tea"]);
+    await run(ottla.admin().createAcls([allow("topic", "*", "read"), { ...allow("topic", "orders", "all"), deny: true }]));
+    const copies = client.consumer({ assign: ["ottla-sent-back.mail.orders"], until: "end" });
+    await expect(run(Array.fromAsync(copies))).rejects.toMatchObject({ error: "TOPIC_AUTHORIZATION_FAILED" });
   });
+
+  test("of two senders at once, one is told of the other, and each dead letter goes back once", async () => {
+    const { nodes, run, drain } = await shop(["tea", "jam"]);
+    const outcomes = await run(Promise.allSettled([send(nodes.client(bootstrap)), send(nodes.client(bootstrap))]));
+    const errors = outcomes.flatMap((each) => (each.status === "rejected" ? [String(each.reason)] : []));
+    expect(errors).toEqual([expect.stringMatching(/Somebody else has begun to send back the dead letters of "failed"/)]);
+    expect(await drain("mail")).toEqual(["tea", "jam"]);
+  });
+
+  test("a pattern reads the copies of its own group, and no others", async () => {
+    const { nodes, ottla, run, drain } = await shop(["tea"]);
+    await run(send(ottla));
+    const options = { client: nodes.client(bootstrap), topics: /orders/ };
+    expect([await drain("mail", options), await drain("billing", options)]).toEqual([["tea"], []]);
+  });
+
+  const readers = {
+    "a member": { topics: [typed] },
+    "a classic member": { topics: [typed], groupProtocol: "classic" },
+    "a member that starts at the end": { topics: [typed], offsetReset: "latest" },
+    "a consumer with assign": { assign: [typed] },
+  } as const;
+
+  test.each(Object.entries(readers))("%s gets the original while it runs, and may commit the offset that it sees", async (_, options) => {
+    const { nodes, ottla, run } = await shop([]);
+    await run(ottla.admin().createTopic({ name: typed.name, partitions: 3 }));
+    const client = nodes.client(bootstrap);
+    const seen: ConsumerRecord<number, string>[] = [];
+    const start = async () => {
+      const consumer = client.consumer({ group: "booking", autoCommit: false, ...options } as GroupConsumerOptions<typeof typed>);
+      const running = consumer.run({
+        deadLetterTopic: "failed",
+        async eachRecord(record) {
+          if (seen.push(record) === 1) throw new Error("on purpose");
+          await consumer.commit([{ topic: record.topic, partition: record.partition, offset: record.offset + 1 }]);
+        },
+      });
+      await run(consumer.assignment());
+      return () => run(Promise.all([consumer.close(), running]));
+    };
+    const pass = (ms: number) => run(delay(nodes.clock, ms));
+    let stop = await start();
+    const timestamp = nodes.clock.wallMs() - 60_000;
+    for (const value of [1, 2, 3])
+      await run(ottla.producer().send(typed, { key: "ann", value, timestamp, headers: { trace: "7" }, partition: 2 }));
+    await pass(1_000);
+    await run(send(ottla));
+    await pass(10_000);
+    expect(seen.at(-1)).toEqual({ ...seen[0], partition: -3, offset: 0 });
+    await stop();
+    stop = await start();
+    await pass(10_000);
+    // Deleting the topic of the copies does not disturb the consumer.
+    await run(ottla.admin().deleteTopics(["ottla-sent-back.booking.payments"]));
+    await pass(10_000);
+    await run(ottla.producer().send(typed, { value: 4 }));
+    await pass(1_000);
+    await stop();
+    expect(seen.map(({ value }) => value)).toEqual([1, 2, 3, 1, 4]);
+  });
+});
+
+test("a running worker that starts at the end gets its dead job back", { tags: "slow" }, async () => {
+  const { nodes, ottla, run } = await shop([]);
+  const pass = (ms: number) => run(delay(nodes.clock, ms));
+  const seen: unknown[] = [];
+  const worker = ottla.consumer({ shareGroup: "packers", topics: ["orders"], offsetReset: "latest" });
+  const running = worker.run({
+    deadLetterTopic: "failed",
+    eachRecord({ topic, value, timestamp, headers }) {
+      if (seen.push([topic, String(value), timestamp, headers]) === 1) throw new UnrecoverableError("on purpose");
+    },
+  });
+  await pass(10_000);
+  await run(ottla.producer().send("orders", { value: "lamp", timestamp: 5_000 }));
+  await pass(10_000);
+  await run(send(ottla));
+  await pass(20_000);
+  await run(Promise.all([worker.close(), running]));
+  expect(seen).toEqual([0, 1].map(() => ["orders", "lamp", 5_000, []]));
 });

@@ -137,26 +137,22 @@ describe.skipIf(browserPath === null)("the console in a browser (skipped without
     await page.locator(".detail", { hasText: "amount is no number" }).waitFor();
     await page.getByRole("button", { name: "Send back to payments…" }).click();
     await page.getByRole("dialog").getByLabel("Value").fill('{"amount":7}');
-    await page.getByRole("dialog").getByText("Each copy stays in its topic").waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Write record" }).click();
     await page.getByRole("dialog").waitFor({ state: "hidden" });
     await page.reload();
     await page.getByRole("button", { name: "Send back again to payments…" }).waitFor();
     expect(await page.getByRole("img", { name: "sent back" }).count()).toBe(1);
     await page.getByRole("button", { name: "Send 1 dead letter back…" }).click();
-    await page.getByRole("dialog").getByText("Each copy stays in its topic").waitFor();
     await page.getByRole("dialog").getByRole("button", { name: "Send back" }).click();
     await page.getByRole("dialog").waitFor({ state: "hidden" });
-    await visit("#/topics/payments");
-    await page.locator(".records .row", { hasText: '{"amount":7}' }).waitFor();
-    await using reader = ottla.consumer({ assign: ["payments"], offsetReset: "earliest", until: "end", includesSentBack: true });
-    const values = [];
-    for await (const { key, value, headers } of reader) values.push([key?.toString(), value?.toString(), headers.length]);
+    const values: unknown[] = [];
+    await ottla.consumer({ assign: ["payments"], group: "booking", until: "end" }).run({
+      deadLetterTopic: "payments-failed",
+      eachRecord: ({ key, value, headers }) => void values.push([key?.toString(), value?.toString(), headers.length]),
+    });
     expect(values).toEqual([
-      ["ann", '{"amount":"7"}', 0],
+      ["ann", '{"amount":7}', 0],
       ["ann", '{"amount":"8"}', 0],
-      ["ann", '{"amount":7}', 1],
-      ["ann", '{"amount":"8"}', 1],
     ]);
     expect(await sendBack(ottla, "payments-failed", { again: false, force: false, signal: AbortSignal.timeout(30_000) })).toMatchObject({
       sent: [],

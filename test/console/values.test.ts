@@ -189,9 +189,15 @@ describe.skipIf(browserPath === null)("how records look (skipped without Chromiu
     };
     await button("Send back to payments…");
     await dialog.getByRole("textbox", { name: "Value" }).fill('{"cents":\n8}');
-    await submit("Write record");
+    // The dead letter names no group.
+    const writeForAllGroups = async (): Promise<void> => {
+      await dialog.getByRole("button", { name: "Write record" }).click();
+      await dialog.getByLabel("All groups").check();
+      await submit("Write record");
+    };
+    await writeForAllGroups();
     await button("Send back again to payments…");
-    await submit("Write record");
+    await writeForAllGroups();
     await page.goto(`${shown.url}/#/topics/payments`);
     await button("Write a record");
     await dialog.getByRole("textbox", { name: "Value" }).fill('{"cents":"many"}');

@@ -96,17 +96,20 @@ test("another group's dead letter is not applied to the database", async () => {
   expect(await w.seen()).toEqual(["a", "b"]);
 });
 
-test("rewind refuses to apply both a dead letter that was sent back and its original", async () => {
+test("a dead letter that was sent back is applied once, and a rewind of its topic repeats only the original", async () => {
   await w.produce("a");
   await consume();
   const origin = { "dead-letter.topic": "orders", "dead-letter.partition": "0", "dead-letter.offset": "0", "dead-letter.group": "g" };
   await w.send("failed", [{ value: "a, repaired", headers: origin }]);
-  await w.run(sendBack(w.ottla, "failed", { again: false, force: false, signal: new AbortController().signal }));
-  await consume();
-  await expect(w.run(w.database.rewind(w.ottla, "g", ["orders"], "beginning"))).rejects.toThrow(/twice.*force: true/);
-  await consume();
+  await w.run(sendBack(w.ottla, "failed", { again: false, signal: new AbortController().signal }));
+  const consumeWithDeadLetters = () =>
+    w.run(
+      w.ottla.consumer({ ...GROUP, until: "end" }).runExactlyOnce({ database: w.database, deadLetterTopic: "failed", eachRecord: insert }),
+    );
+  await consumeWithDeadLetters();
+  await consumeWithDeadLetters();
   expect(await w.seen()).toEqual(["a", "a, repaired"]);
-  await w.run(w.database.rewind(w.ottla, "g", ["orders"], "beginning", { force: true }));
-  await consume();
-  expect(await w.seen()).toEqual(["a", "a, repaired", "a", "a, repaired"]);
+  await w.run(w.database.rewind(w.ottla, "g", ["orders"], "beginning"));
+  await consumeWithDeadLetters();
+  expect(await w.seen()).toEqual(["a", "a, repaired", "a"]);
 });

@@ -68,7 +68,7 @@ describe.each([
     expect(await totals("sales-v2", 2)).toEqual([1, 2]);
   });
 
-  test("streams reset refuses to count both a dead letter that was sent back and its original", { tags: "slow" }, async () => {
+  test("after streams reset, the original of a dead letter that was sent back counts without its copy", { tags: "slow" }, async () => {
     const { admin, cli, order, producer, totals } = await shop();
     await order();
     await totals("sales", 1);
@@ -76,10 +76,13 @@ describe.each([
     const headers = Object.fromEntries(Object.entries(origin).map(([name, value]) => [`dead-letter.${name}`, value]));
     await producer.send("failed", { value: "order", headers });
     expect((await cli("topic", "send-back", "failed")).code).toBe(0);
-    expect(await cli("streams", "reset", "sales", "--execute")).toEqual({ code: 1, text: expect.stringMatching(/twice.*add --force/s) });
-    expect(await admin.fetchGroupOffsets("sales")).not.toEqual([]);
-    expect(await totals("sales-v2", 1)).toEqual([1]);
-    expect((await cli("streams", "reset", "sales", "--execute", "--force")).code).toBe(0);
+    expect(await totals("sales", 2)).toEqual([1, 2]);
+    expect((await cli("streams", "reset", "sales", "--execute")).code).toBe(0);
+    await order();
+    expect(await totals("sales", 4)).toEqual([1, 2, 1, 2]);
+    expect(await admin.fetchGroupOffsets("sales")).not.toContainEqual(
+      expect.objectContaining({ topic: "ottla-sent-back.sales.sales-orders" }),
+    );
   });
 
   test("streams reset keeps the group's offsets if the cluster does not delete topics", { tags: "slow" }, async () => {

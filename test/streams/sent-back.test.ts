@@ -1,7 +1,7 @@
-import { string, topic } from "@ottla/client";
-import { findTopicReaders } from "@ottla/client/internal";
+import { json, string, topic } from "@ottla/client";
 import { silentLogger } from "@ottla/host";
-import { globalTable, run, stream } from "@ottla/streams";
+import { sendBack } from "@ottla/records";
+import { globalTable, run, stream, tumbling } from "@ottla/streams";
 import { TestNode } from "@ottla/testbed";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -38,16 +38,43 @@ test("a stream application skips the dead letters of other groups, in a stream a
   expect(values).toEqual(["Ann: for program"]);
 });
 
-test("a stream application with state is known to skip them, so it does not block a send-back", { tags: "slow" }, async () => {
-  const stateDirectory = await mkdtemp(join(tmpdir(), "sent-back-"));
-  onTestFinished(() => rm(stateDirectory, { recursive: true, force: true }));
-  await using node = await TestNode.start();
-  const { ottla } = node;
-  await ottla.admin().createTopics([visits, results].map(({ name }) => ({ name, partitions: 1 })));
-  await ottla.producer().send(visits, { key: "a", value: "" });
-  const program = stream(visits).group().count().to(results.name);
-  await using _app = await run(program, { bootstrap: node.bootstrap, id: "counter", stateDirectory, logger: silentLogger });
-  await expect.poll(() => ottla.admin().fetchGroupOffsets("counter"), { timeout: 20_000 }).not.toEqual([]);
-
-  expect((await findTopicReaders(ottla.context.cluster, {})).of(visits.name)).toEqual([{ group: "counter", skips: true }]);
-});
+test.each(["an input topic", "a repartition topic"])(
+  "a running application counts a dead letter from %s on its own day",
+  { tags: "slow" },
+  async (failsIn) => {
+    await using node = await TestNode.start();
+    const { ottla, bootstrap } = node;
+    const counts = topic("counts", json<number>());
+    await ottla.admin().createTopics([visits, counts].map(({ name }) => ({ name, partitions: 3 })));
+    const timestamp = Date.now() - 2 * 86_400_000;
+    const pages = ["home", "broken", "shop", "help"];
+    await ottla.producer().sendAll(
+      visits,
+      pages.map((value) => ({ key: value, value, timestamp })),
+    );
+    let isBroken = true;
+    const check = (place: string, page: string): true => {
+      if (isBroken && place === failsIn && page === "broken") throw new Error("on purpose");
+      return true;
+    };
+    const program = stream(visits)
+      .filter((page) => check("an input topic", page))
+      .groupBy(() => "all")
+      .window(tumbling("1d", { grace: "5d" }))
+      .aggregate(
+        () => 0,
+        (count, page) => count + Number(check("a repartition topic", page)),
+      )
+      .to(counts.name);
+    const options = { bootstrap, id: "days", stateDirectory: join(node.directory, "state"), logger: silentLogger };
+    await using _app = await run(program, { ...options, onError: { deadLetterTopic: "failed" } });
+    const countsOfDays = async () => {
+      const records = await Array.fromAsync(ottla.consumer({ assign: [counts], offsetReset: "earliest", until: "end" }));
+      return [...new Map(records.map(({ key, value }) => [String(key), value])).values()];
+    };
+    await expect.poll(countsOfDays, { timeout: 30_000 }).toEqual([3]);
+    isBroken = false;
+    await sendBack(ottla, "failed", { again: false, signal: new AbortController().signal });
+    await expect.poll(countsOfDays, { timeout: 30_000 }).toEqual([4]);
+  },
+);

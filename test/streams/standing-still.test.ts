@@ -76,7 +76,7 @@ test("offsets that an earlier version committed no longer expire once the progra
     await using _ = await rig.start();
     await expect
       .poll(() => rig.admin.fetchGroupOffsets("counting"))
-      .toMatchObject([{ ...place, offset: 1, metadata: "streams-state=results;ottla-only-for" }]);
+      .toMatchObject([{ ...place, offset: 1, metadata: "streams-state=results" }]);
   }
   await rig.passDays(30);
   await rig.send();

@@ -142,7 +142,8 @@ export const managing: Entry[] = [
       eachRecord: () => Promise.reject(new Error("This order cannot be shipped")),
     });
     const done = async (): Promise<string[]> => {
-      const again = await Array.fromAsync(trial.ottla.consumer({ group: trial.id, topics: [topic], count: trial.count }));
+      const topics = [topic, `ottla-sent-back.${trial.id}.${topic}`];
+      const again = await Array.fromAsync(trial.ottla.consumer({ group: trial.id, topics, count: trial.count }));
       return again.map(({ value }) => String(value));
     };
     return { ours: [failed], plain: ["copy", failed, topic], done };

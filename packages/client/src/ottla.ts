@@ -1,7 +1,6 @@
 import { type Address, errorLogger, nodeRuntime, type Runtime, silentLogger } from "@ottla/runtime";
 import { formatAddress, isLoopback } from "@ottla/protocol";
 import { Admin } from "./admin/admin.ts";
-import { checkReplay } from "./admin/groups/sent-back-originals.ts";
 import type { SetupClient } from "./admin/setup/planning.ts";
 import { ensureDeadLetterTopic } from "./admin/topics/ensure-topic.ts";
 import { guardAgainstOutage, type OutageGuardOptions } from "./admin/cluster/outage-guard.ts";
@@ -233,13 +232,7 @@ export class Ottla implements AsyncDisposable {
 
   admin(): Admin {
     this.#checkOpen("create an admin");
-    const howToForce = "force the reset: ottla group reset-offsets --force";
-    return new Admin(
-      this.#cluster,
-      (group, offsets, options) => checkReplay(this.#client, { group, offsets, howToForce }, options),
-      (topics, options) => listSchedules(this.#client, topics, options),
-      this.#forSetup,
-    );
+    return new Admin(this.#cluster, (topics, options) => listSchedules(this.#client, topics, options), this.#forSetup);
   }
 
   /** For the thread that acts for a share consumer while the consumer's event loop is blocked.

@@ -19,7 +19,7 @@ export {
   streamTopic,
   withStreamState,
 } from "./stream-topics.ts";
-export { COPY_STAYS_NOTICE, ONLY_FOR } from "./batch/only-for.ts";
+export { ONLY_FOR } from "./batch/only-for.ts";
 export { defaultDeadLetterTopic } from "./dead-letter-topic.ts";
 export { CONSOLE_CLIENT_ID, recentClientLines, type TopicClient, type TopicClients, topicClientsCaveats } from "./topic-clients.ts";
 export { withoutManyUnused } from "./unused-groups.ts";

@@ -2,6 +2,7 @@ import { murmur2 } from "./batch/murmur2.ts";
 
 /** The names of the default dead-letter topics begin with this, so that a pattern such as /^orders/ does not match them. */
 export const DEAD_LETTER_TOPIC_PREFIX = "ottla-dead-letters-";
+export const SENT_BACK_PREFIX = "ottla-sent-back.";
 
 /**
  * The settings of a new dead-letter topic. A dead letter is the only lasting copy of its record, so the broker's defaults must not
@@ -16,9 +17,11 @@ export const DEAD_LETTER_TOPIC_CONFIGS: Readonly<Record<string, string>> = {
 
 /**
  * Whether a subscription's pattern leaves out a topic even if it matches the name. A pattern such as /orders/ is meant for ordinary records,
- * so it reads default dead-letter topics only if it spells out "dead-letter", however the hyphen is escaped.
+ * so it reads default dead-letter topics only if it spells out "dead-letter", however the hyphen is escaped. The same goes for the topics
+ * of dead letters that were sent back, and "sent-back".
  */
 export function patternSkipsTopic(pattern: string, topic: string): boolean {
+  if (topic.startsWith(SENT_BACK_PREFIX)) return !/sent.{1,4}back/i.test(pattern);
   return topic.startsWith(DEAD_LETTER_TOPIC_PREFIX) && !/dead.{1,4}letter/i.test(pattern);
 }
 
@@ -26,14 +29,19 @@ export function patternSkipsTopic(pattern: string, topic: string): boolean {
 const MAX_GROUP_CHARACTERS = 200;
 const HASH_SUFFIX = /--[\da-f]{16}$/;
 
-/**
- * The topic for the dead jobs of a share group whose workers name none. If the group's name cannot be used as it is, a hash keeps the topic
- * apart from those of similar groups. That includes names with a dot, because the topics "a.b" and "a_b" cannot both exist.
- */
+/** The topic for the dead jobs of a share group whose workers name none. */
 export function defaultDeadLetterTopic(group: string): string {
-  const readable = group.slice(0, MAX_GROUP_CHARACTERS).replace(/[^\w.-]/g, "_");
-  if (readable === group && !group.includes(".") && !HASH_SUFFIX.test(group)) return DEAD_LETTER_TOPIC_PREFIX + group;
+  return DEAD_LETTER_TOPIC_PREFIX + groupInTopicName(group, MAX_GROUP_CHARACTERS);
+}
+
+/**
+ * A group's name as a part of a topic's name. If it cannot be used as it is, a hash keeps the topic apart from those of similar groups.
+ * That includes names with a dot, because the topics "a.b" and "a_b" cannot both exist.
+ */
+export function groupInTopicName(group: string, maxCharacters: number): string {
+  const readable = group.slice(0, maxCharacters).replace(/[^\w.-]/g, "_");
+  if (readable === group && !group.includes(".") && !HASH_SUFFIX.test(group)) return group;
   const bytes = new TextEncoder().encode(group);
   const hash = [bytes, bytes.toReversed()].map((each) => (murmur2(each) >>> 0).toString(16).padStart(8, "0")).join("");
-  return `${DEAD_LETTER_TOPIC_PREFIX}${readable}--${hash}`;
+  return `${readable}--${hash}`;
 }

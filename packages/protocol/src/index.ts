@@ -35,7 +35,7 @@ export { MAX_DECODED_HEADERS, RecordCursor } from "./batch/record-cursor.ts";
 export { RecordScanner } from "./batch/record-scanner.ts";
 export { RecordCheck, type RecordTimes } from "./batch/record-times.ts";
 export { DATABASE_MARK, databaseOffsetsAdvice } from "./database-offsets.ts";
-export { COPY_STAYS_NOTICE, MOVED_FROM, ONLY_FOR, onlyForValue, SEND_BACK_TOPIC } from "./batch/only-for.ts";
+export { ONLY_FOR, withoutOnlyForMark } from "./batch/only-for.ts";
 export { DELIVER_AT, type DecodedRecord, type Header, type RecordToEncode, type RecordView } from "./batch/record.ts";
 export { findRecordIndexes, keylessRecords, MAX_INVALID_RECORDS } from "./batch/records-where.ts";
 export { type AcceptsSchema, type RecordWithoutSchema, SchemaIdScan } from "./batch/schema-id-scan.ts";
@@ -128,7 +128,14 @@ export {
 export { isCacheBuster } from "./cache-buster.ts";
 export { describeOverdue } from "./overdue-schedule.ts";
 export { describeUnreplicated } from "./unreplicated.ts";
-export { DEAD_LETTER_TOPIC_CONFIGS, DEAD_LETTER_TOPIC_PREFIX, defaultDeadLetterTopic, patternSkipsTopic } from "./dead-letter-topic.ts";
+export {
+  DEAD_LETTER_TOPIC_CONFIGS,
+  DEAD_LETTER_TOPIC_PREFIX,
+  defaultDeadLetterTopic,
+  patternSkipsTopic,
+  SENT_BACK_PREFIX,
+} from "./dead-letter-topic.ts";
+export { ORIGINAL_TIMESTAMP, originalTopicOf, SEND_BACK_TOPIC, sentBackPartition, sentBackTopic } from "./sent-back-topic.ts";
 export {
   MAX_LOST_FETCHES,
   RECLAIMED_LOCK_ID,

@@ -64,8 +64,7 @@ export class Database<Tx> implements OffsetDatabase<Tx> {
    * @param partitions the name of a topic stands for all its partitions
    * @param to "beginning", `{ timestamp }`, `{ offset }` or "end"; "given" for the offset that comes with each partition
    * @returns the new offsets
-   * @throws SqlError INVALID_STATE if the group does not use this database; ProtocolError POLICY_VIOLATION if it would apply both a dead
-   *   letter that was sent back to it and the original, unless `force` is set
+   * @throws SqlError INVALID_STATE if the group does not use this database
    */
   async rewind(
     ottla: Ottla,

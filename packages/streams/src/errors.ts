@@ -67,7 +67,7 @@ export class MissingTopicError extends OptionError {
 export class ChangedTopicError extends Error {
   override readonly name = "ChangedTopicError";
 
-  constructor(topic: string, change: "has got more partitions" | "was deleted and created again") {
+  constructor(topic: string, change: "has got more partitions" | "was deleted and created again" | "was created or deleted") {
     super(`The topic "${topic}" ${change}`);
   }
 }

@@ -43,14 +43,18 @@ describeConsole("changing settings and writing records", (served) => {
     }));
   }
 
-  /** Writes dead letters without a group to a new topic, and opens the first. */
+  /** Writes dead letters of a group that is named like their topic to a new topic, and opens the first. */
   async function openDeadLetters(
     ...letters: { key?: string; value: string; headers?: [string, string | Uint8Array | null][] }[]
   ): Promise<{ page: Page; jobs: string; dead: string }> {
     const [jobs, dead] = [await create(), await create()];
+    await served.ottla.admin().commitGroupOffsets(jobs, [{ topic: jobs, partition: 0, offset: 0 }]);
     await using producer = served.ottla.producer();
     for (const { headers = [], ...letter } of letters)
-      await producer.send(dead, { ...letter, headers: [...headers, ["dead-letter.topic", jobs], ["dead-letter.error", "it failed"]] });
+      await producer.send(dead, {
+        ...letter,
+        headers: [...headers, ["dead-letter.topic", jobs], ["dead-letter.group", jobs], ["dead-letter.error", "it failed"]],
+      });
     return { page: await served.open(`topics/${dead}/records?record=0/0`), jobs, dead };
   }
 
@@ -117,7 +121,7 @@ describeConsole("changing settings and writing records", (served) => {
     const { page, jobs } = await openDeadLetters({ value: "first" }, { value: "second" });
     await press(page, /^Send back to/);
     await press(page, "Write record");
-    await page.getByText(`Sent back to ${jobs}: 1`).waitFor();
+    await page.getByText(`Sent back to group ${jobs}: 1`).waitFor();
     const answer = Promise.withResolvers<void>();
     await page.route("**/send-back", (route) => answer.promise.then(() => route.continue()));
     await page.reload();
@@ -127,8 +131,11 @@ describeConsole("changing settings and writing records", (served) => {
     await page.getByText("It has been sent back").waitFor();
     await press(page, "Send 1 dead letter back…");
     await press(page.getByRole("dialog"), "Send back");
-    await page.getByText(`Sent back to ${jobs}: 1`).waitFor();
-    await vi.waitFor(async () => expect((await recordsOf(jobs)).map(({ value }) => value)).toEqual(["first", "second"]), 30_000);
+    await page.getByText(`Sent back to group ${jobs}: 1`).waitFor();
+    await vi.waitFor(
+      async () => expect((await recordsOf(`ottla-sent-back.${jobs}.${jobs}`)).map(({ value }) => value)).toEqual(["first", "second"]),
+      30_000,
+    );
   });
 
   test("dead letters are not sent back to a deleted topic, or from one that was recreated", async () => {
@@ -137,7 +144,7 @@ describeConsole("changing settings and writing records", (served) => {
     const dialog = page.getByRole("dialog");
     await served.ottla.admin().deleteTopics([jobs]);
     await press(dialog, "Send back");
-    await dialog.getByText(`the topic ${jobs} was deleted`).waitFor();
+    await dialog.getByText(`Their topic "${jobs}" does not exist`).waitFor();
     expect(await served.ottla.admin().listTopics()).not.toContain(jobs);
     await recreate(dead);
     await press(dialog, "Send back");
@@ -169,7 +176,7 @@ describeConsole("changing settings and writing records", (served) => {
     });
     await page.keyboard.type("good");
     await press(page, "Write record");
-    await page.getByText(`Sent back to ${jobs}: 1`).waitFor();
+    await page.getByText(`Sent back to group ${jobs}: 1`).waitFor();
     const expected = {
       key: key?.replace("bad", "good") ?? null,
       value: value.replace("bad", "good"),
@@ -178,8 +185,9 @@ describeConsole("changing settings and writing records", (served) => {
         ["null", null],
         ["empty", ""],
         ["pad", " x "],
+        ["ottla-original-timestamp", expect.any(String)],
       ],
     };
-    await vi.waitFor(async () => expect(await recordsOf(jobs)).toEqual([expected]), 30_000);
+    await vi.waitFor(async () => expect(await recordsOf(`ottla-sent-back.${jobs}.${jobs}`)).toEqual([expected]), 30_000);
   });
 });

@@ -60,7 +60,7 @@ export function resetOffsetsCommand(context: CommandContext): Command {
     .addOption(new Option("--dry-run", "only show the new offsets, and do not ask").default(false))
     .option(
       "--force",
-      "also where it drops or repeats jobs of a share group, replays nothing (@ottla/sql), or may count records twice (@ottla/streams, dead letters that were sent back)",
+      "also where it drops or repeats jobs of a share group, replays nothing (@ottla/sql), or may count records twice (@ottla/streams)",
       false,
     )
     .option("--export", "print the new offsets as CSV, as --from-file reads them", false)

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Admin, Ottla } from "@ottla/client";
 import { ProtocolError, streamTopic } from "@ottla/protocol";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { UsageError } from "../exit-codes.ts";
 import { findStreamApplication, type StreamApplication } from "../groups/stream-application.ts";
 import { type ClusterFlags, clusterOptions, type CommandContext, withClient, withClusterOptions } from "../invocation.ts";
@@ -12,7 +12,6 @@ import { isYes } from "../terminal.ts";
 interface Options extends ClusterFlags {
   readonly execute: boolean;
   readonly dryRun: boolean;
-  readonly force?: boolean;
 }
 
 const actions = {
@@ -44,7 +43,7 @@ function deletingCommand(action: keyof typeof actions, context: CommandContext):
     .option("--execute", "delete without asking", false)
     .option("--dry-run", "only show what would be deleted", false)
     .addHelpText("after", help);
-  if (action === "reset") command.option("--force", "also if the application then reads dead letters that were sent back twice", false);
+  if (action === "reset") command.addOption(new Option("--force").hideHelp());
   return command.action(async (id: string, options: Options) => {
     const cluster = clusterOptions(options, context);
     if (options.execute && options.dryRun) throw new UsageError("--execute and --dry-run exclude each other; give one");
@@ -60,12 +59,6 @@ function deletingCommand(action: keyof typeof actions, context: CommandContext):
         throw new Error(
           `The application ${id} is running: stop all its processes first. A process that was killed, or has an instanceId, counts until its session has expired`,
         );
-      if (action === "reset" && options.force !== true) {
-        const inputs = (await admin.fetchGroupOffsets(id, [], { signal })).filter(({ topic }) => !topics.includes(topic));
-        const offsets = inputs.map(({ topic, partition }) => ({ topic, partition, offset: 0 }));
-        const { checkReplay } = await import("@ottla/client/internal");
-        await checkReplay(ottla.context, { group: id, offsets, howToForce: "add --force" }, { signal });
-      }
       const settings = action === "remove" ? await groupSettings(admin, id, signal) : [];
       const rows = [
         ...(members === null ? [] : [{ kind: "group", name: id }]),

@@ -1,9 +1,9 @@
+import { randomBytes } from "node:crypto";
 import { TestNode } from "@ottla/testbed";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { command } from "./command.test.kit.ts";
 
-const NOTICE =
-  "Each copy stays in its topic, so a Kafka client other than Ottla's that reads the topic later gets both the original and the copy\n";
+const NOTICE = "A group reads them once it runs with a dead-letter topic, on Ottla's client 0.3.0 or later\n";
 
 let node: TestNode;
 
@@ -35,16 +35,16 @@ test("dead letters go back once, as they were", { tags: "slow" }, async () => {
   await ottla.producer().send("mails-failed", { key: null, value: "a note" });
 
   expect(await run("topic", "send-back", "mails-failed")).toEqual({
-    code: 0,
-    output: "TOPIC  SENT BACK\nmails          2\n",
-    errors: `${NOTICE}Records skipped because no header says where they come from: 1\n`,
+    code: 1,
+    output: "TOPIC  GROUP    SENT BACK\nmails  senders          2\n",
+    errors: `${NOTICE}Not sent back: 0/2. No header says where they come from, such as "dead-letter.topic"\n`,
   });
-  const originals = ["good", "bad", "worse"].map((value) => `a=${value} language=en\n`);
-  const copies = ["bad", "worse"].map((value) => `a=${value} language=en,ottla-only-for=mails senders\n`);
-  expect(await read("mails")).toBe([...originals, ...copies].join(""));
+  expect(await read("mails")).toBe(["good", "bad", "worse"].map((value) => `a=${value} language=en\n`).join(""));
   expect((await run("topic", "send-back", "mails-failed", "--json")).output).toBe("[]\n");
   await fail("senders");
-  expect(JSON.parse((await run("topic", "send-back", "mails-failed", "--json")).output)).toEqual([{ topic: "mails", records: 2 }]);
+  expect(JSON.parse((await run("topic", "send-back", "mails-failed", "--json")).output)).toEqual([
+    { topic: "mails", group: "senders", records: 2 },
+  ]);
 });
 
 test(
@@ -61,10 +61,10 @@ test(
     await ottla.producer().sendAll("dlq.jobs", [letter(0), letter(1)]);
     await ottla.admin().deleteRecords([{ topic: "jobs", partition: 0, before: 1 }]);
 
-    expect(await run("topic", "send-back", "dlq.jobs")).toEqual({
+    expect(await run("topic", "send-back", "dlq.jobs", "--all-groups")).toEqual({
       code: 1,
-      output: "TOPIC  SENT BACK\njobs           1\n",
-      errors: `${NOTICE}Dead letters not sent back because they contain no copy of the original record, which is also gone from its topic: 1\n`,
+      output: "TOPIC  GROUP  SENT BACK\njobs   (all)          1\n",
+      errors: "Not sent back: 0/0. They contain no copy of the original record, which is also gone from its topic\n",
     });
     expect(await read("jobs")).toBe("=new size=7\n=new size=7\n");
   },
@@ -74,8 +74,8 @@ test("a dead letter that has failed again goes back to the topic that it came fr
   for (const name of ["bills-failed", "bills-failed-again"]) await node.ottla.admin().createTopic({ name, partitions: 1 });
   const headers = { "dead-letter.topic": "bills", "__dlq.errors.topic": "bills-failed" };
   await node.ottla.producer().send("bills-failed-again", { value: "unpaid", headers });
-  const { output } = await run("topic", "send-back", "bills-failed-again", "--json");
-  expect(JSON.parse(output)).toEqual([{ topic: "bills-failed", records: 1 }]);
+  const { output } = await run("topic", "send-back", "bills-failed-again", "--json", "--all-groups");
+  expect(JSON.parse(output)).toEqual([{ topic: "bills-failed", group: null, records: 1 }]);
 });
 
 /** Reads a topic to its end, and returns the values that the group has processed. With `isBroken` they all become dead letters. */
@@ -115,76 +115,75 @@ test("a dead letter reaches only the group that failed, also after it has failed
   expect(await drain("orders", "orders-mail")).toEqual(["tea"]);
   expect(await drain("orders", "billing")).toEqual([]);
   expect(await drain("orders", "starts-later")).toEqual(["tea"]);
-  // The second dead letter has the header too, which means nothing outside of its own topic.
   expect(await drain("orders-failed", "alerts")).toEqual(["tea", "tea"]);
   expect(await node.ottla.admin().fetchGroupOffsets("billing")).toMatchObject([{ metadata: "" }]);
-});
-
-test("a share group gets its own dead letter, and not that of another group", { tags: "slow" }, async () => {
-  await failIn("parcels", ["lamp"]);
-  const work = async (shareGroup: string, count: number, { isBroken = false } = {}): Promise<number[]> => {
-    const offsets: number[] = [];
-    const done = new AbortController();
-    await using worker = node.ottla.consumer({ shareGroup, topics: ["parcels"] });
-    await worker.run({
-      signal: done.signal,
-      concurrency: 1,
-      retry: { attempts: 1 },
-      deadLetterTopic: "parcels-failed",
-      eachRecord({ offset }) {
-        if (offsets.push(offset) === count) done.abort();
-        if (isBroken) throw new Error("on purpose");
-      },
-    });
-    return offsets;
-  };
-  await work("packers", 1, { isBroken: true });
-  expect(await run("topic", "send-back", "parcels-failed")).toMatchObject({ code: 0, errors: NOTICE });
-  await node.ottla.producer().send("parcels", { value: "vase" });
-  // Offset 1 is for the consumer group, 2 for the packers, and 3 is a transaction marker.
-  expect(await work("packers", 2)).toEqual([2, 4]);
-  expect(await work("labelers", 2)).toEqual([0, 4]);
-
-  const reset = ["group", "reset-offsets", "packers", "--topic", "parcels", "--to-earliest", "--execute"];
-  expect(await run(...reset)).toMatchObject({ code: 1, errors: expect.stringMatching(/twice.*offset 1 of parcels-0.*--force/s) });
-  await expect(node.ottla.admin().resetShareGroup("packers", [{ topic: "parcels", partition: 0, offset: 0 }])).rejects.toThrow("twice");
-  expect(await run(...reset, "--force")).toMatchObject({ code: 0 });
-  expect(await work("packers", 3)).toEqual([0, 2, 4]);
 });
 
 test("a dead letter without a copy of its record is sent back again after its copy has failed", { tags: "slow" }, async () => {
   await failIn("faxes", ["hello"]);
   await run("topic", "send-back", "faxes-failed");
-  const origin = { topic: "faxes", partition: "0", offset: "1", group: "faxes-mail" };
-  const headers = Object.fromEntries(Object.entries(origin).map(([name, value]) => [`__dlq.errors.${name}`, value]));
-  await node.ottla.producer().send("faxes-failed", { value: null, headers });
-  expect(await run("topic", "send-back", "faxes-failed")).toMatchObject({ code: 0, output: "TOPIC  SENT BACK\nfaxes          1\n" });
+  await drain("faxes", "faxes-mail");
+  const origin = { topic: "faxes", partition: "-1", offset: "0", group: "faxes-mail", omitted: "value,headers" };
+  const headers = Object.fromEntries(Object.entries(origin).map(([name, value]) => [`dead-letter.${name}`, value]));
+  await node.ottla.producer().send("faxes-failed", { value: "", headers });
+  await node.ottla.admin().deleteRecords([{ topic: "faxes", partition: 0, before: 1 }]);
+  expect(await run("topic", "send-back", "faxes-failed")).toMatchObject({ code: 0 });
+  expect(await drain("faxes", "faxes-mail")).toEqual(["hello"]);
 });
 
-test("send-back names a group whose client may not skip the record, and continues with --force", { tags: "slow" }, async () => {
-  await failIn("visits", ["home"]);
-  await node.ottla.admin().commitGroupOffsets("java", [{ topic: "visits", partition: 0, offset: 1 }]);
-  expect(await run("topic", "send-back", "visits-failed")).toMatchObject({ code: 1, errors: expect.stringMatching(/"java".*--force/s) });
-  expect(await drain("visits", "visits-mail")).toEqual([]);
-  expect(await run("topic", "send-back", "visits-failed", "--force")).toMatchObject({ code: 0, errors: expect.stringContaining("java") });
-  expect(await drain("visits", "visits-mail")).toEqual(["home"]);
+test("the dead letters of other frameworks are named, and go back with --all-groups and their time", { tags: "slow" }, async () => {
+  const { ottla } = node;
+  await ottla.admin().createTopics(["visits", "visits.DLT"].map((name) => ({ name, partitions: 2 })));
+  const timestamp = Date.now() - 3_600_000;
+  const time = Buffer.alloc(8);
+  time.writeBigInt64BE(BigInt(timestamp));
+  const spring = {
+    "kafka_dlt-original-topic": "visits",
+    "kafka_dlt-original-partition": Buffer.of(0, 0, 0, 1),
+    "kafka_dlt-original-timestamp": time,
+  };
+  await ottla.producer().sendAll("visits.DLT", [
+    { partition: 0, value: "spring", headers: { ...spring, "kafka_dlt-exception-message": "no" } },
+    { partition: 0, value: "connect", headers: { "__connect.errors.topic": "visits", "__connect.errors.partition": "1" } },
+    {
+      partition: 0,
+      value: "java",
+      headers: { "__dlq.errors.topic": "visits", "__dlq.errors.partition": "1", "__dlq.errors.group": "java" },
+    },
+  ]);
+  await ottla.admin().commitGroupOffsets("java", [{ topic: "visits", partition: 0, offset: 0 }]);
+  const refused = await run("topic", "send-back", "visits.DLT");
+  expect(refused).toMatchObject({ code: 1, errors: expect.stringMatching(/0\/0, 0\/1\. .*--all-groups\n.*0\/2\. .*--all-groups/) });
+  expect(await run("topic", "send-back", "visits.DLT", "--all-groups")).toMatchObject({ code: 0 });
+  expect(await Array.fromAsync(ottla.consumer({ assign: [{ topic: "visits", partition: 1 }], until: "end" }))).toMatchObject([
+    { value: Buffer.from("spring"), timestamp, headers: [] },
+    { value: Buffer.from("connect"), headers: [] },
+    { value: Buffer.from("java"), headers: [] },
+  ]);
 });
 
-test("a dead letter whose group is gone goes to every group, and only with --force", { tags: "slow" }, async () => {
-  await failIn("refunds", ["7"]);
-  await node.ottla.admin().deleteGroups(["refunds-mail"]);
-  await drain("refunds", "renamed");
-  expect(await run("topic", "send-back", "refunds-failed")).toMatchObject({ code: 1, errors: expect.stringContaining('"renamed"') });
-  await run("topic", "send-back", "refunds-failed", "--force");
-  expect(await drain("refunds", "renamed")).toEqual(["7"]);
+test("a dead letter that its topic rejects is named, holds up no other, and is tried again the next time", { tags: "slow" }, async () => {
+  const large = randomBytes(3_000).toString("hex");
+  await failIn("photos", ["a", "b", large, "c"]);
+  const limit = (bytes: string) =>
+    node.ottla.admin().alterConfigs([{ resource: { topic: "photos" }, set: { "max.message.bytes": bytes } }]);
+  await limit("1000");
+  const sendBack = () => run("topic", "send-back", "photos-failed", "--all-groups");
+  expect(await sendBack()).toMatchObject({ code: 1, errors: expect.stringMatching(/^Not sent back: 0\/2\. /) });
+  expect(await drain("photos", "photos-mail")).toEqual(["a", "b", "c"]);
+  await limit("100000");
+  expect(await sendBack()).toMatchObject({ code: 0 });
+  expect(await drain("photos", "photos-mail")).toEqual([large]);
 });
 
-test("an old value goes back to a compacted topic only with --force, and then no group skips it", { tags: "slow" }, async () => {
-  await failIn("prices", ["old"], { "cleanup.policy": "compact" });
-  await node.ottla.producer().send("prices", { key: "ann", value: "new" });
-  expect(await run("topic", "send-back", "prices-failed")).toMatchObject({ code: 1, errors: expect.stringContaining("is compacted") });
-  await run("topic", "send-back", "prices-failed", "--force");
-  expect(await drain("prices", "cache")).toEqual(["old", "new", "old"]);
+test("an old value goes to its group, but to the compacted topic only with --force", { tags: "slow" }, async () => {
+  await failIn("prices", ["old", "older"], { "cleanup.policy": "compact" });
+  await run("topic", "send-back", "prices-failed", "--record", "0/0");
+  expect(await drain("prices", "prices-mail")).toEqual(["old"]);
+  const forAll = ["topic", "send-back", "prices-failed", "--all-groups"];
+  expect(await run(...forAll)).toMatchObject({ code: 1, errors: expect.stringMatching(/is compacted.*--force/) });
+  await run(...forAll, "--force");
+  expect(await drain("prices", "cache")).toEqual(["old", "older", "older"]);
 });
 
 test("dead letters that --record or release 0.1.0 has sent are not sent again, even without the old group", { tags: "slow" }, async () => {
@@ -212,12 +211,12 @@ test("the dead letters of many partitions share one transaction, and none goes b
     headers: { "dead-letter.topic": "wide" },
   }));
   await node.ottla.producer().sendAll("wide-failed", letters);
-  await run("topic", "send-back", "wide-failed");
+  await run("topic", "send-back", "wide-failed", "--all-groups");
   // The ten records and the commit marker of a single transaction take 11 offsets. Each further transaction would take one more.
   const [end] = await admin.listOffsets([{ topic: "wide", partition: 0, at: "latest" }]);
   expect(end?.offset).toBeLessThanOrEqual(11);
 
   await node.ottla.producer().sendAll("wide-failed", letters.slice(3, 5));
-  await run("topic", "send-back", "wide-failed");
+  await run("topic", "send-back", "wide-failed", "--all-groups");
   expect((await drain("wide", "reader")).toSorted().join("")).toBe("012334456789");
 });

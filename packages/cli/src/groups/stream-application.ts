@@ -1,12 +1,20 @@
 import type { Ottla } from "@ottla/client";
-import { OWN_TOPIC_PREFIX, ottlaCommand, ownerOfStreamTopic, streamStateOf, streamTopic } from "@ottla/protocol";
+import {
+  originalTopicOf,
+  OWN_TOPIC_PREFIX,
+  ottlaCommand,
+  ownerOfStreamTopic,
+  sentBackTopic,
+  streamStateOf,
+  streamTopic,
+} from "@ottla/protocol";
 import { findTopic } from "@ottla/records";
 
 /** What an application of `@ottla/streams` has in a cluster. */
 export interface StreamApplication {
   /** The number of members of its group; null if there is no such group. */
   readonly members: number | null;
-  /** Its changelogs, repartition topics and progress topics, as far as they exist. */
+  /** Its changelogs, repartition topics, progress topics and topics of sent-back dead letters, as far as they exist. */
   readonly topics: readonly string[];
   /** The topic `ID-program`, which lists the others; null if it is lost. */
   readonly programTopic: string | null;
@@ -35,10 +43,13 @@ export async function findStreamApplication(ottla: Ottla, id: string, signal: Ab
   for (const other of [...existing].flatMap((name) => ownerOfStreamTopic(name, "program") ?? []))
     if (other !== id && [...own].some((name) => name.startsWith(`${other}-`)))
       for (const name of (await listedTopics(ottla, other, signal)) ?? []) own.delete(name);
+  // A reset processes the originals of these dead letters again.
+  const read = new Set([...existing, ...offsets.map(({ topic }) => topic)]);
+  for (const name of read) if (name === sentBackTopic(id, originalTopicOf(name) ?? "")) own.add(name);
   const topics: string[] = [];
   // The cluster's list leaves out a topic that the user may not see, which must not be taken for deleted.
   for (const name of own)
-    if (existing.has(name) || (listed?.includes(name) === true && (await findTopic(admin, name, signal)) !== null)) topics.push(name);
+    if (read.has(name) || (listed?.includes(name) === true && (await findTopic(admin, name, signal)) !== null)) topics.push(name);
   return { members, topics, programTopic: listed === null ? null : programTopic };
 }
 

@@ -98,7 +98,6 @@ import { resolveTransaction } from "./transactions/resolve-transaction.ts";
 import { abortTransaction, describeTransactions, listTransactions } from "./transactions/transactions.ts";
 
 type ScheduleReader = (topics: readonly TopicDescription[], options: CallOptions) => Promise<ScheduleListing[]>;
-type ReplayCheck = (group: string, offsets: readonly TopicPartitionOffset[], options: CallOptions) => Promise<void>;
 
 /**
  * Manages topics with their settings and records, groups, transactions, the cluster itself, and access to it. Created by `Ottla.admin`.
@@ -113,21 +112,13 @@ type ReplayCheck = (group: string, offsets: readonly TopicPartitionOffset[], opt
 export class Admin {
   // Each method checks its options; a function in one of the subfolders (topics/, groups/, …) does the work.
   readonly #cluster: Cluster;
-  readonly #checkReplay: ReplayCheck | null;
   readonly #readSchedules: ScheduleReader | null;
   readonly #client: SetupClient;
 
-  /** @param checkReplay needs a consumer, so it comes from the client. An admin that resets no group needs none.
-   * @param readSchedules comes from the client for the same reason
+  /** @param readSchedules needs a consumer, so it comes from the client
    * @internal */
-  constructor(
-    cluster: Cluster,
-    checkReplay: ReplayCheck | null = null,
-    readSchedules: ScheduleReader | null = null,
-    client: SetupClient = {},
-  ) {
+  constructor(cluster: Cluster, readSchedules: ScheduleReader | null = null, client: SetupClient = {}) {
     this.#cluster = cluster;
-    this.#checkReplay = checkReplay;
     this.#readSchedules = readSchedules;
     this.#client = client;
   }
@@ -345,7 +336,6 @@ export class Admin {
   /** Commits offsets for a group without members. While a group has members, only they may commit.
    * @throws ProtocolError UNKNOWN_MEMBER_ID: stop the members first; POLICY_VIOLATION: see {@link ResetOptions.force} */
   async commitGroupOffsets(group: string, offsets: readonly OffsetToCommit[], options: ResetOptions = {}): Promise<void> {
-    if (options.force !== true) await this.#checkReplay?.(group, offsets, options);
     await commitGroupOffsets(this.#cluster, group, offsets, { force: options.force === true }, callLimits(options));
   }
 
@@ -357,7 +347,6 @@ export class Admin {
     options: ResetOptions = {},
   ): Promise<PlannedOffset[]> {
     const planned = await planGroupReset(this.#cluster, group, partitions, to, { force: options.force === true }, callLimits(options));
-    if (options.force !== true) await this.#checkReplay?.(group, planned, options);
     return planned;
   }
 
@@ -393,7 +382,6 @@ export class Admin {
    */
   async resetShareGroup(group: string, offsets: readonly TopicPartitionOffset[], options: ResetOptions = {}): Promise<void> {
     await requireExtensions(this.#cluster, "resetShareGroup", callLimits(options));
-    if (options.force !== true) await this.#checkReplay?.(group, offsets, options);
     await restartShareGroup(this.#cluster, group, offsets, { force: options.force === true }, callLimits(options));
   }
 

@@ -300,7 +300,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
 
   /** The partitions that the consumer reads. For a group member they may change with each rebalance. */
   async assignment(): Promise<TopicPartition[]> {
-    return (await this.#assigned()).map(({ topic, partition }) => ({ topic: topic.name, partition }));
+    return (await this.#assigned()).map(({ shown }) => ({ ...shown }));
   }
 
   /** The offset of the next record to be delivered; -1 while no broker can say where the partition begins. */
@@ -316,9 +316,8 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     using _ = await this.#watchTopicsIfStopped();
     const requests = all.map((partition) => ({ partition, timestamp: LATEST_TIMESTAMP }));
     const ends = await offsetsAt(this.#cluster, requests, this.#settings.isolation, this.#closing.signal);
-    const partitions = [...ends].map(([{ topic, partition, processed }, end]) => ({
-      topic: topic.name,
-      partition,
+    const partitions = [...ends].map(([{ shown, processed }, end]) => ({
+      ...shown,
       lag: Math.max(0, end - Math.max(0, processed)),
     }));
     return { total: partitions.reduce((sum, { lag }) => sum + lag, 0), partitions };
@@ -340,7 +339,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     const commits = this.#requireCommits("read committed offsets");
     using _ = await this.#watchTopicsIfStopped();
     const offsets = await commits.fetchCommitted(await this.#assigned());
-    return [...offsets].map(([{ topic, partition }, offset]) => ({ topic: topic.name, partition, offset }));
+    return [...offsets].map(([{ shown }, offset]) => ({ ...shown, offset }));
   }
 
   /**
@@ -461,7 +460,7 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
    * @throws OptionError if the record is not in a batch that is being processed
    */
   redeliver({ topic, partition: number, offset }: TopicPartitionOffset): void {
-    const partition = this.#source.partitions.all.find((each) => each.topic.name === topic && each.partition === number);
+    const partition = this.#source.partitions.all.find((each) => each.isShownAs({ topic, partition: number }));
     if (partition === undefined || !partition.openBatch.redeliver(offset)) return;
     if (partition.committed > offset)
       this.#cluster.warnOnce(
@@ -482,11 +481,11 @@ export class Consumer<R> implements AsyncDisposable, AsyncIterable<R> {
     await partitions.seek([{ partition: partitions.find(partition), target }]);
   }
 
-  /** {@link seek} for every assigned partition. */
+  /** {@link seek} for every assigned partition, except those of dead letters that were sent back. */
   async seekAll(target: SeekTarget): Promise<void> {
     checkTarget(target);
     const partitions = await this.#partitionsToSeek();
-    await partitions.seek(partitions.all.map((partition) => ({ partition, target })));
+    await partitions.seek(partitions.all.flatMap((partition) => (partition.isSentBack ? [] : { partition, target })));
   }
 
   async #partitionsToSeek(): Promise<Partitions> {
@@ -607,8 +606,7 @@ function areCommitted(partitions: readonly Partition[], offsets: readonly TopicP
   if (offsets === undefined) return partitions.every(({ position, committed }) => position < 0 || position === committed);
   return offsets.every(
     ({ topic, partition, offset, metadata }) =>
-      metadata === undefined &&
-      partitions.some((each) => each.topic.name === topic && each.partition === partition && each.committed === offset),
+      metadata === undefined && partitions.some((each) => each.isShownAs({ topic, partition }) && each.committed === offset),
   );
 }
 

@@ -6,6 +6,7 @@ import type { Assignable, OnDecodeError, SeekTarget } from "./api.ts";
 import { onDecodeErrorSetting } from "./deliver/bad-records.ts";
 import type { CompactedPosition } from "./fetch/missed-tombstones.ts";
 import type { ConsumerOptions, GroupConsumerOptions } from "./options.ts";
+import type { Partition } from "./partitions/partition.ts";
 import { groupSettings, type GroupSettings } from "./group/settings.ts";
 
 const KIB = 1024;
@@ -156,8 +157,11 @@ export function consumerSettings(options: ConsumerOptions | GroupConsumerOptions
   };
 }
 
-export function offsetResetOf({ membership, offsetReset }: ConsumerSettings, topic: string): ConsumerSettings["offsetReset"] {
-  return membership?.dropIn?.earliestTopics.has(topic) === true ? "earliest" : offsetReset;
+export function offsetResetOf(
+  { membership, offsetReset }: ConsumerSettings,
+  { topic, isSentBack }: Pick<Partition, "topic" | "isSentBack">,
+): ConsumerSettings["offsetReset"] {
+  return isSentBack || membership?.dropIn?.earliestTopics.has(topic.name) === true ? "earliest" : offsetReset;
 }
 
 function assignments(assign: readonly Assignable[]): Assignment[] {

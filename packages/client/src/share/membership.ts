@@ -22,10 +22,13 @@ export class Membership {
   /** The settings that the group gets if this member creates it. */
   readonly #initialConfigs: pb.ConfigEntry[];
   #epoch = JOIN_EPOCH;
+  /** The topics that the next heartbeat subscribes to. */
+  topics: readonly string[];
 
   constructor(cluster: Cluster, settings: ShareSettings, { keepsOrder, deliveryLimit }: ShareRunSettings) {
     this.#cluster = cluster;
     this.#settings = settings;
+    this.topics = settings.names;
     this.id = RECLAIMING_MEMBER_PREFIX + uuidToText(uuidFromBytes(cluster.host.random.uuid()));
     this.#initialConfigs = [
       { name: "share.auto.offset.reset", value: settings.offsetReset },
@@ -87,9 +90,9 @@ export class Membership {
   }
 
   #heartbeat(memberEpoch: number, silenceMs: number): Promise<pb.ShareHeartbeatAnswer> {
-    const { group, names: topicNames } = this.#settings;
+    const { group } = this.#settings;
     // After a controller election, a member is known only from its heartbeats, so every heartbeat carries all fields.
-    const value = { group, memberId: this.id, memberEpoch, rack: "", topics: [...topicNames], initialConfigs: this.#initialConfigs };
+    const value = { group, memberId: this.id, memberEpoch, rack: "", topics: [...this.topics], initialConfigs: this.#initialConfigs };
     return this.#cluster.call("shareHeartbeat", { case: "shareHeartbeat", value }, untilSilentFor(silenceMs));
   }
 

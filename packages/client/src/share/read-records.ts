@@ -1,7 +1,7 @@
 import { messageOf } from "@ottla/runtime";
-import { batches, openBatch, pb, ProtocolError, provesCorruption, view } from "@ottla/protocol";
+import { batches, openBatch, originalTopicOf, pb, ProtocolError, provesCorruption, view } from "@ottla/protocol";
 import type { Cluster } from "../connection/cluster.ts";
-import { bufferView, headerBuffers, DeliveredRecord } from "../consumer/decode/record.ts";
+import { asOriginal, bufferView, headerBuffers, DeliveredRecord, withoutAddress } from "../consumer/decode/record.ts";
 import type { ReceivedRecord } from "../records.ts";
 import { type HeldRecordId, HeldRecord } from "./held-record.ts";
 import type { ShareSettings } from "./options.ts";
@@ -26,9 +26,10 @@ export async function decodeAcquiredRecords(
   deliveryLimit: number,
 ): Promise<HeldRecord[]> {
   const { clock, codecs } = cluster.host;
+  const original = settings.names.includes(at.topic) ? null : originalTopicOf(at.topic);
   // Keys and values are views of the batch's bytes, normally Buffers (`bufferView`). If the topic has codecs that decode its keys and
   // values, they get a plain Uint8Array (`view`), because its `slice` makes a copy and that of a Buffer does not.
-  const makeView = settings.codecs.has(at.topic) ? view : bufferView;
+  const makeView = settings.codecs.has(original ?? at.topic) ? view : bufferView;
   /** The counts of each acquired record, by offset. An entry is removed when its record is found in a batch. */
   const acquired = new Map<number, pb.TakenRecords>();
   for (const run of taken) for (let offset = run.firstOffset; offset <= run.lastOffset; offset++) acquired.set(offset, run);
@@ -69,7 +70,7 @@ export async function decodeAcquiredRecords(
         if (run === undefined) continue;
         let headers: ReceivedRecord["headers"];
         try {
-          headers = headerBuffers(cursor.headers);
+          headers = headerBuffers(withoutAddress(cursor.headers));
         } catch (error) {
           releaseUnreadable(offset, offset, error);
           continue;
@@ -90,7 +91,7 @@ export async function decodeAcquiredRecords(
         });
         const { deliveries: attempt, crashes } = run;
         const isLast = attempt >= deliveryLimit;
-        read.push(new HeldRecord(idOf(offset), record, { attempt, crashes, isLast, sinceMs }));
+        read.push(new HeldRecord(idOf(offset), original === null ? record : asOriginal(record), { attempt, crashes, isLast, sinceMs }));
       }
     } catch (error) {
       releaseUnreadable(header.baseOffset, header.lastOffset, error);

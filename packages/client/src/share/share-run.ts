@@ -4,6 +4,7 @@ import type { CallbackScope } from "../callback-scope.ts";
 import type { ClientContext } from "../client-context.ts";
 import type { Cluster } from "../connection/cluster.ts";
 import type { RawRecord } from "../consumer/partitions/partition.ts";
+import { SentBackTopics } from "../consumer/sent-back-topics.ts";
 import { MissingTopicsWatch } from "../consumer/group/missing-watch.ts";
 import { ShareFetcher } from "./fetching.ts";
 import type { HeldRecord } from "./held-record.ts";
@@ -119,14 +120,22 @@ export class ShareRun {
       client: this.#client,
       group: this.#subscription.group,
       memberId: this.#membership.id,
-      topics: this.#subscription.names,
+      topics: () => this.#membership.topics,
       started: this.#started,
       onTakeoverEnded: () => this.#takeoverEnded(),
       // Without the thread, nothing releases the records that wait behind a callback that blocks the event loop.
       onNoThread: () => this.#prefetch.keepSmall(),
     });
     this.#thread = thread;
-    const unwatch = this.#subscription.names.map((name) => metadata.watch(name));
+    const { names, group } = this.#subscription;
+    let unwatch = names.map((name) => metadata.watch(name));
+    const sentBack = new SentBackTopics(this.#cluster, group);
+    const subscribe = (): void => {
+      const former = unwatch;
+      this.#membership.topics = [...new Set([...names, ...sentBack.all.map(({ name }) => name)])];
+      unwatch = this.#membership.topics.map((name) => metadata.watch(name));
+      for (const stopWatching of former) stopWatching();
+    };
     const stopListening = metadata.onChange(() => {
       this.#locks.dropLocksOfFormerLeaders();
       this.#reclaimer.update();
@@ -135,8 +144,11 @@ export class ShareRun {
     const stopRenewing = new AbortController();
     const renewing = this.#locks.renewUntilAborted(stopRenewing.signal);
     try {
-      await abortable(metadata.refresh(), ending).catch(() => {}); // if no broker responds, the heartbeats report it
+      // If no broker responds, the heartbeats report it.
+      await abortable(Promise.all([metadata.refresh(), sentBack.look(names, ending)]), ending).catch(() => {});
       if (ending.aborted) return;
+      subscribe();
+      void sentBack.watch(() => names, subscribe, ending);
       // Logs subscribed topics that do not exist. A share group subscribes by names only, so there is no regular `expression`.
       new MissingTopicsWatch(this.#cluster, { ...this.#subscription, expression: null }, ending).start();
       await this.#membership.heartbeatUntilAborted((topics) => {

@@ -20,7 +20,7 @@ export class StandIn {
   readonly #reclaimedEpochs = new Map<string, number>();
   #isReleasing = false;
   #isFollowing = false;
-  #isWatching = false;
+  #watched: ReadonlySet<string> = new Set();
 
   constructor(cluster: Cluster, started: SharedArrayBuffer) {
     this.#cluster = cluster;
@@ -51,8 +51,8 @@ export class StandIn {
     this.#isFollowing = true;
     const { metadata } = this.#cluster;
     // The watches end when the thread closes this client.
-    for (const topic of this.#isWatching ? [] : topics) metadata.watch(topic);
-    this.#isWatching = true;
+    for (const topic of new Set(topics).difference(this.#watched)) metadata.watch(topic);
+    this.#watched = this.#watched.union(new Set(topics));
     await metadata.refresh().catch(() => {});
     this.#isFollowing = false;
     if (!isStillBlocked()) return;

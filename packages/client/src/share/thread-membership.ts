@@ -2,7 +2,8 @@ import type { ClientContext } from "../client-context.ts";
 import { lockThread, type MemberInfo } from "./lock-thread.ts";
 import type { StartedRecords } from "./started-records.ts";
 
-export interface ThreadMembershipOptions extends Pick<MemberInfo, "group" | "memberId" | "topics"> {
+export interface ThreadMembershipOptions extends Pick<MemberInfo, "group" | "memberId"> {
+  readonly topics: () => MemberInfo["topics"];
   readonly client: ClientContext;
   readonly started: StartedRecords;
   readonly onTakeoverEnded: () => void;
@@ -31,11 +32,12 @@ export class ThreadMembership implements Disposable {
     else if (client.threadOptions !== "own-host") this.#id = lockThread.add(client.cluster.host.clock, { onTakeoverEnded, onFailed });
   }
 
-  /** Tells the thread the lock duration and the brokers that may hold locks for this member, if either has changed.
+  /** Tells the thread the lock duration, the topics and the brokers that may hold locks for this member, if any of them has changed.
    * @param nodes a set that only grows */
   update(lockMs: number, nodes: ReadonlySet<number>): void {
-    const { client, group, memberId, topics, started } = this.#options;
-    const summary = `${lockMs} ${nodes.size}`;
+    const { client, group, memberId, started } = this.#options;
+    const topics = this.#options.topics();
+    const summary = `${lockMs} ${nodes.size} ${topics.length}`;
     if (this.#id === null || typeof client.threadOptions === "string" || summary === this.#lastSent) return;
     this.#lastSent = summary;
     lockThread.update(this.#id, {

@@ -1,11 +1,10 @@
-import { COPY_STAYS_NOTICE } from "@ottla/protocol";
 import { createContext, type JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import { post, request } from "../api.ts";
 import { Dialog } from "../components.tsx";
 import { count, plural } from "../format.ts";
 import { npxCommand } from "../shell.ts";
-import { findTopicId, ShownTopicContext } from "../topics/shown-topic.ts";
+import { ShownTopicContext } from "../topics/shown-topic.ts";
 import { editOf, type OutgoingRecord } from "./outgoing-record.ts";
 import type { DisplayRecord } from "./record-store.ts";
 import { placeOf } from "./stored-records.ts";
@@ -31,49 +30,56 @@ export function useSentBack(topic: string, round: number | null): IsSentBack {
   return ({ partition, offset }) => loaded.value?.[partition]?.some(([from, until]) => from <= offset && offset < until) === true;
 }
 
+interface SentBack {
+  readonly sent: readonly { readonly topic: string; readonly group: string | null; readonly records: number }[];
+  readonly sentBefore: number;
+  readonly leftBehind: readonly string[];
+}
+
 interface SendBackOptions {
   readonly again: boolean;
-  readonly force: boolean;
+  /** Writes to the original topic, even if it is compacted. */
+  readonly allGroups: boolean;
 }
 
-export function sendBackCommand(topic: string, letters: readonly DisplayRecord[], { again, force }: SendBackOptions): string {
-  const flags = [...letters.flatMap((each) => ["--record", placeOf(each)]), ...(again ? ["--again"] : []), ...(force ? ["--force"] : [])];
+export function sendBackCommand(topic: string, letters: readonly DisplayRecord[], { again, allGroups }: SendBackOptions): string {
+  const flags = [
+    ...letters.flatMap((each) => ["--record", placeOf(each)]),
+    ...(again ? ["--again"] : []),
+    ...(allGroups ? ["--all-groups", "--force"] : []),
+  ];
   return npxCommand("topic send-back", [topic], flags);
-}
-
-/** @throws Error if a topic that the dead letters came from was deleted */
-export async function requireOriginalTopics(letters: readonly OutgoingRecord[]): Promise<void> {
-  for (const topic of new Set(letters.map((letter) => letter.topic)))
-    if ((await findTopicId(topic)) === null) throw new Error(`Nothing was sent back, because the topic ${topic} was deleted`);
 }
 
 /** Sends dead letters of a topic back.
  * @param edited what to send in place of the only dead letter
  * @returns a message for the user
- * @throws Error with the message of the node */
+ * @throws Error with the message of the node, also if only some could not be sent */
 export async function sendBack(
   topic: string,
   letters: readonly DisplayRecord[],
   options: SendBackOptions,
   edited?: OutgoingRecord,
 ): Promise<string> {
-  const body = JSON.stringify({ records: letters.map(placeOf), ...options, edited: edited && editOf(edited) });
-  const result = (await (await post(pathOf(topic), body)).json()) as { sent: { topic: string; records: number }[]; sentBefore: number };
-  const outcomes = result.sent.map((each) => `Sent back to ${each.topic}: ${count(each.records)}`);
-  return [...outcomes, ...(result.sentBefore > 0 ? [`Left out, because sent back before: ${count(result.sentBefore)}`] : [])].join(". ");
+  const body = JSON.stringify({ records: letters.map(placeOf), ...options, force: options.allGroups, edited: edited && editOf(edited) });
+  const { sent, sentBefore, leftBehind } = (await (await post(pathOf(topic), body)).json()) as SentBack;
+  const outcomes = sent.map(({ topic, group, records }) => `Sent back to ${group === null ? topic : `group ${group}`}: ${count(records)}`);
+  const message = [...outcomes, ...(sentBefore > 0 ? [`Left out, because sent back before: ${count(sentBefore)}`] : []), ...leftBehind];
+  if (leftBehind.length > 0) throw new Error(message.join(". "));
+  return message.join(". ");
 }
 
-/** The choice to override a refusal. It appears only once an attempt has failed, next to the message that says what the risk is. */
-export function useForce(): { force: boolean; checkbox: JSX.Element | null; offer(error: unknown): never } {
+/** The choice to write to the original topic. It appears only once an attempt has failed, next to the message that says why. */
+export function useAllGroups(): { allGroups: boolean; checkbox: JSX.Element | null; offer(error: unknown): never } {
   const [state, setState] = useState<"hidden" | "off" | "on">("hidden");
   const checkbox = (
     <label class="check">
-      <input type="checkbox" checked={state === "on"} onChange={(event) => setState(event.currentTarget.checked ? "on" : "off")} /> Force:
-      send even if other groups may process the records again, or newer values are replaced
+      <input type="checkbox" checked={state === "on"} onChange={(event) => setState(event.currentTarget.checked ? "on" : "off")} /> All
+      groups: write to the original topic, where every group processes the records again and they may replace newer values of their keys
     </label>
   );
   return {
-    force: state === "on",
+    allGroups: state === "on",
     checkbox: state === "hidden" ? null : checkbox,
     offer(error) {
       if (state === "hidden") setState("off");
@@ -96,14 +102,13 @@ export function SendBackDialog({
 }): JSX.Element {
   // Dead letters that arrive while the dialog is open are not sent.
   const [letters] = useState(shown);
-  const { force, checkbox, offer } = useForce();
+  const { allGroups, checkbox, offer } = useAllGroups();
   const sources = letters.flatMap(({ source }) => source ?? []);
-  const options = { again: false, force };
+  const options = { again: false, allGroups };
   const requireShownTopic = useContext(ShownTopicContext);
   const run = async (): Promise<void> => {
     // The same offsets of a new topic are other records.
     await requireShownTopic();
-    await requireOriginalTopics(letters);
     written(await sendBack(topic, sources, options).catch(offer));
   };
   return (
@@ -114,8 +119,7 @@ export function SendBackDialog({
       run={run}
       close={close}
     >
-      <p>Each record is written to its original topic again, for the group that failed to process it. It also stays in this topic.</p>
-      <p>{COPY_STAYS_NOTICE}.</p>
+      <p>Each record goes only to the group that failed to process it. It also stays in this topic.</p>
       {checkbox}
     </Dialog>
   );

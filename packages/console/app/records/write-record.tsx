@@ -1,4 +1,3 @@
-import { COPY_STAYS_NOTICE } from "@ottla/protocol";
 import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import { messageOf } from "../api.ts";
@@ -10,7 +9,7 @@ import { withLineEndsOf, withLineFeeds } from "./line-ends.ts";
 import { contentOf, type OutgoingRecord, produceCommand, produceRecords, validateRecord } from "./outgoing-record.ts";
 import type { RecordContent, SchemaLabel } from "./record-store.ts";
 import { SchemaLink } from "./schema-label.tsx";
-import { requireOriginalTopics, sendBack, sendBackCommand, SentBackContext, useForce } from "./send-back.tsx";
+import { sendBack, sendBackCommand, SentBackContext, useAllGroups } from "./send-back.tsx";
 import { storedRecords } from "./stored-records.ts";
 import { useRegistryFlags, useTopicSchemas } from "./topic-schemas.ts";
 import { isPending, useLoaded } from "./use-loaded.ts";
@@ -38,7 +37,7 @@ export function WriteRecordDialog({
   // The dialog says so from the start, or the user has not agreed to a second copy.
   const [again] = useState(isReturned && isSentBack(source) === true);
   const requireShownTopic = useContext(ShownTopicContext);
-  const { force, checkbox, offer } = useForce();
+  const { allGroups, checkbox, offer } = useAllGroups();
   const isEditable = typeof draft.value === "string" && draft.value.length <= MAX_EDITED_LENGTH;
   const [firstValue] = useState(() => (isEditable && draft.valueSchema !== undefined ? indentedJson(draft.value) : draft.value));
   const [key, setKey] = useState(draft.key);
@@ -86,8 +85,7 @@ export function WriteRecordDialog({
     if (stored.error !== null) throw new Error(stored.error);
     if (isMalformed) throw new Error("Nothing was written, because the value is not valid JSON");
     if (source === undefined) return written(await produceRecords(draft.topic, topicId, [edited]));
-    await requireOriginalTopics([draft]);
-    written(await sendBack(source.topic, [source], { again, force }, isChanged ? edited : undefined).catch(offer));
+    written(await sendBack(source.topic, [source], { again, allGroups }, isChanged ? edited : undefined).catch(offer));
   };
   const registryFlags = useRegistryFlags();
   // No command sends back an edited dead letter.
@@ -95,7 +93,7 @@ export function WriteRecordDialog({
     ? produceCommand(draft.topic, [edited], registryFlags)
     : isChanged
       ? null
-      : sendBackCommand(source.topic, [source], { again, force });
+      : sendBackCommand(source.topic, [source], { again, allGroups });
   const offeredSchema = offered ?? offeredForKey;
   return (
     <Dialog
@@ -107,7 +105,6 @@ export function WriteRecordDialog({
       close={close}
     >
       {again ? <p class="reason">This dead letter has been sent back before. Its group will get it once more.</p> : null}
-      {isReturned ? <p class="quiet">{COPY_STAYS_NOTICE}.</p> : null}
       {typeof key === "string" || key === null ? (
         <label>
           Key; may be empty

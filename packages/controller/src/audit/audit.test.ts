@@ -1,6 +1,6 @@
 import { silentLogger } from "@ottla/host";
 import { auditEntry, changingCalls, requiredRights } from "@ottla/metadata";
-import { ONLY_FOR, pb } from "@ottla/protocol";
+import { pb } from "@ottla/protocol";
 import { expect, test } from "vitest";
 import { Decisions, newTopic } from "../commands/decisions.test.kit.ts";
 import { logChanges } from "./history.ts";
@@ -10,7 +10,8 @@ const requester = { principal: "User:ann", clientId: "tool", host: "10.0.0.7", a
 function setUp(level?: number) {
   const decisions = new Decisions({}, level);
   decisions.broker(1, 1);
-  const run = (command: pb.Command["command"], asked = requester) => decisions.command(1, command, { requester: asked });
+  const run = (command: pb.Command["command"], asked = requester, allowEmptyGroup = false) =>
+    decisions.command(1, command, { requester: asked, allowEmptyGroup });
   const history = (topic = ""): pb.AuditEntry[] => {
     const entries: pb.AuditEntry[] = [];
     for (let beforeNumber = 0; ;) {
@@ -112,16 +113,16 @@ test("a mirror's progress is no change", () => {
 test("over Kafka's protocol, a reset is recorded and the progress of a consumer that is no member is not", () => {
   const { decisions, run, history } = setUp();
   const topicId = decisions.create({ name: "orders", partitions: 1, replicationFactor: 1 })[0]!.topicId;
-  const commit = (offset: number, clientId: string, leaderEpoch = -1, metadata = "") => {
-    const topics = [{ topicId, partitions: [0], offsets: [offset], leaderEpochs: [leaderEpoch], metadata: [metadata] }];
+  const commit = (offset: number, clientId: string, leaderEpoch = -1) => {
+    const topics = [{ topicId, partitions: [0], offsets: [offset], leaderEpochs: [leaderEpoch], metadata: [""] }];
     run(
       { case: "commitTopicOffsets", value: { group: "g", retentionMs: 0, transaction: undefined, lease: undefined, topics } },
       { ...requester, clientId },
+      true,
     );
   };
   commit(5, "flink");
   commit(9, "flink");
-  commit(7, "ottla-client", -1, ONLY_FOR);
   commit(8, "consumer-g-1", 0);
   commit(2, "some-tool");
   commit(50, "adminclient-1");

@@ -1,5 +1,5 @@
 import { type AuditedChange, auditEntry, changingCalls } from "@ottla/metadata";
-import { ONLY_FOR, type pb, uuidFromBytes } from "@ottla/protocol";
+import { type pb, uuidFromBytes } from "@ottla/protocol";
 import type { Context } from "../commands/context.ts";
 import { compareFacts } from "./compare-facts.ts";
 import { writeAuditEntries } from "./history.ts";
@@ -50,16 +50,17 @@ function describeRequest({ case: item, value }: Command): AuditedChange {
  */
 function isReset({ entry: { state }, member, requester, allowEmptyGroup: isKafkaProtocol }: Context, command: Command): boolean {
   if (command.case === "commitOffsets") return command.value.reset !== undefined;
-  if (command.case !== "commitTopicOffsets" || command.value.transaction) return false;
+  // Over gRPC, a reset says that it is one.
+  if (command.case !== "commitTopicOffsets" || command.value.transaction || !isKafkaProtocol) return false;
   const { group, topics } = command.value;
   const known = state.groups.get(group);
   if (member && (known?.record.protocol !== KAFKAJS_ASSIGNOR || known.members.size > 1)) return false;
   const isTool = !member && (Boolean(known?.record.protocolType) || requester?.clientId.startsWith("adminclient-") === true);
-  return topics.some(({ topicId, partitions, offsets, leaderEpochs, metadata }) => {
+  return topics.some(({ topicId, partitions, offsets, leaderEpochs }) => {
     const id = uuidFromBytes(topicId);
     return offsets.some((offset, at) => {
-      // A commit with a leader epoch is a consumer's. So is one over gRPC with the metadata that Ottla's consumers put on their commits.
-      if ((leaderEpochs[at] ?? -1) >= 0 || (!isKafkaProtocol && metadata[at] === ONLY_FOR)) return false;
+      // A commit with a leader epoch is a consumer's.
+      if ((leaderEpochs[at] ?? -1) >= 0) return false;
       if (isTool) return true;
       const stored = state.offsets.get(group, id, partitions[at] ?? 0);
       if (stored === undefined || offset >= stored.offset) return false;

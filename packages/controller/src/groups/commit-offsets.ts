@@ -4,7 +4,7 @@ import {
   databaseOffsetsAdvice,
   ottlaCommand,
   NO_OFFSET,
-  ONLY_FOR,
+  withoutOnlyForMark,
   pb,
   ProtocolError,
   streamRewindAdvice,
@@ -97,8 +97,7 @@ class Commit {
     checkEpoch(this.#context, group, { topicId, partition });
     if (this.#repeatsCopy({ topicId, partition, offset, leaderEpoch, metadata })) return;
     if (metadata === "" && leaderEpoch < 0 && !this.#context.member) this.#checkReset(topicId, partition, offset);
-    // Our consumers commit ONLY_FOR in place of empty metadata, so it must pass even if offset.metadata.max.bytes is 0.
-    const bytes = metadata === "" || metadata === ONLY_FOR ? 0 : Buffer.byteLength(metadata);
+    const bytes = Buffer.byteLength(withoutOnlyForMark(metadata));
     if (bytes > config.offsetMetadataMaxBytes)
       throw new ProtocolError(
         "OFFSET_METADATA_TOO_LARGE",
@@ -136,7 +135,7 @@ class Commit {
   #repeatsCopy({ topicId, partition, offset, metadata }: pb.OffsetCommit): boolean {
     if (this.#context.member || this.#call.copy) return false;
     const stored = this.#context.entry.state.offsets.get(this.#call.group, uuidFromBytes(topicId), partition);
-    return stored?.offset === offset && isCopied(stored) && metadata === (stored.metadata || ONLY_FOR);
+    return stored?.offset === offset && isCopied(stored) && withoutOnlyForMark(metadata) === withoutOnlyForMark(stored.metadata);
   }
 
   /**

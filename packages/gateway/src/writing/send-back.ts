@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { Readable } from "node:stream";
-import { inputRecords, sendBack, type SendBackOptions, type SentBack, UsageError } from "@ottla/records";
+import { InputError, inputRecords, sendBack, type SendBackOptions, type SentBack, UsageError, type Wording } from "@ottla/records";
 import type { ConnectedClient } from "../callers.ts";
 import { readJsonBody } from "../http/body.ts";
 import { urlWording } from "../http/reply.ts";
@@ -8,6 +8,7 @@ import type { ReadingThread } from "../thread/reading-thread.ts";
 import { writeOptionsOf } from "./write-format.ts";
 
 const MAX_RECORDS = 10_000;
+const wording: Wording = { option: (name) => `"${name === "all-groups" ? "allGroups" : name}":true`, invocation: "request" };
 
 interface Services {
   readonly client: ConnectedClient;
@@ -27,13 +28,23 @@ interface Edit {
 export async function sendBackRecords(services: Services, topic: string, request: IncomingMessage, signal: AbortSignal): Promise<SentBack> {
   const { client } = services;
   const body: Record<string, unknown> = { ...((await readJsonBody(request, signal, client.bodyMemory)) as object) };
-  const { records, again = false, force = false, edited, ...unknown } = body;
+  const { records, again = false, allGroups = false, force = false, edited, ...unknown } = body;
   const isList = Array.isArray(records) && records.length <= MAX_RECORDS && records.every((each) => typeof each === "string");
-  if (!isList || typeof again !== "boolean" || typeof force !== "boolean" || !isEdit(edited) || Object.keys(unknown).length > 0)
+  if (
+    !isList ||
+    typeof again !== "boolean" ||
+    typeof allGroups !== "boolean" ||
+    typeof force !== "boolean" ||
+    !isEdit(edited) ||
+    Object.keys(unknown).length > 0
+  )
     throw new UsageError(
-      `The body must be {"records":["PARTITION/OFFSET"]} with at most ${MAX_RECORDS} records. It may also have "again":true, "force":true and "edited":{"line":"…"}`,
+      `The body must be {"records":["PARTITION/OFFSET"]} with at most ${MAX_RECORDS} records. It may also have "again":true, "allGroups":true, "force":true and "edited":{"line":"…"}`,
     );
-  return await sendBack(client.ottla, topic, { records, again, force, edited: edited && (await parse(services, edited, signal)), signal });
+  const options = { records, again, allGroups, force, edited: edited && (await parse(services, edited, signal)), wording, signal };
+  const result = await sendBack(client.ottla, topic, options);
+  if (result.sent.length === 0 && result.leftBehind.length > 0) throw new InputError(result.leftBehind.join(". "));
+  return result;
 }
 
 function isEdit(edited: unknown): edited is Edit | undefined {

@@ -1,4 +1,4 @@
-import type { pb } from "@ottla/protocol";
+import { accessOperations, originalTopicOf, type pb, resourceTypes, SEND_BACK_TOPIC } from "@ottla/protocol";
 import { principalsOf, coversOperation, type AuthorizationRequest, type Acls } from "./acls.ts";
 
 /** The authorization settings from a node's own configuration. */
@@ -26,11 +26,21 @@ export interface Verdict {
 /** Authorizes an operation on a resource, by the same rules as Kafka's StandardAuthorizer. */
 export function decideAccess(acls: Acls, { superUsers, allowWithoutAcl }: AccessPolicy, request: AuthorizationRequest): Verdict {
   if (isSuperUser(superUsers, request)) return { allowed: true, by: "superUsers", acl: null };
-  const acl = acls.find(request);
+  const acl = acls.find(decidingRequest(request));
   // null: the resource has no ACL at all. undefined: it has ACLs, but none matches this client and operation.
   if (acl === null) return { allowed: allowWithoutAcl, by: "noAclForResource", acl };
   if (acl === undefined) return { allowed: false, by: "noAclForClient", acl: null };
   return { allowed: !acl.deny, by: "acl", acl };
+}
+
+/**
+ * Dead letters that were sent back are as secret as their originals, and their group must not need a new ACL. So the ACLs of the original
+ * topic decide. Creating their topic is left to those who may send dead letters back.
+ */
+function decidingRequest(request: AuthorizationRequest): AuthorizationRequest {
+  const original = request.resourceType === resourceTypes.topic ? originalTopicOf(request.resource) : null;
+  if (original === null) return request;
+  return { ...request, resource: request.operation === accessOperations.create ? SEND_BACK_TOPIC : original };
 }
 
 /** Whether super.users lists the client, by its principal or by `alias`, a second principal name of the same client. */

@@ -1,7 +1,6 @@
 // Which dead letters have been sent back. A compacted topic remembers it, because committed offsets can expire, and cannot describe single
 // records (docs/internals/formats/send-back.md).
 import type { Ottla, OutgoingRecord } from "@ottla/client";
-import { LAST_ORIGINAL_PREFIX, type LastOriginal, lastOriginalOf } from "@ottla/client/internal";
 import { stallDeadline } from "@ottla/host";
 import { ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
 import { InputError } from "../errors.ts";
@@ -13,13 +12,6 @@ const SILENCE_MS = 90_000;
 
 /** For each partition of a dead-letter topic, the offsets that need not be sent back any more. */
 export type SentRanges = Map<number, OffsetRange[]>;
-
-/** What the memory topic has about a dead-letter topic. */
-export interface Memory {
-  readonly sent: SentRanges;
-  /** The offsets of the last originals, by {@link lastOriginalKey}. */
-  readonly lastOriginals: Map<string, number>;
-}
 
 export interface DeadLetterTopic {
   readonly name: string;
@@ -47,21 +39,16 @@ export function memoryRecord(topic: DeadLetterTopic, partition: number, sent: re
   return { partition: 0, key: keyPrefixOf(topic) + partition, value: JSON.stringify({ topic: topic.name, sent }) };
 }
 
-/** The key begins with the dead-letter topic, so that only one sender at a time writes it. */
-export function lastOriginalKey(topic: DeadLetterTopic, { topicId, partition, group }: LastOriginal): string {
-  return `${LAST_ORIGINAL_PREFIX}${keyPrefixOf(topic)}${topicId}/${partition}/${group}`;
-}
-
 /** A record that tells a reader when it has seen everything that was written before. */
 export const BARRIER: OutgoingRecord = { partition: 0, key: "barrier", value: "" };
 
 /** Reads what the memory topic has about a dead-letter topic.
  * @param barrier the offset of a committed {@link BARRIER}, up to which it reads; null to stop at the first open transaction */
-export async function readMemory(ottla: Ottla, topic: DeadLetterTopic, barrier: number | null, parent: AbortSignal): Promise<Memory> {
-  const memory: Memory = { sent: new Map(), lastOriginals: new Map() };
+export async function readMemory(ottla: Ottla, topic: DeadLetterTopic, barrier: number | null, parent: AbortSignal): Promise<SentRanges> {
+  const sent: SentRanges = new Map();
   const prefix = keyPrefixOf(topic);
   ottla.neverAutoCreate(SEND_BACK_TOPIC);
-  if (barrier === null && (await findTopic(ottla.admin(), SEND_BACK_TOPIC, parent)) === null) return memory;
+  if (barrier === null && (await findTopic(ottla.admin(), SEND_BACK_TOPIC, parent)) === null) return sent;
   const { signal, cancel, onProgress } = stallDeadline(
     ottla.context.cluster.host.clock,
     SILENCE_MS,
@@ -73,14 +60,12 @@ export async function readMemory(ottla: Ottla, topic: DeadLetterTopic, barrier: 
     await using consumer = ottla.consumer({ assign, offsetReset: "earliest", signal, ...(barrier === null && { until: "end" }) });
     for await (const { offset, key, value } of consumer) {
       onProgress();
-      if (String(key).startsWith(prefix)) memory.sent.set(Number(String(key).slice(prefix.length)), parseRanges(value, offset));
-      const original = lastOriginalOf({ key, value });
-      if (original !== null) memory.lastOriginals.set(String(key), original.offset);
+      if (String(key).startsWith(prefix)) sent.set(Number(String(key).slice(prefix.length)), parseRanges(value, offset));
       if (barrier !== null && offset >= barrier) break;
     }
     signal.throwIfAborted();
     ottla.context.cluster.closing.throwIfAborted();
-    return memory;
+    return sent;
   } finally {
     cancel();
   }
@@ -106,7 +91,7 @@ export function firstUnsentOffset([first]: readonly OffsetRange[]): number {
 /** The dead letters of a topic that have been sent back. */
 export async function findSentBack(ottla: Ottla, name: string, signal: AbortSignal): Promise<SentRanges> {
   const topic = await describeTopic(ottla, name, signal);
-  const { sent } = await readMemory(ottla, topic, null, signal);
+  const sent = await readMemory(ottla, topic, null, signal);
   await addGroupOffsets(ottla, topic, sent, signal);
   return sent;
 }

@@ -1,61 +1,63 @@
-// Sends dead letters back to their topics, for `ottla topic send-back` and the console (ADR 0033).
-import type { Ottla, OutgoingRecord, Producer, ReceivedRecord } from "@ottla/client";
-import { ensureTopic, type LastOriginal } from "@ottla/client/internal";
-import { limits, MOVED_FROM, ONLY_FOR, onlyForValue, ottlaCommand, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
-import { advice, option } from "../advice.ts";
+// Sends dead letters back, for `ottla topic send-back` and the console (ADR 0033).
+import { type Ottla, type OutgoingRecord, ProduceError, type Producer, type ReceivedRecord } from "@ottla/client";
+import { ensureTopic } from "@ottla/client/internal";
+import { getOrCreate } from "@ottla/host";
+import { type ErrorName, limits, ONLY_FOR, ORIGINAL_TIMESTAMP, ottlaCommand, ProtocolError, SEND_BACK_TOPIC } from "@ottla/protocol";
+import { advice, commandLineWording, option, worded, type Wording } from "../advice.ts";
 import { InputError, UsageError } from "../errors.ts";
-import { type DeadLetter, deadLetterOf, type HeaderPair, originalOf } from "./dead-letter.ts";
+import { type DeadLetter, deadLetterOf, type Original, readOriginal } from "./dead-letter.ts";
+import { configsOf, type Destination, type DestinationOptions, Destinations, type Obstacle } from "./destinations.ts";
 import {
   addGroupOffsets,
   BARRIER,
   type DeadLetterTopic,
   describeTopic,
   firstUnsentOffset,
-  lastOriginalKey,
   memoryRecord,
   readMemory,
   senderIdOf,
   type SentRanges,
 } from "./memory.ts";
 import { isInRanges, mergeRanges, type OffsetRange } from "./offset-ranges.ts";
-import { cleanupPolicyOf, Routes } from "./routes.ts";
 
 const RECORDS_PER_TRANSACTION = 500;
 const BYTES_PER_TRANSACTION = 1024 * 1024;
 /** A transaction holds its records in memory, and the originals of small dead letters can be large. */
 const ORIGINALS_PER_TRANSACTION = 20;
+/** How many reasons are told apart, and how many dead letters are named for each. */
+const MAX_NAMED = 20;
 
-export interface SendBackOptions {
+/** The errors with which a topic rejects a single record, and those with which it rejects all. */
+const recordErrors: ReadonlySet<ErrorName> = new Set(["MESSAGE_TOO_LARGE", "INVALID_RECORD", "INVALID_TIMESTAMP"]);
+const topicErrors: ReadonlySet<ErrorName> = new Set([
+  "TOPIC_AUTHORIZATION_FAILED",
+  "UNKNOWN_TOPIC_OR_PARTITION",
+  "UNKNOWN_TOPIC_ID",
+  "POLICY_VIOLATION",
+]);
+
+export interface SendBackOptions extends DestinationOptions {
   /** The dead letters to send, each as PARTITION/OFFSET. All by default. */
   readonly records?: readonly string[] | undefined;
   /** Sends `records` even if they were sent before. */
   readonly again: boolean;
-  /** Sends them even if another group may process them twice, or an old value may replace a newer one. */
-  readonly force: boolean;
   /** What to send in place of the only one of `records`. */
-  readonly edited?: Content | undefined;
-  readonly signal: AbortSignal;
-}
-
-interface Content extends Pick<OutgoingRecord, "key" | "value"> {
-  readonly headers: readonly HeaderPair[];
+  readonly edited?: Omit<Original, "timestamp"> | undefined;
+  /** How the reasons in the result name an option; as a flag by default. */
+  readonly wording?: Wording;
 }
 
 export interface SentBack {
-  /** How many records went to each topic. */
-  readonly sent: readonly { readonly topic: string; readonly records: number }[];
+  /** How many records of each original topic went to each group; `group` is null if they went to all. */
+  readonly sent: readonly { readonly topic: string; readonly group: string | null; readonly records: number }[];
   /** How many of the chosen records were left out because they had been sent before. */
   readonly sentBefore: number;
-  /** How many records lack the headers of a dead letter. */
-  readonly skipped: number;
-  /** How many dead letters contain no copy of the original record, which is also gone from its topic. */
-  readonly lost: number;
-  /** What `force` has overridden. */
-  readonly risks: readonly string[];
+  /** For each reason why records could not go back, a sentence that names them. The next call tries them again. */
+  readonly leftBehind: readonly string[];
 }
 
-/** Sends dead letters back to the topics that they came from, each once and only to the group that failed.
- * @throws InputError before anything is sent, if that cannot be promised, and when another sender takes over; UsageError */
+/** Sends dead letters back, each once and only to the group that failed.
+ * @throws InputError when another sender takes over; UsageError */
 export async function sendBack(ottla: Ottla, topic: string, options: SendBackOptions): Promise<SentBack> {
   const chosen = options.records === undefined ? null : parsePlaces(options.records);
   if (options.again && chosen === null) throw new UsageError(advice`${option("again")} needs ${option("record", "PARTITION/OFFSET")}`);
@@ -83,50 +85,61 @@ function parsePlaces(texts: readonly string[]): Places {
   return places;
 }
 
-/** The records that share a transaction. */
-type Part = { readonly record: ReceivedRecord; readonly letter: DeadLetter | null }[];
+interface Unsent {
+  readonly record: ReceivedRecord;
+  readonly letter: DeadLetter | null;
+  /** The offsets that are done once it is sent: its own, and those of transaction markers before it. */
+  readonly range: OffsetRange;
+}
+
+interface Copy extends Unsent {
+  readonly letter: DeadLetter;
+  readonly to: Destination;
+  readonly outgoing: OutgoingRecord;
+}
 
 class Sending {
   readonly #ottla: Ottla;
   readonly #topic: DeadLetterTopic;
   readonly #chosen: Places | null;
   readonly #options: SendBackOptions;
-  readonly #routes: Routes;
-  readonly #counts = new Map<string, number>();
+  readonly #destinations: Destinations;
+  readonly #counts = new Map<string, SentBack["sent"][number]>();
+  /** By reason. */
+  readonly #leftBehind = new Map<string, { count: number; readonly places: string[] }>();
   #sent: SentRanges = new Map();
-  #lastOriginals = new Map<string, number>();
-  #skipped = 0;
-  #lost = 0;
 
   constructor(ottla: Ottla, topic: DeadLetterTopic, chosen: Places | null, options: SendBackOptions) {
     this.#ottla = ottla;
     this.#topic = topic;
     this.#chosen = chosen;
     this.#options = options;
-    this.#routes = new Routes(ottla, options.signal);
+    this.#destinations = new Destinations(ottla, options);
   }
 
   async run(): Promise<SentBack> {
-    const hasWork = (await this.#readMemory(null)).length > 0;
+    const hasOldProgress = (await this.#readMemory(null)).length > 0;
     let sentBefore = this.#countSentBefore();
-    if ((await this.#check()) > 0 || hasWork) {
+    if ((await this.#hasUnsent()) || hasOldProgress) {
       await this.#ensureMemoryTopic();
-      await using producer = this.#ottla.producer({ transactionalId: senderIdOf(this.#topic.name) });
+      // The original may have fitted its topic only because it was compressed.
+      await using producer = this.#ottla.producer({ transactionalId: senderIdOf(this.#topic.name), compression: "gzip" });
       // This transaction fences any other sender for the topic. What the memory says after it stays true until we are fenced ourselves.
       const barrier = await producer.transaction((tx) => tx.send(SEND_BACK_TOPIC, BARRIER));
       for (const partition of await this.#readMemory(barrier.offset)) await this.#commit(producer, new Map([[partition, []]]), []);
       sentBefore = this.#countSentBefore();
-      for await (const part of this.#unsent()) await this.#send(producer, part);
+      for await (const part of this.#unsent()) await this.#send(producer, await this.#copiesOf(part));
     }
-    const sent = Array.from(this.#counts, ([topic, records]) => ({ topic, records }));
-    return { sent, sentBefore, skipped: this.#skipped, lost: this.#lost, risks: this.#routes.risks };
+    const leftBehind = Array.from(this.#leftBehind, ([reason, { count, places }]) => {
+      const more = count > places.length ? ` and ${count - places.length} more` : "";
+      return `Not sent back: ${places.join(", ")}${more}. ${reason}`;
+    });
+    return { sent: [...this.#counts.values()], sentBefore, leftBehind };
   }
 
   /** @returns the partitions in which release 0.1.0 has sent back dead letters that the memory topic does not list yet */
   async #readMemory(barrier: number | null): Promise<number[]> {
-    const memory = await readMemory(this.#ottla, this.#topic, barrier, this.#options.signal);
-    this.#sent = memory.sent;
-    this.#lastOriginals = memory.lastOriginals;
+    this.#sent = await readMemory(this.#ottla, this.#topic, barrier, this.#options.signal);
     return await addGroupOffsets(this.#ottla, this.#topic, this.#sent, this.#options.signal);
   }
 
@@ -138,46 +151,41 @@ class Sending {
     return [...(this.#chosen ?? [])].flatMap(([partition, offsets]) => [...offsets].filter((each) => this.#isSent(partition, each))).length;
   }
 
-  /** Looks at all records before the first is sent, so that a refusal has changed nothing.
-   * @returns their number */
-  async #check(): Promise<number> {
+  /** @throws InputError if a chosen record does not exist */
+  async #hasUnsent(): Promise<boolean> {
     let count = 0;
-    for await (const letters of this.#unsent()) {
-      count += letters.length;
-      for (const { letter } of letters) if (letter !== null) await this.#routes.of(letter);
+    for await (const part of this.#unsent()) {
+      if (this.#chosen === null) return true;
+      count += part.length;
     }
     const missing = [...(this.#chosen?.values() ?? [])].reduce((sum, { size }) => sum + size, 0) - this.#countSentBefore() - count;
-    if (this.#chosen !== null && missing > 0)
-      throw new InputError(`Nothing was sent back: topic "${this.#topic.name}" lacks ${missing} of the chosen records`);
-    this.#requireNoRisk("Nothing was sent back.");
-    return count;
-  }
-
-  #requireNoRisk(outcome: string): void {
-    const { risks } = this.#routes;
-    if (risks.length > 0 && !this.#options.force)
-      throw new InputError(advice`${outcome} ${risks.join(" ")} To send the dead letters anyway, use ${option("force")}`);
+    if (missing > 0) throw new InputError(`Nothing was sent back: topic "${this.#topic.name}" lacks ${missing} of the chosen records`);
+    return count > 0;
   }
 
   async #ensureMemoryTopic(): Promise<void> {
     const { signal } = this.#options;
     await ensureTopic(this.#ottla.context.cluster, SEND_BACK_TOPIC, { "cleanup.policy": "compact" }, signal);
-    const policy = await cleanupPolicyOf(this.#ottla, SEND_BACK_TOPIC, signal);
-    if (policy === null || policy === "compact") return;
+    const configs = await configsOf(this.#ottla, SEND_BACK_TOPIC, signal);
+    if (configs === null || configs.get("cleanup.policy")?.value === "compact") return;
     const fix = ottlaCommand("topic alter", [SEND_BACK_TOPIC], ["--set", "cleanup.policy=compact"]);
     throw new InputError(`Nothing was sent back: topic "${SEND_BACK_TOPIC}" remembers what was sent, and must not expire. Run ${fix}`);
   }
 
-  /** Reads the records that are to be sent, up to the present end of each partition. */
-  async *#unsent(): AsyncGenerator<Part> {
-    let [part, bytes, size]: [Part, number, number] = [[], 0, RECORDS_PER_TRANSACTION];
+  /** Reads the records that are to be sent, up to the present end of each partition, in parts that share a transaction. */
+  async *#unsent(): AsyncGenerator<Unsent[]> {
+    let [part, bytes, size]: [Unsent[], number, number] = [[], 0, RECORDS_PER_TRANSACTION];
+    const nextOffsets = new Map<number, number>();
     for await (const record of this.#candidates()) {
-      if (this.#isSent(record.partition, record.offset)) continue;
+      const { partition, offset } = record;
+      const range = [this.#chosen === null ? (nextOffsets.get(partition) ?? 0) : offset, offset + 1] as const;
+      nextOffsets.set(partition, offset + 1);
+      if (this.#isSent(partition, offset)) continue;
       const letter = deadLetterOf(record);
-      part.push({ record, letter });
+      part.push({ record, letter, range });
       bytes +=
         (record.key?.length ?? 0) + (record.value?.length ?? 0) + record.headers.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
-      if (letter?.lacksOriginal) size = ORIGINALS_PER_TRANSACTION;
+      if (letter?.original === null) size = ORIGINALS_PER_TRANSACTION;
       if (part.length < size && bytes < BYTES_PER_TRANSACTION) continue;
       yield part;
       [part, bytes, size] = [[], 0, RECORDS_PER_TRANSACTION];
@@ -214,64 +222,86 @@ class Sending {
     yield* consumer;
   }
 
-  async #send(producer: Producer, letters: Part): Promise<void> {
-    const outgoing: [string, OutgoingRecord][] = [];
-    const notes = new Map<string, LastOriginal>();
-    for (const { record, letter } of letters) {
-      const copy = letter && (await this.#copyOf(record, letter));
-      if (letter === null) this.#skipped++;
-      else if (copy === null) this.#lost++;
-      else {
-        // A topic that is deleted meanwhile must not be created again.
-        producer.pinTopic(letter.topic, (await this.#routes.of(letter)).topicId);
-        outgoing.push([letter.topic, copy]);
-        await this.#noteOriginal(letter, notes);
-      }
+  async #copiesOf(part: readonly Unsent[]): Promise<Copy[]> {
+    const copies: Copy[] = [];
+    for (const unsent of part) {
+      const copy = await this.#copyOf(unsent);
+      if ("reason" in copy) this.#leaveBehind(unsent.record, copy);
+      else copies.push(copy);
     }
-    this.#requireNoRisk("Dead letters that arrived just now were not sent back.");
-    // Unless single records were chosen, all earlier offsets have been handled too. So the range begins at 0, and also covers the
-    // transaction markers between the dead letters.
-    const rangeOf = ({ record: { offset } }: Part[number]): OffsetRange => [this.#chosen === null ? 0 : offset, offset + 1];
-    const byPartition = Map.groupBy(letters, ({ record }) => record.partition);
-    const ranges = new Map(Array.from(byPartition, ([partition, some]) => [partition, some.map(rangeOf)]));
-    const noted = Array.from(notes, ([key, note]): [string, OutgoingRecord] => [
-      SEND_BACK_TOPIC,
-      { partition: 0, key, value: JSON.stringify(note) },
-    ]);
-    await this.#commit(producer, ranges, [...outgoing, ...noted]);
-    for (const [topic] of outgoing) this.#counts.set(topic, (this.#counts.get(topic) ?? 0) + 1);
+    return copies;
   }
 
-  /** Adds the original to `notes` if it is the last of its partition so far. A reset of the group reads these notes. */
-  async #noteOriginal(letter: DeadLetter, notes: Map<string, LastOriginal>): Promise<void> {
-    const { onlyFor: group, topicId } = await this.#routes.of(letter);
-    const { partition, offset } = letter;
-    if (group === null || partition === null || offset === null) return;
-    const original = { group, topicId, partition, offset };
-    const key = lastOriginalKey(this.#topic, original);
-    if (offset <= (this.#lastOriginals.get(key) ?? -1)) return;
-    this.#lastOriginals.set(key, offset);
-    notes.set(key, original);
-  }
-
-  /** @returns null if the original is lost */
-  async #copyOf(record: ReceivedRecord, letter: DeadLetter): Promise<OutgoingRecord | null> {
+  async #copyOf({ record, letter, range }: Unsent): Promise<Copy | Obstacle> {
     const { edited, signal } = this.#options;
-    const { onlyFor, partitionCount } = await this.#routes.of(letter);
-    const stored = { key: record.key, value: record.value, headers: letter.headers };
-    const content = edited ?? (letter.lacksOriginal ? await originalOf(this.#ottla, letter, signal) : stored);
-    if (content === null) return null;
-    const { key = null, value } = content;
+    if (letter === null) return { reason: 'No header says where they come from, such as "dead-letter.topic"' };
+    const to = await this.#destinations.of(letter);
+    if ("reason" in to) return to;
+    const original = letter.original ?? (await readOriginal(this.#ottla, letter, signal));
+    const content = edited ?? original;
+    if (content === null) return { reason: "They contain no copy of the original record, which is also gone from its topic" };
+    const { key, value } = content;
+    const { timestamp } = original ?? record;
     // The record returns to the partition that it was read from, which another producer's partitioner may have chosen.
     const hasSameKey = edited === undefined || (key === null ? record.key === null : record.key?.equals(Buffer.from(key)) === true);
-    const place = hasSameKey && letter.partition !== null && letter.partition < partitionCount && { partition: letter.partition };
-    const address: HeaderPair[] = onlyFor === null ? [] : [[ONLY_FOR, onlyForValue(letter.topic, onlyFor)]];
-    if (onlyFor !== null && place === false && letter.partition !== null && letter.offset !== null)
-      address.unshift([MOVED_FROM, `${letter.partition}/${letter.offset}`]);
-    const own = content.headers
-      .filter(([name]) => name !== ONLY_FOR && name !== MOVED_FROM)
-      .slice(0, limits.recordHeaders - address.length);
-    return { key, value, headers: [...own, ...address], ...place };
+    const place = hasSameKey && letter.partition !== null && { partition: letter.partition % to.partitionCount };
+    const headers = content.headers.filter(([name]) => name !== ONLY_FOR).slice(0, limits.recordHeaders - 1);
+    if (to.group !== null)
+      return {
+        record,
+        letter,
+        range,
+        to,
+        outgoing: { key, value, headers: [...headers, [ORIGINAL_TIMESTAMP, String(timestamp)]], ...place },
+      };
+    if (timestamp >= 0 && timestamp < this.#ottla.context.cluster.host.clock.wallMs() - to.retentionMs)
+      return { reason: `They are older than the retention of "${to.topic}", which could delete them unread. Raise its retention.ms` };
+    return { record, letter, range, to, outgoing: { key, value, headers, ...(timestamp >= 0 && { timestamp }), ...place } };
+  }
+
+  /** Sends the copies in one transaction. If a topic rejects any, halves of them are tried, until the rejected ones are found. */
+  async #send(producer: Producer, copies: readonly Copy[]): Promise<void> {
+    const [first] = copies;
+    if (first === undefined) return;
+    const byPartition = Map.groupBy(copies, ({ record }) => record.partition);
+    try {
+      // A topic that is deleted meanwhile must not be created again.
+      for (const { to } of copies) producer.pinTopic(to.topic, to.topicId);
+      const ranges = new Map(Array.from(byPartition, ([partition, some]) => [partition, some.map(({ range }) => range)]));
+      await this.#commit(
+        producer,
+        ranges,
+        copies.map(({ to, outgoing }) => [to.topic, outgoing]),
+      );
+    } catch (error) {
+      const isRejected = error instanceof ProduceError && error.topic !== SEND_BACK_TOPIC;
+      if (!isRejected || !(recordErrors.has(error.error) || topicErrors.has(error.error))) throw error;
+      const obstacle = { reason: error.message };
+      if (topicErrors.has(error.error)) {
+        for (const { record, letter } of copies.filter(({ to }) => to.topic === error.topic)) {
+          this.#destinations.block(letter, obstacle);
+          this.#leaveBehind(record, obstacle);
+        }
+        return await this.#send(
+          producer,
+          copies.filter(({ to }) => to.topic !== error.topic),
+        );
+      }
+      if (copies.length === 1) return this.#leaveBehind(first.record, obstacle);
+      await this.#send(producer, copies.slice(0, copies.length >> 1));
+      return await this.#send(producer, copies.slice(copies.length >> 1));
+    }
+    for (const { letter, to } of copies) {
+      const records = (this.#counts.get(to.topic)?.records ?? 0) + 1;
+      this.#counts.set(to.topic, { topic: letter.topic, group: to.group, records });
+    }
+  }
+
+  #leaveBehind({ partition, offset }: ReceivedRecord, { reason }: Obstacle): void {
+    const text = worded(reason, this.#options.wording ?? commandLineWording);
+    const key = this.#leftBehind.has(text) || this.#leftBehind.size < MAX_NAMED ? text : "To see why, choose them one at a time";
+    const left = getOrCreate(this.#leftBehind, key, () => ({ count: 0, places: [] }));
+    if (++left.count <= MAX_NAMED) left.places.push(`${partition}/${offset}`);
   }
 
   /** Writes the records, and in the same transaction remembers their dead letters as sent. */

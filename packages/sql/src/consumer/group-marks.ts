@@ -2,7 +2,7 @@
 // "mark", repeats the database's row (docs/internals/formats/sql.md).
 import type { Admin } from "@ottla/client";
 import { DATABASE_RESET_MARK, isSameTopicId, type Partition } from "@ottla/client/internal";
-import { DATABASE_MARK, ONLY_FOR, uuidToText } from "@ottla/protocol";
+import { DATABASE_MARK, uuidToText } from "@ottla/protocol";
 import { getOrCreate } from "@ottla/runtime";
 
 /** The mark of a commit that is made before the database has been read. It only saves the start offset that `offsetReset` has chosen. */
@@ -22,9 +22,8 @@ export type GroupOffset = { readonly offset: number } & (
   | { readonly by: "consumer" | "unknown"; readonly leaderEpoch: number }
 );
 
-/** The last word says that this consumer skips the records that are addressed to other groups. */
 export function markOf(topicId: string, { firstOffset, nextOffset }: Range): string {
-  return [DATABASE_MARK, topicId, firstOffset, nextOffset, ONLY_FOR].join(" ");
+  return [DATABASE_MARK, topicId, firstOffset, nextOffset].join(" ");
 }
 
 /**

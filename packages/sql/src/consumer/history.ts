@@ -1,6 +1,6 @@
 // Detects that a log has lost records which the database has already applied, even if the log has grown past the stored offset again.
 import { Admin, Consumer } from "@ottla/client";
-import { type ClientContext, isSameTopicId, type Partition, type RawRecord } from "@ottla/client/internal";
+import { asOriginal, type ClientContext, isSameTopicId, type Partition, type RawRecord } from "@ottla/client/internal";
 import { murmur2, uuidToText } from "@ottla/protocol";
 import type { Position } from "./offset-rows.ts";
 
@@ -55,7 +55,7 @@ export async function isStillInLog(
 
 async function readFingerprint(
   client: ClientContext,
-  { topic: { name: topic }, partition }: Partition,
+  { topic: { name: topic }, partition, isSentBack }: Partition,
   offset: number,
   signal: AbortSignal,
 ): Promise<string> {
@@ -65,7 +65,7 @@ async function readFingerprint(
     { ...options, expectsDeletedRecords: true, includesSentBack: true },
     () => {},
   );
-  for await (const record of consumer) if (record.offset === offset) return fingerprintOf(record);
+  for await (const record of consumer) if (record.offset === offset) return fingerprintOf(isSentBack ? asOriginal(record) : record);
   signal.throwIfAborted();
   return NO_RECORD;
 }

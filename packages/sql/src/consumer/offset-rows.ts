@@ -48,7 +48,7 @@ export class OffsetRows<Tx> {
     return this.#sql.names.offsets;
   }
 
-  /** Reads all rows of the group, keyed by the partition's label, such as "orders-3". */
+  /** Reads all rows of the group, by {@link rowKeyOf}. */
   all(tx: Tx): Promise<Map<string, OffsetRow>> {
     return this.#select(tx, (bind) => `group_id = ${bind(this.#group)}`);
   }
@@ -60,7 +60,7 @@ export class OffsetRows<Tx> {
   /** Reads the rows of the partitions with one statement, and returns them in the same order. */
   async readEach(tx: Tx, partitions: readonly Partition[]): Promise<(OffsetRow | undefined)[]> {
     const rows = await this.#select(tx, (bind) => partitions.map((partition) => this.#where(partition, bind)).join(" or "));
-    return partitions.map(({ label }) => rows.get(label));
+    return partitions.map((partition) => rows.get(rowKeyOf(partition)));
   }
 
   /**
@@ -144,4 +144,9 @@ export class OffsetRows<Tx> {
       `${this.#table} has the offset ${text} for group "${this.#group}": it must be from 0 to ${Number.MAX_SAFE_INTEGER}`,
     );
   }
+}
+
+/** Such as "orders-3". */
+export function rowKeyOf({ topic, partition }: Partition): string {
+  return `${topic.name}-${partition}`;
 }

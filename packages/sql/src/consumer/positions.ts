@@ -6,7 +6,7 @@ import { AFTER_A_WIPE, noEffectError, SqlError } from "../errors.ts";
 import type { Executor } from "../sql/executor.ts";
 import { markOf, readFirstOffsets, readGroupOffset, START_MARK } from "./group-marks.ts";
 import { isStillInLog, positionAt } from "./history.ts";
-import { type OffsetRow, OffsetRows, type Position } from "./offset-rows.ts";
+import { type OffsetRow, OffsetRows, type Position, rowKeyOf } from "./offset-rows.ts";
 import { transact } from "./transaction.ts";
 
 const CONCURRENCY = 16;
@@ -62,9 +62,9 @@ export class Positions<Tx> {
     const { host, logger } = client.cluster;
     const rows = await this.#sql.timed(host.clock, this.#timeoutMs, (tx) => this.#rows.all(tx));
     const started = source.partitions.all.filter(({ suspended, position, failure }) => !suspended && (position >= 0 || failure !== null));
-    const due = started.filter((partition) => (this.of(partition)?.nextOffset ?? -1) !== rows.get(partition.label)?.nextOffset);
+    const due = started.filter((partition) => (this.of(partition)?.nextOffset ?? -1) !== rows.get(rowKeyOf(partition))?.nextOffset);
     await forEachConcurrently(due, CONCURRENCY, async (partition) => {
-      const row = rows.get(partition.label) ?? (await this.#insert(partition, signal));
+      const row = rows.get(rowKeyOf(partition)) ?? (await this.#insert(partition, signal));
       const limit = deadline(host.clock, LEADER_TIMEOUT_MS, "The response of its leader", signal);
       try {
         await this.#moveTo(partition, row, limit.signal);

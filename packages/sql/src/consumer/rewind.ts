@@ -1,7 +1,6 @@
 // Implements `Database.rewind`. A running consumer needs no notice: each of its transactions locks the row and compares the offset, so it
 // either commits before the rewind or finds the new offset (see transaction.ts).
 import type { Ottla, PartitionToReset, PlannedOffset, ResetOptions, SeekTarget, TopicPartitionOffset } from "@ottla/client";
-import { checkReplay } from "@ottla/client/internal";
 import { assert, ProtocolError } from "@ottla/protocol";
 import { noEffectError, SqlError } from "../errors.ts";
 import { DEFAULT_TIMEOUT_MS, type Executor } from "../sql/executor.ts";
@@ -18,11 +17,10 @@ export async function rewind<Tx>(
   sql: Executor<Tx>,
   ottla: Ottla,
   { group, partitions, to }: Rewind,
-  { force, ...options }: ResetOptions,
+  options: ResetOptions,
 ): Promise<TopicPartitionOffset[]> {
   const admin = ottla.admin();
   const plan = await admin.planGroupReset(group, partitions, to, { ...options, force: true });
-  if (force !== true) await checkReplay(ottla.context, { group, offsets: plan, howToForce: "pass the option force: true" }, options);
   const topics = await admin.describeTopics([...new Set(plan.map(({ topic }) => topic))], options);
   const idOf = ({ topic }: PlannedOffset): string => {
     const id = topics.find(({ name }) => name === topic)?.id;

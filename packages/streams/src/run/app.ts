@@ -275,7 +275,8 @@ export class App implements AsyncDisposable {
     const needsNewName = isNameTaken(error, settings.instanceId);
     if (needsNewName) await state.rename(newProcessName(host));
     const why = needsNewName ? ", under a new name: another process has a copy of its state directory" : "";
-    logger.warn({ program: settings.id, error: messageOf(error) }, `the program resumes from its last transaction${why}`);
+    const level = error instanceof ChangedTopicError ? "info" : "warn";
+    logger[level]({ program: settings.id, error: messageOf(error) }, `the program resumes from its last transaction${why}`);
   }
 
   /** Waits outside the group, so that no transaction is open meanwhile and other processes can take the partitions. */

@@ -58,6 +58,7 @@ function counting(clock: Clock, idleMs = Infinity) {
       savesOffsets: false,
       state: null,
       inputs: new Map(),
+      sentBack: { all: [] } as never,
       fullName: ({ topic }) => topic,
       ownTopicIds: new Map(),
       externalTopicIds: new Map(),

@@ -1,6 +1,6 @@
 import type { TopicPartitionOffset } from "@ottla/client";
 import { delay } from "@ottla/host";
-import { ONLY_FOR, withStreamState } from "@ottla/protocol";
+import { withStreamState } from "@ottla/protocol";
 import type { StorePartitionWrites } from "../state/state.ts";
 import type { SharedTime } from "./shared-time.ts";
 import type { Delivery, Send } from "./delivery.ts";
@@ -192,14 +192,7 @@ export class Committer {
     return inputs.map(({ input, name, task }) => {
       const owner = task.stage.stores.length > 0 ? "partition" : "application";
       const metadata = withStreamState(input.sortingMetadata ?? task.time.sources.metadataOf(name), this.#options.layout.state, owner);
-      return {
-        topic: input.topic,
-        partition: input.partition,
-        offset: input.position,
-        // The last field says that the application skips the dead letters of other groups. The client adds it to empty metadata by itself.
-        metadata: metadata === "" ? "" : `${metadata};${ONLY_FOR}`,
-        input,
-      };
+      return { topic: input.topic, partition: input.partition, offset: input.position, metadata, input };
     });
   }
 

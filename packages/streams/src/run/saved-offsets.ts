@@ -26,7 +26,7 @@ interface FoundOffset extends SavedOffset {
 }
 
 export interface SavedOffsetsOptions extends Pick<ProcessParts, "ottla" | "clock" | "id"> {
-  readonly layout: Pick<TopicLayout, "externalTopicIds" | "ownTopicIds">;
+  readonly layout: Pick<TopicLayout, "externalTopicIds" | "ownTopicIds" | "sentBack">;
 }
 
 /**
@@ -151,7 +151,7 @@ export class SavedOffsets {
   }
 
   #idOf(name: string): string {
-    const { externalTopicIds, ownTopicIds } = this.#options.layout;
-    return externalTopicIds.get(name) ?? ownTopicIds.get(name) ?? "";
+    const { externalTopicIds, ownTopicIds, sentBack } = this.#options.layout;
+    return externalTopicIds.get(name) ?? ownTopicIds.get(name) ?? sentBack.all.find((each) => each.name === name)?.id ?? "";
   }
 }

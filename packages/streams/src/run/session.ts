@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 import type { Consumer, GroupOffset, TopicPartition, TopicPartitionOffset } from "@ottla/client";
-import type { pb } from "@ottla/protocol";
+import { originalTopicOf, type pb } from "@ottla/protocol";
 import type { UnreadBatch } from "@ottla/client/internal";
 import type { Stage } from "../program/plan.ts";
 import { MEMBER_ID_SUFFIX } from "../time/note-log.ts";
@@ -15,9 +15,10 @@ import { Committer } from "./committer.ts";
 import { atLeastOnce, type Delivery, exactlyOnce } from "./delivery.ts";
 import { ChangedTopicError } from "../errors.ts";
 import { IdleTimeAdvancer } from "./idle-time.ts";
-import type { Input } from "../task/input.ts";
+import { type Input, withOriginals } from "../task/input.ts";
 import { growableTopics, watchForGrowth } from "../topics/grown-topics.ts";
 import { watchOwnTopics } from "../topics/lost-topics.ts";
+import { watchSentBack } from "../topics/sent-back.ts";
 import { BacklogWait } from "./old-records.ts";
 import { Outbox } from "../task/outbox.ts";
 import { PausedInputs } from "./paused-inputs.ts";
@@ -273,6 +274,9 @@ export class Session implements AsyncDisposable {
   async run(): Promise<void> {
     this.#watchOwnTopics();
     this.#watchForGrowth();
+    const { layout, settings } = this.#options;
+    if (typeof settings.onError === "object" || layout.sentBack.all.length > 0)
+      watchSentBack(layout, (error) => this.#fail(error), this.#ending.signal);
     const reading = this.#read();
     try {
       await Promise.all([reading, this.#work()]);
@@ -339,7 +343,7 @@ export class Session implements AsyncDisposable {
   #setUp(input: Input): void {
     const { codecs } = this.#options;
     const { signal } = this.#ending;
-    if (!codecs.needsPreparing(input.topic)) return;
+    if (!codecs.needsPreparing(originalTopicOf(input.topic) ?? input.topic)) return;
     input.prepare = (record) => {
       const waiting = codecs.prepare(record, signal);
       waiting?.then(
@@ -356,7 +360,8 @@ export class Session implements AsyncDisposable {
     const { signal } = this.#ending;
     const timed = new Set(stage.timing.sources.flatMap(({ reads }) => reads?.name ?? []));
     const inputs = [...layout.inputs].flatMap(([topic, read]) => {
-      const input = read.stage === stage && (read.isInternal || timed.has(topic)) ? this.#tasks.find({ topic, partition }) : undefined;
+      const isRestored = read.stage === stage && !read.isSentBack && (read.isInternal || timed.has(topic));
+      const input = isRestored ? this.#tasks.find({ topic, partition }) : undefined;
       return input === undefined ? [] : { ...read, input };
     });
     const task = await this.#opener.open(stage, partition);
@@ -380,7 +385,7 @@ export class Session implements AsyncDisposable {
 
   async #read(): Promise<void> {
     for await (const batch of this.#consumer.batches()) {
-      const isBufferFull = this.#tasks.add(batch);
+      const isBufferFull = this.#tasks.add(this.#options.layout.inputs.get(batch.topic)?.isSentBack ? withOriginals(batch) : batch);
       if (isBufferFull) this.#paused.pause(batch);
     }
     this.#ending.abort(new Error("the consumer was closed"));

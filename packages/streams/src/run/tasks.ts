@@ -1,7 +1,6 @@
 import type { Consumer, ConsumerBatch, TopicPartition } from "@ottla/client";
 import type { Clock } from "@ottla/host";
-import type { UnreadBatch } from "@ottla/client/internal";
-import { Input, partitionName } from "../task/input.ts";
+import { type BufferedBatch, Input, partitionName } from "../task/input.ts";
 import type { TopicLayout } from "../topics/layout.ts";
 import type { TaskId } from "../topics/placement.ts";
 import { RunningTask, type TaskInput } from "../task/running-task.ts";
@@ -93,7 +92,7 @@ export class Tasks {
 
   /** Buffers fetched records.
    * @returns whether the partition's buffer is now full, so that fetching it should pause */
-  add(batch: ConsumerBatch<UnreadBatch>): boolean {
+  add(batch: ConsumerBatch<BufferedBatch>): boolean {
     const input = this.#inputs.get(partitionName(batch));
     if (input === undefined) return false;
     input.add(batch);

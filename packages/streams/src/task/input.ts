@@ -1,5 +1,5 @@
-import type { ConsumerRecord, TopicPartition } from "@ottla/client";
-import type { UnreadBatch } from "@ottla/client/internal";
+import type { ConsumerBatch, ConsumerRecord, TopicPartition } from "@ottla/client";
+import { asOriginal, type UnreadBatch } from "@ottla/client/internal";
 import type { WriterQueues } from "./writer-queues.ts";
 
 /**
@@ -15,7 +15,20 @@ export function partitionName({ topic, partition }: TopicPartition): string {
 }
 
 /** A fetched batch whose `next` returns its records one by one, and null at the end. */
-type BufferedBatch = Pick<UnreadBatch, "recordCount" | "sizeBytes"> & { next(): ConsumerRecord | null };
+export type BufferedBatch = Pick<UnreadBatch, "recordCount" | "sizeBytes"> & { next(): ConsumerRecord | null };
+
+/** Makes a batch of dead letters that were sent back return them with the topic, time and headers of their originals. */
+export function withOriginals(batch: ConsumerBatch<UnreadBatch>): ConsumerBatch<BufferedBatch> {
+  const records = batch.records.map((unread) => ({
+    recordCount: unread.recordCount,
+    sizeBytes: unread.sizeBytes,
+    next() {
+      const copy = unread.next();
+      return copy && asOriginal(copy);
+    },
+  }));
+  return { ...batch, records };
+}
 
 /** What an input needs to yield its records in time order. */
 export interface Sorting {

@@ -67,7 +67,7 @@ export class HeldTopicWriters {
 
   /** The full names of the topics that a stage reads, sorted by name. */
   topicsOf(stage: Stage): readonly string[] {
-    return [...this.#layout.inputs].flatMap(([topic, input]) => (input.stage === stage ? [topic] : [])).sort();
+    return [...this.#layout.inputs].flatMap(([topic, input]) => (input.stage === stage && !input.isSentBack ? [topic] : [])).sort();
   }
 }
 

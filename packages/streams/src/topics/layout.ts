@@ -1,12 +1,13 @@
 import { type Admin, OptionError, type Ottla, ProtocolError } from "@ottla/client";
 import type { Clock } from "@ottla/host";
 import { ottlaCommand, type StreamState, streamTopic } from "@ottla/protocol";
-import { type Traits, traitsOf } from "@ottla/client/internal";
+import { type SentBackTopics, type Traits, traitsOf } from "@ottla/client/internal";
 import type { Plan, Stage } from "../program/plan.ts";
 import type { ChangelogPosition } from "../state/state.ts";
 import { MissingTopicError } from "../errors.ts";
 import { ChangelogEnds, checkNeverCreated } from "./lost-topics.ts";
 import { ALLOW_FUTURE_TIMESTAMPS, createOwnTopics, type ExistingTopic, type OwnTopic } from "./own-topics.ts";
+import { findSentBack } from "./sent-back.ts";
 import { checkSettingsInForce } from "./settings-in-force.ts";
 
 /**
@@ -30,8 +31,10 @@ export interface TopicLayout {
    */
   readonly inputs: ReadonlyMap<
     string,
-    { readonly stage: Stage; readonly name: string; readonly partitions: number; readonly isInternal: boolean }
+    { readonly stage: Stage; readonly name: string; readonly partitions: number; readonly isInternal: boolean; readonly isSentBack?: true }
   >;
+  /** The topics of dead letters that were sent back to the program. Each is among the {@link inputs}, with the `name` of its original. */
+  readonly sentBack: SentBackTopics;
   /** The topic ids of the external topics, by their names. */
   readonly externalTopicIds: ReadonlyMap<string, string>;
   fullName(topic: { readonly topic: string; readonly isInternal: boolean }): string;
@@ -112,7 +115,7 @@ export async function prepareTopics(
   const described = await admin.describeTopics([...external]);
   const counts = new Map(described.map(({ name, partitions }) => [name, partitions.length]));
   const prefixed = (name: string): string => `${id}-${name}`;
-  const inputs = new Map<string, { stage: Stage; name: string; partitions: number; isInternal: boolean }>();
+  const inputs = new Map<string, { stage: Stage; name: string; partitions: number; isInternal: boolean; isSentBack?: true }>();
   const ownTopics = new Map<string, string>();
   const changelogs = new Map<string, Changelog>();
   for (const stage of stages) {
@@ -155,12 +158,18 @@ export async function prepareTopics(
       changelogs.set(store.name, { name, id: topicId, cluster: admin.knownClusterId, tombstoneRetentionMs, ends, leaderEpochOf });
     }
   }
+  const sentBack = await findSentBack(ottla, id, [...inputs.keys()]);
+  for (const { name, original, partitionCount: partitions } of sentBack.all) {
+    const input = inputs.get(original);
+    if (input !== undefined) inputs.set(name, { ...input, partitions, isSentBack: true });
+  }
   const stores = stages.flatMap((stage) => stage.stores);
   return {
     traits,
     state: stores.length === 0 ? null : stores.every(({ meaning }) => meaning === "table") ? "tables" : "results",
     savesOffsets: !traits.canKeepOffsets || listed.has(streamTopic(id, "offsets")),
     inputs,
+    sentBack,
     ownTopicIds: ownTopics,
     externalTopicIds: new Map(described.map((topic) => [topic.name, topic.id])),
     changelogs,

@@ -3,12 +3,12 @@ import {
   errorName,
   type pb,
   ProtocolError,
+  SENT_BACK_PREFIX,
   type Uuid,
   uuidFromBytes,
   uuidToBytes,
   uuidToText,
   errorFields,
-  SEND_BACK_TOPIC,
 } from "@ottla/protocol";
 import { checkTopicName, isInternalTopic } from "@ottla/settings";
 import { isCompacted } from "../../partition/cleanup/compaction.ts";
@@ -31,6 +31,8 @@ const NO_ID = new Uint8Array(0);
 export interface MetadataRequest extends pb.MetadataCall {
   /** Resolves when the response can be sent; null if it can be now. For protocols whose responses wait for those of earlier requests. */
   readonly whenSendable?: () => Promise<void> | null;
+  /** Leaves the topics of sent-back dead letters out of all topics. Kafka's clients match their patterns against that list. */
+  readonly hidesSentBack?: boolean;
 }
 
 /** Describes topics. Named topics that do not exist are auto-created first, if the request and the configuration allow it. */
@@ -46,10 +48,6 @@ export async function metadata(
   const asked = [...new Set(call.names)];
   const denied = await authorizationErrors(components, context, asked);
   const names = asked.filter((name) => !denied.has(name));
-  // Everybody may learn that no dead letter was ever sent back, which spares a reset of a group the search for one (ADR 0033).
-  const lacksSendBack = (): boolean => denied.has(SEND_BACK_TOPIC) && image.topicByName(SEND_BACK_TOPIC) === undefined;
-  if (lacksSendBack() && (await components.controllerLink.waitUntilCaughtUp()) && lacksSendBack())
-    denied.set(SEND_BACK_TOPIC, new ProtocolError("UNKNOWN_TOPIC_OR_PARTITION", `Topic "${SEND_BACK_TOPIC}" does not exist`));
   const authorizationErrorById = topicAuthorizer(components, context, requiredRights.metadata);
   const topicIds = [...new Set(call.topicIds.map(uuidFromBytes))];
   const missing = names.filter((name) => image.topicByName(name) === undefined);
@@ -60,7 +58,9 @@ export async function metadata(
   const unknown = (name: string): boolean => !creationErrors.has(name) && image.topicByName(name) === undefined;
   // An unknown topic may have been created through another broker just now, so this broker first applies everything that the controllers
   // have committed. `current` tells the client that this has succeeded, so that a topic which is still unknown really does not exist.
-  const current = missing.some(unknown) && (await components.controllerLink.waitUntilCaughtUp());
+  // Consumers ask for the topics of sent-back dead letters every few seconds, and need no such proof.
+  const current =
+    missing.some((name) => unknown(name) && !name.startsWith(SENT_BACK_PREFIX)) && (await components.controllerLink.waitUntilCaughtUp());
   // The leaders are read as late as possible. A response that waited behind a fetch could otherwise overwrite, in a client without leader
   // epochs, the newer leaders that another broker has told it meanwhile.
   const sendable = call.whenSendable?.() ?? null;
@@ -69,6 +69,7 @@ export async function metadata(
   await components.lostBrokers.waitForNewLeaders(() => leadersOf(components, call, names, topicIds));
   const topics = call.allTopics
     ? [...image.topics()]
+        .filter(({ name }) => call.hidesSentBack !== true || !name.startsWith(SENT_BACK_PREFIX))
         .filter(({ name }) => mayList(components, context, requiredRights.metadata, "topic", name))
         .map((topic) => describe(components, topic))
     : [

@@ -1,4 +1,4 @@
-import { decodeShareBlock, type pb, ProtocolError, shareProgressOrigin, type ShareRun } from "@ottla/protocol";
+import { decodeShareBlock, originalTopicOf, type pb, ProtocolError, shareProgressOrigin, type ShareRun } from "@ottla/protocol";
 import { shareGroupStartMs } from "@ottla/settings";
 import { LATEST, listOffset } from "../../partition/reading/list-offsets.ts";
 import { afterDownloads } from "../../partition/reading/after-downloads.ts";
@@ -82,7 +82,8 @@ function reportLostEpoch({ logger }: ShareComponents, partition: Partition, prog
 export async function firstOffset(components: ShareComponents, { partition, isolation }: ShareSource, reset: string): Promise<number> {
   // How long ago the group starts: null for `earliest`, 0 for `latest`, else the duration of `by_duration`.
   const agoMs = shareGroupStartMs(reset);
-  if (agoMs === null) return partition.startOffset;
+  // A group subscribes to the topic of its sent-back dead letters only after the first of them has arrived.
+  if (agoMs === null || originalTopicOf(partition.topicName) !== null) return partition.startOffset;
   // -1 in place of a client's leader epoch: no epoch is checked.
   const end = (await listOffset(partition, LATEST, -1, isolation, components)).offset;
   if (agoMs === 0) return end;

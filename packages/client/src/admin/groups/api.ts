@@ -160,8 +160,7 @@ export interface ResetOptions extends CallOptions {
    * Resets a share group even if that drops or repeats jobs: see {@link ResetJobs.needsForce}.
    *
    * Changes the committed offsets even if they are only a copy of those in a database of `@ottla/sql`. That replays nothing: use
-   * `Database.rewind` for that. Also moves the offsets of a stream application back, although its state may then count records twice,
-   * and moves a group back before a dead letter that was sent back to it, although it then reads both the original and the copy.
+   * `Database.rewind` for that. Also moves the offsets of a stream application back, although its state may then count records twice.
    */
   readonly force?: boolean;
 }

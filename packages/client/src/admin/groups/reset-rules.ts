@@ -1,15 +1,6 @@
 // The metadata of a committed offset says what kind of consumer has committed it. That decides whether a reset is rejected, and which
 // metadata the reset commits.
-import {
-  DATABASE_MARK,
-  databaseOffsetsAdvice,
-  ONLY_FOR,
-  ProtocolError,
-  streamRewindAdvice,
-  streamStateOf,
-  withStreamState,
-} from "@ottla/protocol";
-import { hasOnlyForMark } from "../../consumer/offsets/only-for-mark.ts";
+import { DATABASE_MARK, databaseOffsetsAdvice, ProtocolError, streamRewindAdvice, streamStateOf, withStreamState } from "@ottla/protocol";
 import type { TopicPartition, TopicPartitionOffset } from "../../records.ts";
 import type { GroupOffset } from "./api.ts";
 
@@ -73,8 +64,8 @@ export class Reset {
     // other consumer has processed records.
     if (before === undefined ? this.#hasDatabase : isInDatabase(before)) return DATABASE_RESET_MARK;
     if (before === undefined) return "";
-    // Force is also how an operator says that the state of a stream application is given up.
-    const state = withStreamState("", this.#force ? null : streamStateOf(before.metadata));
-    return [state, hasOnlyForMark(before.metadata) ? ONLY_FOR : ""].filter((field) => field !== "").join(";");
+    const state = streamStateOf(before.metadata);
+    // Force is also how an operator says that the state of a stream application is given up. The controllers refuse that without metadata.
+    return this.#force && state !== null ? "forced-reset" : withStreamState("", state);
   }
 }

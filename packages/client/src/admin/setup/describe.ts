@@ -17,7 +17,7 @@ import { readableValue } from "./values.ts";
 const MADE_BY_ITSELF = [
   /^__(?:consumer_offsets|transaction_state|share_group_state|remote_log_metadata)$/,
   /^(?:_schemas$|__?confluent|__?redpanda|__amazon_msk)/,
-  /^(?:__ottla_|ottla-(?:dead-letters-|schedule-|outbox-|send-back$))/,
+  /^(?:__ottla_|ottla-(?:dead-letters-|schedule-|outbox-|send-back$|sent-back\.))/,
 ];
 /** A stream application sets this on each topic of its own. Their names alone do not distinguish them from a user's topics. */
 const STREAM_MARK = "message.timestamp.after.max.ms";

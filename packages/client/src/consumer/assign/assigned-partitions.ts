@@ -1,10 +1,19 @@
+import { messageOf } from "@ottla/runtime";
 import type { TopicPartition } from "../../records.ts";
 import { AssignedTopics } from "./assigned-topics.ts";
-import { findAssignedPartitions, isUnstableOffsetError, setStartOfAddedPartitions, type AssignmentOptions } from "./assignment.ts";
+import {
+  findAssignedPartitions,
+  isUnstableOffsetError,
+  resolveTopic,
+  setStartOfAddedPartitions,
+  type AssignmentOptions,
+} from "./assignment.ts";
 import { MissingTopics } from "./missing-topics.ts";
-import type { Cursor, Partition } from "../partitions/partition.ts";
+import { type Cursor, Partition } from "../partitions/partition.ts";
 import type { PartitionSource } from "../partitions/partition-source.ts";
 import { Partitions } from "../partitions/partitions.ts";
+import { SentBackPartitions } from "../partitions/sent-back-partitions.ts";
+import { findReadEnds } from "../partitions/stable-ends.ts";
 
 /** The pause before the start is tried again, for example because a topic does not exist yet. */
 const START_RETRY_MS = 1_000;
@@ -21,6 +30,8 @@ export class AssignedPartitions implements PartitionSource {
   /** The calls of {@link pause} that came before the partitions were found. */
   readonly #earlyPauseCalls: { chosen: readonly TopicPartition[] | undefined; paused: boolean }[] = [];
   readonly #missing: MissingTopics;
+  /** null without a group. */
+  readonly #sentBack: SentBackPartitions | null;
   #started: Promise<void> | null = null;
   #hasBegunReading = false;
 
@@ -30,6 +41,7 @@ export class AssignedPartitions implements PartitionSource {
     this.partitions = new Partitions(options);
     options.commits?.watch(() => this.partitions.all, signal);
     this.#topics = new AssignedTopics(cluster, settings.assignments);
+    this.#sentBack = settings.group === null ? null : new SentBackPartitions(cluster, settings.group, signal);
     this.#missing = new MissingTopics(cluster.host.clock, cluster.logger);
     signal.addEventListener("abort", () => this.#topics.unwatch(), { once: true });
   }
@@ -66,7 +78,33 @@ export class AssignedPartitions implements PartitionSource {
       this.#hasBegunReading = true;
       this.#options.commits?.renewal.onReadingBegun({ mayOverlap: !settings.autoCommit });
     }
+    if (this.hasStarted && this.partitions.readsSentBack) {
+      const originals = (): string[] => [...new Set(settings.assignments.map(({ name }) => name))];
+      const firstLook = this.#sentBack?.start(originals, () => this.#updateSentBack());
+      if (settings.untilEnd) await firstLook;
+    }
     return await this.partitions.next(signal);
+  }
+
+  /** Adds the partitions of sent-back dead letters that the consumer lacks, and removes those of a deleted topic. Never rejects. */
+  async #updateSentBack(): Promise<void> {
+    const { cluster, settings, signal } = this.#options;
+    const { all } = this.partitions;
+    const numbersIn = (id: string): number[] => all.flatMap(({ topic, partition }) => (topic.id === id ? partition : []));
+    const wanted = this.#sentBack?.beside(numbersIn) ?? [];
+    this.partitions.remove(all.filter(({ isSentBack, topic }) => isSentBack && !wanted.some((each) => each.topic.id === topic.id)));
+    for (const { topic, partitions } of wanted.filter((each) => numbersIn(each.topic.id).length === 0))
+      try {
+        this.#topics.watchAlso(topic.name);
+        const info = await resolveTopic(cluster, topic.name, signal);
+        const codecs = settings.assignments.find(({ name }) => name === topic.original)?.codecs ?? null;
+        const added = partitions.map((partition) => new Partition(info, partition, codecs, true));
+        if (settings.untilEnd) for (const [partition, end] of await findReadEnds(this.#options, added, signal)) partition.endOffset = end;
+        await this.#add(added);
+      } catch (error) {
+        if (!signal.aborted)
+          cluster.logger.error({ topic: topic.name }, `cannot read the dead letters that were sent back: ${messageOf(error)}`);
+      }
   }
 
   /** There is no group to leave, so this only finishes the renewal of offsets. Never rejects. */

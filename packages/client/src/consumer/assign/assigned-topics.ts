@@ -20,7 +20,11 @@ export class AssignedTopics {
 
   /** Makes the client keep the metadata of the topics up to date. */
   watch(): void {
-    for (const name of new Set(this.#assignments.map((each) => each.name))) this.#unsubscribers.push(this.#cluster.metadata.watch(name));
+    for (const name of new Set(this.#assignments.map((each) => each.name))) this.watchAlso(name);
+  }
+
+  watchAlso(name: string): void {
+    this.#unsubscribers.push(this.#cluster.metadata.watch(name));
   }
 
   /** Remembers the topic ids, to detect a topic that is deleted and created again.

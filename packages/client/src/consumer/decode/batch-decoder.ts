@@ -1,7 +1,7 @@
 import type { Codecs } from "@ottla/runtime";
 import { assert, openBatch, type RecordCursor, view } from "@ottla/protocol";
 import type { Cursor, FetchedBatch, Partition, RawRecord } from "../partitions/partition.ts";
-import { bufferView, headerBuffers, DeliveredRecord } from "./record.ts";
+import { asOriginal, bufferView, headerBuffers, DeliveredRecord, withoutAddress } from "./record.ts";
 import { corruptBatchError, UnreadBatch, unreadableRecordError } from "./unread-batch.ts";
 
 /** Small batches are decoded together until there are this many records, or this many bytes after decompression. */
@@ -173,7 +173,7 @@ function addUnread(partition: Partition, { header }: FetchedBatch, cursor: Recor
  * @param isAtRecord whether the cursor is already at the first record to decode
  */
 function addRecords(
-  { topic, partition, codecs, endOffset }: Partition,
+  { topic, partition, codecs, endOffset, isSentBack }: Partition,
   { header: { leaderEpoch } }: FetchedBatch,
   cursor: RecordCursor,
   { from, isAtRecord, group }: { readonly from: number; readonly isAtRecord: boolean; readonly group: string | null },
@@ -193,13 +193,14 @@ function addRecords(
     if ((decoded.items > decoded.maxItems && records.length > 0) || records.length >= decoded.maxRecords) return "full";
     let headers: RawRecord["headers"];
     try {
-      headers = headerBuffers(cursor.headers);
+      headers = headerBuffers(group === null ? cursor.headers : withoutAddress(cursor.headers));
     } catch (cause) {
       return { cause };
     }
     const key = keyFrom < 0 ? null : makeView(bytes, keyFrom, keyUntil);
     const value = valueFrom < 0 ? null : makeView(bytes, valueFrom, valueUntil);
-    records.push(new DeliveredRecord({ topic: topic.name, partition, offset, timestamp, key, value, headers, leaderEpoch }));
+    const record = new DeliveredRecord({ topic: topic.name, partition, offset, timestamp, key, value, headers, leaderEpoch });
+    records.push(isSentBack ? asOriginal(record) : record);
   }
   return "end";
 }

@@ -1,4 +1,4 @@
-import type { Header } from "@ottla/protocol";
+import { type Header, ONLY_FOR, ORIGINAL_TIMESTAMP, originalTopicOf, sentBackPartition } from "@ottla/protocol";
 import type { ReceivedRecord } from "../../records.ts";
 
 type Fields<V, K> = Omit<ReceivedRecord<V, K>, "header">;
@@ -31,6 +31,28 @@ export class DeliveredRecord<V, K> implements ReceivedRecord<V, K> {
   header(name: string): Buffer | null | undefined {
     return this.headers.findLast(({ key }) => key === name)?.value;
   }
+}
+
+/** A record of a topic of sent-back dead letters, as its group's application sees it. */
+export function asOriginal<V, K>(copy: ReceivedRecord<V, K>): DeliveredRecord<V, K> {
+  const { topic, partition, offset, timestamp, key, value, headers, leaderEpoch } = copy;
+  const last = headers.at(-1);
+  const hasTime = last?.key === ORIGINAL_TIMESTAMP;
+  return new DeliveredRecord({
+    topic: originalTopicOf(topic) ?? topic,
+    partition: sentBackPartition(partition),
+    offset,
+    timestamp: hasTime ? Number(String(last.value)) : timestamp,
+    key,
+    value,
+    headers: hasTime ? headers.slice(0, -1) : headers,
+    leaderEpoch,
+  });
+}
+
+/** An application that passed the header {@link ONLY_FOR} on would hide its new record from all other groups. */
+export function withoutAddress(headers: readonly Header[]): readonly Header[] {
+  return headers.some(({ key }) => key === ONLY_FOR) ? headers.filter(({ key }) => key !== ONLY_FOR) : headers;
 }
 
 const NO_HEADERS: ReceivedRecord["headers"] = Object.freeze([]);

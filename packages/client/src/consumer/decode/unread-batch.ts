@@ -42,6 +42,7 @@ export class UnreadBatch {
       topic: partition.topic.name,
       partition: partition.partition,
       leaderEpoch: header.leaderEpoch,
+      showsAddress: group === null,
       decoder: new KeyValueDecoder(bufferView(bytes, 0, bytes.length), header.recordCount),
     };
   }

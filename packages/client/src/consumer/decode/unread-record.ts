@@ -2,13 +2,15 @@ import type { RecordCursor } from "@ottla/protocol";
 import type { ReceivedRecord } from "../../records.ts";
 import type { Codec } from "../../topic/codec.ts";
 import type { KeyValueDecoder } from "./key-value-decoder.ts";
-import { bufferView, headerBuffers } from "./record.ts";
+import { bufferView, headerBuffers, withoutAddress } from "./record.ts";
 
 /** The fields that all records of a batch share. */
 export interface SharedBatchFields {
   readonly topic: string;
   readonly partition: number;
   readonly leaderEpoch: number;
+  /** Whether the reader shows or copies the log, and so gets all headers. */
+  readonly showsAddress: boolean;
   /** Holds the bytes of the batch, and decodes keys and values from them. */
   readonly decoder: KeyValueDecoder;
 }
@@ -32,7 +34,7 @@ export class UnreadRecord implements ReceivedRecord {
   constructor(origin: SharedBatchFields, cursor: RecordCursor) {
     this.offset = cursor.offset;
     this.timestamp = cursor.timestamp;
-    this.headers = headerBuffers(cursor.headers);
+    this.headers = headerBuffers(origin.showsAddress ? cursor.headers : withoutAddress(cursor.headers));
     this.#origin = origin;
     this.#keyFrom = cursor.keyFrom;
     this.#keyUntil = cursor.keyUntil;

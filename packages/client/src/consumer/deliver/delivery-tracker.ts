@@ -250,7 +250,7 @@ export class DeliveryTracker {
     this.#delivered(cursor, index + records.length);
     const [firstOffset, lastOffset] = [raw[0]?.offset ?? 0, raw[records.length - 1]?.offset ?? -1];
     partition.openBatch.begin({ generation: cursor.generation, firstOffset, lastOffset });
-    return { topic: partition.topic.name, partition: partition.partition, records, highWatermark };
+    return { topic: partition.shown.topic, partition: partition.shown.partition, records, highWatermark };
   }
 
   /** Waits for records.

@@ -62,7 +62,7 @@ export class Reader<R> {
     this.#options = options;
     this.#budget = { left: options.count };
     const { client, onDecodeError, group, source, closing } = options;
-    if (typeof onDecodeError === "object") source.partitions.leaveOut(onDecodeError?.deadLetterTopic);
+    if (typeof onDecodeError === "object") source.partitions.useDeadLetterTopic(onDecodeError?.deadLetterTopic);
     this.#badRecords = onDecodeError === null ? null : new BadRecords(client, onDecodeError, group);
     this.#delivery = new DeliveryTracker(source, this.#budget, this.#badRecords, closing);
   }
@@ -108,7 +108,7 @@ export class Reader<R> {
 
   async run(options: RunOptions<R>): Promise<void> {
     const settings = runSettings(options);
-    this.#options.source.partitions.leaveOut(settings.deadLetterTopic);
+    this.#options.source.partitions.useDeadLetterTopic(settings.deadLetterTopic);
     // Only ParallelRun implements retries and dead letters, so they need it even with a concurrency of 1.
     const isSequential = settings.concurrency === 1 && settings.retry.attempts === 1 && settings.deadLetterTopic === null;
     await this.#run(settings.batch, options.signal, (signal) =>
@@ -134,7 +134,7 @@ export class Reader<R> {
     const { client, source, closing } = this.#options;
     if (typeof options.database?.consume !== "function")
       throw new OptionError("database", "Cannot use this database: pass the result of an adapter of @ottla/sql, such as fromPg(pool)");
-    source.partitions.leaveOut(options.deadLetterTopic);
+    source.partitions.useDeadLetterTopic(options.deadLetterTopic);
     const parts = { client, group: commits.group, settings, source, commits, budget: this.#budget, closing };
     await this.#run(batchSetting(options), options.signal, (signal) =>
       options.database.consume(parts, signal === undefined ? options : { ...options, signal }),

@@ -58,7 +58,7 @@ export class GroupCallbacks {
     // gets a third.
     const limit = deadline(host.clock, rebalanceTimeoutMs / 3, name);
     try {
-      const named = partitions.map(({ topic, partition }) => ({ topic: topic.name, partition }));
+      const named = partitions.map(({ shown }) => ({ ...shown }));
       await abortable(this.#scope.track(callbacks[name]?.(named, this.#consumer)), limit.signal);
     } catch (error) {
       logger.error({ group, error: messageOf(error) }, `${name} of group "${group}" failed: ${messageOf(error)}`);

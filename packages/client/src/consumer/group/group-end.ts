@@ -28,7 +28,10 @@ export class GroupEndDetector {
   /** The end offsets that the group has not committed yet; null before {@link captureEndOffsets}. */
   #pendingEnds: Map<Partition, number> | null = null;
   /** Functions that end the metadata subscriptions of the topics. */
-  #unwatchers: (() => void)[] = [];
+  readonly #unwatchers: (() => void)[] = [];
+  /** The subscribed topics whose end offsets are captured. */
+  topicNames: readonly string[] | null = null;
+  #hasSentBackEnds = false;
   /** When the remaining offsets were last logged. */
   #loggedMs = Number.NEGATIVE_INFINITY;
   /** The uncommitted offset ranges at the last check, as text. `#remainingSinceMs` is the time at which they last changed. */
@@ -45,29 +48,39 @@ export class GroupEndDetector {
   async captureEndOffsets(signal: AbortSignal): Promise<void> {
     // A consumer that continues after it has finished has seen the group reach the end already.
     if (this.#pendingEnds !== null || this.#options.partitions.isContinuation) return;
-    const { cluster } = this.#options;
     try {
-      const names = await this.#topicNames(signal);
-      this.#unwatchers = names.map((name) => cluster.metadata.watch(name));
-      const topics = await Promise.all(names.map((name) => resolveTopic(cluster, name, signal)));
-      const all = topics.flatMap((info) => info.partitions.map(({ partition }) => new Partition(info, partition, null)));
-      this.#pendingEnds = await findReadEnds(this.#options, all, signal);
+      const names = await this.#findTopicNames(signal);
+      this.#pendingEnds = await this.#findEnds(names, signal);
+      this.topicNames = names;
     } catch (error) {
       this.#unwatch();
       throw error;
     }
   }
 
+  async #findEnds(names: readonly string[], signal: AbortSignal): Promise<Map<Partition, number>> {
+    const { cluster } = this.#options;
+    this.#unwatchers.push(...names.map((name) => cluster.metadata.watch(name)));
+    const topics = await Promise.all(names.map((name) => resolveTopic(cluster, name, signal)));
+    const all = topics.flatMap((info) => info.partitions.map(({ partition }) => new Partition(info, partition, null)));
+    return await findReadEnds(this.#options, all, signal);
+  }
+
   /**
    * Returns whether the group has reached the end. Called when this consumer has delivered its own partitions up to their end offsets.
    * While other members still read, this consumer continues with newer records: a member that started later has later end offsets, and may
    * be waiting for those records to be committed.
+   * @param sentBack the topics of the dead letters that were sent back to the group, which it has to read to the end too
    * @throws GroupError with `autoCommit: false`, when no member commits any more; the signal's reason
    */
-  async isReached(signal: AbortSignal): Promise<boolean> {
+  async isReached(sentBack: readonly string[], signal: AbortSignal): Promise<boolean> {
     const { cluster, group } = this.#options;
     let remaining = this.#remaining;
     try {
+      if (sentBack.length > 0 && !this.#hasSentBackEnds) {
+        for (const [partition, end] of await this.#findEnds(sentBack, signal)) this.#pendingEnds?.set(partition, end);
+        this.#hasSentBackEnds = true;
+      }
       remaining = await this.#findRemaining(signal);
       if (remaining === "") return true;
       await this.#extendEndOffsets(signal);
@@ -107,8 +120,10 @@ export class GroupEndDetector {
       if (next < 0 || next >= (pendingEnds.get(partition) ?? 0)) pendingEnds.delete(partition);
     // With autoCommit: false the program might not commit until its loop over the records has ended. So do not wait for the commits of
     // partitions that this consumer has `finished`, that is, delivered up to their end offsets.
-    const ownFinished = settings.autoCommit ? [] : partitions.all.filter(({ finished }) => finished).map(({ label }) => label);
-    const remaining = [...pendingEnds].filter(([{ label }]) => !ownFinished.includes(label));
+    const ownFinished = settings.autoCommit ? [] : partitions.all.filter(({ finished }) => finished);
+    const remaining = [...pendingEnds].filter(
+      ([{ topic, partition }]) => !ownFinished.some((own) => own.topic.id === topic.id && own.partition === partition),
+    );
     return remaining
       .map(([partition, end]) => `${partition.label} from offset ${committedOffsets.get(partition) ?? 0} to ${end}`)
       .join(", ");
@@ -124,7 +139,7 @@ export class GroupEndDetector {
     if (longer.length > 0) partitions.start(longer.map(([partition]) => partition));
   }
 
-  async #topicNames(signal: AbortSignal): Promise<readonly string[]> {
+  async #findTopicNames(signal: AbortSignal): Promise<readonly string[]> {
     const { cluster, group } = this.#options;
     const { names, expression } = group;
     if (expression === null) return names;

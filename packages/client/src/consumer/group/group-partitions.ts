@@ -69,6 +69,8 @@ export class GroupPartitions implements PartitionSource {
   /** Resolves when the latest leave is over. */
   #left: Promise<void> = Promise.resolve();
   readonly #handover: Handover;
+  /** The topics of sent-back dead letters that existed when reading began; null if the consumer reads none. */
+  #sentBackKnown: Promise<string[]> | null = null;
   readonly #progressWatch: ProgressWatch;
   /** null unless the consumer has the option `until: "end"`. */
   readonly #endDetector: GroupEndDetector | null;
@@ -128,12 +130,14 @@ export class GroupPartitions implements PartitionSource {
     const stopListening = signals.map((each) => onAbort(each, () => ended.abort()));
     try {
       await abortable(this.start(), ended.signal);
+      if (this.partitions.readsSentBack) this.#sentBackKnown ??= this.#readSentBack();
       for (;;) {
         const cursor = await this.partitions.next(signal);
         if (cursor !== null || this.#endDetector === null || ended.signal.aborted) return cursor;
         // With `until: "end"`, this consumer has read its own partitions to the end. It goes on until the whole group has reached the end,
         // because another member may die and leave unread partitions to this one.
-        if (await this.#endDetector.isReached(ended.signal)) return null;
+        const sentBack = this.#sentBackKnown === null ? [] : await abortable(this.#sentBackKnown, ended.signal);
+        if (await this.#endDetector.isReached(sentBack, ended.signal)) return null;
         if (this.partitions.finished && !ended.signal.aborted) await this.partitions.waitForWake(END_CHECK_INTERVAL_MS);
       }
     } catch (error) {
@@ -143,6 +147,11 @@ export class GroupPartitions implements PartitionSource {
     } finally {
       for (const stop of stopListening) stop();
     }
+  }
+
+  #readSentBack(): Promise<string[]> {
+    const held = (): string[] => this.partitions.all.map(({ shown }) => shown.topic);
+    return this.#handover.readSentBack(() => [...new Set([...(this.#endDetector?.topicNames ?? this.#options.group.names), ...held()])]);
   }
 
   /** Called when a `for await` loop or `consumer.run` begins and ends. */

@@ -1,5 +1,5 @@
 import { abortable, deadline, delay, messageOf } from "@ottla/runtime";
-import type { pb, Uuid } from "@ottla/protocol";
+import { originalTopicOf, type pb, type Uuid, uuidFromBytes } from "@ottla/protocol";
 import type { CallbackScope } from "../../callback-scope.ts";
 import { AdminError } from "../../errors.ts";
 import type { AssignmentOptions } from "../assign/assignment.ts";
@@ -7,6 +7,7 @@ import type { Commits } from "../offsets/commits.ts";
 import type { Consumer } from "../consumer.ts";
 import { Partition } from "../partitions/partition.ts";
 import type { Partitions } from "../partitions/partitions.ts";
+import { SentBackPartitions } from "../partitions/sent-back-partitions.ts";
 import { GroupCallbacks } from "./callbacks.ts";
 import { deletedTopicErrors } from "./group-end.ts";
 import { GroupTopics } from "./group-topics.ts";
@@ -47,10 +48,14 @@ export class Handover {
   #lastReconciliation: Promise<void> = Promise.resolve();
   /** How many calls of {@link reconcile} are not finished. */
   #unfinished = 0;
+  readonly #sentBack: SentBackPartitions;
+  /** The last assignment of this membership. */
+  #assigned: readonly pb.TopicPartitions[] | null = null;
 
   constructor(options: HandoverOptions) {
     this.#options = options;
     this.#topics = new GroupTopics(options.cluster);
+    this.#sentBack = new SentBackPartitions(options.cluster, options.group.group, options.signal);
     this.#callbacks = new GroupCallbacks(options.cluster, options.group, options.consumer, options.rebalanceScope);
   }
 
@@ -72,7 +77,7 @@ export class Handover {
   reconcile(topics: readonly pb.TopicPartitions[]): void {
     const member = this.#options.member();
     const { signal } = this.#membership;
-    this.#held.setTarget(topics);
+    this.#assigned = topics;
     this.#unfinished++;
     member.reportReconciling?.(true);
     this.#lastReconciliation = this.#lastReconciliation
@@ -82,6 +87,22 @@ export class Handover {
         member.reportReconciling?.(false);
         if (!signal.aborted) this.#options.group.dropIn?.onReconciled();
       });
+  }
+
+  /** From now on, also reads the dead letters that are sent back to the group.
+   * @returns the topics that have them now */
+  async readSentBack(originals: () => readonly string[]): Promise<string[]> {
+    await this.#sentBack.start(originals, () => void (this.#assigned !== null && this.reconcile(this.#assigned)));
+    return this.#sentBack.topics.map(({ name }) => name);
+  }
+
+  #setTarget(): void {
+    const assigned = this.#assigned ?? [];
+    const sentBack = this.#sentBack.beside((id) => assigned.find(({ topicId }) => uuidFromBytes(topicId) === id)?.partitions ?? []);
+    this.#held.setTarget(
+      assigned,
+      sentBack.map(({ topic, partitions }) => ({ topicId: topic.idBytes, partitions })),
+    );
   }
 
   /** Drops all partitions, because the cluster gives them to others without waiting for this consumer.
@@ -98,6 +119,7 @@ export class Handover {
 
   /** Cancels the reconciliation in progress. */
   stop(): void {
+    this.#assigned = null;
     this.#membership.abort(new Error("this consumer is no longer a member of the group"));
     this.#membership = new AbortController();
   }
@@ -142,6 +164,8 @@ export class Handover {
    * @returns whether the consumer holds its target
    */
   async #step(signal: AbortSignal): Promise<boolean> {
+    // The last step may have fetched the metadata by which a topic's sent-back partitions are found.
+    this.#setTarget();
     const { toGiveUp } = this.#held;
     if (toGiveUp.length > 0) {
       await this.#finishRecords(partitionsOf(toGiveUp), signal);
@@ -221,7 +245,8 @@ export class Handover {
       const [first] = held;
       if (first === undefined) return;
       const info = await this.#topics.find(first.topicId, MAX_START_DELAY_MS, signal);
-      for (const one of held) found.set(one, new Partition(info, one.number, group.codecs.get(info.name) ?? null));
+      const codecs = group.codecs.get((first.isSentBack && originalTopicOf(info.name)) || info.name) ?? null;
+      for (const one of held) found.set(one, new Partition(info, one.number, codecs, one.isSentBack));
     };
     const lookups = await Promise.allSettled([...new Set(unstarted.map(({ id }) => id))].map(find));
     const failed = lookups.find((lookup) => lookup.status === "rejected");

@@ -11,6 +11,8 @@ export interface HeldPartition {
   readonly topicId: Uint8Array;
   /** The partition's number in its topic. */
   readonly number: number;
+  /** Whether the member reads it beside an assigned partition, without the group's coordinator knowing: see `SentBackPartitions`. */
+  readonly isSentBack: boolean;
   /** null until its topic is found. */
   partition: Partition | null;
 }
@@ -22,10 +24,12 @@ export class HeldPartitions {
   #target: ReadonlyMap<string, HeldPartition> = new Map();
 
   /** Called with each new target assignment. */
-  setTarget(topics: readonly pb.TopicPartitions[]): void {
-    const target = topics.flatMap(({ topicId, partitions }) => {
+  setTarget(assigned: readonly pb.TopicPartitions[], sentBack: readonly pb.TopicPartitions[]): void {
+    // A partition that is in both lists counts as assigned.
+    const target = [...sentBack, ...assigned].flatMap(({ topicId, partitions }, at) => {
+      const isSentBack = at < sentBack.length;
       const id = uuidFromBytes(topicId);
-      return partitions.map((number): HeldPartition => ({ key: `${id}-${number}`, id, topicId, number, partition: null }));
+      return partitions.map((number): HeldPartition => ({ key: `${id}-${number}`, id, topicId, number, isSentBack, partition: null }));
     });
     this.#target = new Map(target.map((one) => [one.key, one]));
   }
@@ -54,7 +58,8 @@ export class HeldPartitions {
   /** The held partitions grouped by topic, as a heartbeat reports them. */
   toTopics(): pb.TopicPartitions[] {
     const topics = new Map<Uuid, pb.TopicPartitions>();
-    for (const { id, topicId, number } of this.#held.values()) {
+    for (const { id, topicId, number, isSentBack } of this.#held.values()) {
+      if (isSentBack) continue;
       const topic = topics.get(id) ?? { topicId, partitions: [] };
       topic.partitions.push(number);
       topics.set(id, topic);

@@ -105,7 +105,8 @@ async function startOnce(
  * Returns where a partition without a committed offset starts. If `offsetReset` is none, marks the partition as failed and returns null.
  */
 function resetTarget({ settings, partitions }: StartOptions, partition: Partition, isNew: boolean): SeekTarget | null {
-  if (settings.offsetReset !== "none") return offsetResetOf(settings, partition.topic.name) === "earliest" || isNew ? "beginning" : "end";
+  const offsetReset = offsetResetOf(settings, partition);
+  if (offsetReset !== "none") return offsetReset === "earliest" || isNew ? "beginning" : "end";
   const { topic, partition: number, label } = partition;
   const why = `group "${settings.group}" has no committed offset and offsetReset is none`;
   const fix = "set offsetReset to earliest or latest, or commit an offset for the group";

@@ -1,4 +1,4 @@
-import { DEAD_LETTER_TOPIC_PREFIX, patternSkipsTopic } from "@ottla/protocol";
+import { DEAD_LETTER_TOPIC_PREFIX, patternSkipsTopic, SENT_BACK_PREFIX } from "@ottla/protocol";
 import type { Traits } from "../../transport/traits.ts";
 
 /** The regular expression in the option `topics`, as the client evaluates it. */
@@ -24,10 +24,12 @@ export class TopicPattern {
   clusterMayMatchMore(traits: Traits): boolean {
     const expression = this.#expression;
     if (this.leftOut.size > 0 || [...traits.internalTopics].some((name) => expression.test(name))) return true;
-    if (traits.patternsSkipDeadLetters || !patternSkipsTopic(expression.source, DEAD_LETTER_TOPIC_PREFIX)) return false;
+    if (traits.patternsSkipDeadLetters) return false;
     // The pattern's leading literal characters begin every match. A quantifier after them may make the last one optional.
     const start = /^\^([\w-]+)(?![?*{])[^|]*$/.exec(expression.source)?.[1]?.toLowerCase() ?? "";
-    return DEAD_LETTER_TOPIC_PREFIX.startsWith(start);
+    return [DEAD_LETTER_TOPIC_PREFIX, SENT_BACK_PREFIX].some(
+      (prefix) => prefix.startsWith(start) && patternSkipsTopic(expression.source, prefix),
+    );
   }
 
   toString(): string {

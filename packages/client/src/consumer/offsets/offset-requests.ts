@@ -7,7 +7,7 @@ import type { OffsetsToCommit, OffsetTransaction } from "../../producer/transact
 import { detailsOf } from "../../response-error.ts";
 import type { LateCommits } from "../group/classic/late-commits.ts";
 import { OffsetRollback } from "./offset-rollback.ts";
-import { withOnlyForMark, withoutOnlyForMark } from "./only-for-mark.ts";
+import { withoutOnlyForMark } from "@ottla/protocol";
 import type { Partition } from "../partitions/partition.ts";
 
 export interface OffsetToSend {
@@ -190,7 +190,7 @@ export function releasedError(group: string, offsets: readonly OffsetToSend[]): 
 }
 
 function toOffsetCommit({ partition, offset, leaderEpoch, metadata }: OffsetToSend): pb.OffsetCommit {
-  return { topicId: partition.topic.idBytes, partition: partition.partition, offset, leaderEpoch, metadata: withOnlyForMark(metadata) };
+  return { topicId: partition.topic.idBytes, partition: partition.partition, offset, leaderEpoch, metadata };
 }
 
 function keyOf(topic: Uuid, partition: number): string {

@@ -1,7 +1,7 @@
-import type { BatchHeader } from "@ottla/protocol";
+import { type BatchHeader, originalTopicOf, sentBackPartition } from "@ottla/protocol";
 import type { ConsumeError } from "../../errors.ts";
 import type { TopicInfo } from "../../connection/topics.ts";
-import type { ReceivedRecord } from "../../records.ts";
+import type { ReceivedRecord, TopicPartition } from "../../records.ts";
 import type { BoundCodecs } from "../../topic/topic-codecs.ts";
 import type { Topic } from "../../topic/topic.ts";
 import type { CodecWait } from "../decode/codec-wait.ts";
@@ -47,6 +47,10 @@ export class Partition {
   readonly codecs: Topic<unknown, unknown> | null;
   /** Set when the consumer begins to read the partition. */
   boundCodecs: BoundCodecs | null = null;
+  /** Whether it has the dead letters that were sent back to the consumer's group, and is read without the application having named it. */
+  readonly isSentBack: boolean;
+  /** The topic and partition by which the application knows it. They differ from the real ones if {@link isSentBack}. */
+  readonly shown: TopicPartition;
   /** The name for messages, such as `orders-0`. */
   readonly label: string;
   /** Whether the offset to fetch next is known. */
@@ -115,11 +119,20 @@ export class Partition {
   readonly #epochs = new ReadEpochs();
   readonly #revoked = new AbortController();
 
-  constructor(topic: TopicInfo, partition: number, codecs: Topic<unknown, unknown> | null) {
+  constructor(topic: TopicInfo, partition: number, codecs: Topic<unknown, unknown> | null, isSentBack = false) {
     this.topic = topic;
     this.partition = partition;
     this.codecs = codecs;
-    this.label = `${topic.name}-${partition}`;
+    this.isSentBack = isSentBack;
+    this.shown = isSentBack
+      ? { topic: originalTopicOf(topic.name) ?? topic.name, partition: sentBackPartition(partition) }
+      : { topic: topic.name, partition };
+    this.label = `${this.shown.topic}-${this.shown.partition}`;
+  }
+
+  /** Whether the application means this partition. */
+  isShownAs({ topic, partition }: TopicPartition): boolean {
+    return this.shown.topic === topic && this.shown.partition === partition;
   }
 
   get offsets(): Offsets {

@@ -49,6 +49,8 @@ export class Partitions {
   /** The labels of the partitions that were removed last. A callback may pause its partition without knowing that it has been lost. */
   readonly #removedLabels = new Set<string>();
   readonly droppedRecords: DroppedRecords;
+  /** Whether the consumer has a dead-letter topic, so that dead letters may come back to it. */
+  readsSentBack = false;
   #failure: Error | null = null;
   /** By label, the partitions that the consumer had when it finished reading, until the partitions that replace them have started. */
   #predecessors: Map<string, Partition> | null = null;
@@ -104,6 +106,7 @@ export class Partitions {
   continueFrom(previous: Partitions, partitions: readonly Partition[]): void {
     this.#predecessors = new Map(partitions.map((partition) => [partition.label, partition]));
     this.#allPaused = previous.#allPaused;
+    this.readsSentBack = previous.readsSentBack;
     this.#missedTombstones.toldTo = previous.#missedTombstones.toldTo;
     for (const [label, paused] of previous.#pausedByLabel) this.#pausedByLabel.set(label, paused);
     for (const label of previous.#removedLabels) this.#removedLabels.add(label);
@@ -156,7 +159,7 @@ export class Partitions {
 
   /** @throws ConsumeError when the partition is not assigned */
   find({ topic, partition }: TopicPartition, among: readonly Partition[] = this.#all): Partition {
-    const found = among.find((each) => each.topic.name === topic && each.partition === partition);
+    const found = among.find((each) => each.isShownAs({ topic, partition }));
     if (found !== undefined) return found;
     const labels = among.map(({ label }) => label).join(", ");
     throw new ConsumeError(
@@ -178,8 +181,12 @@ export class Partitions {
     this.#fetcher.add(partitions);
   }
 
-  /** Takes the consumer's own dead-letter topic out of its pattern. Partitions that it holds stay paused until its group revokes them. */
-  leaveOut(deadLetterTopic: string | null | undefined): void {
+  /**
+   * Makes the consumer read the dead letters that are sent back, and takes its own dead-letter topic out of its pattern. Partitions of that
+   * topic which it holds stay paused until its group revokes them.
+   */
+  useDeadLetterTopic(deadLetterTopic: string | null | undefined): void {
+    if (deadLetterTopic) this.readsSentBack = true;
     const expression = this.#options.settings.membership?.expression;
     if (!expression || !deadLetterTopic) return;
     expression.leaveOut(deadLetterTopic);
@@ -378,7 +385,7 @@ export class Partitions {
       // The error may come from a stalled broker that does not know yet that it is no longer the leader. So first refresh the metadata from
       // another broker, if there is one. A failed refresh needs no handling, because the next request then fails too.
       await abortable(cluster.metadata.refreshWithout(leader), signal).catch(() => {});
-      const offset = await resetOffset(cluster, partition, { ...settings, offsetReset: offsetResetOf(settings, topic.name) }, signal);
+      const offset = await resetOffset(cluster, partition, { ...settings, offsetReset: offsetResetOf(settings, partition) }, signal);
       if (partition.generation !== generation) return;
       this.#fetcher.onBufferFreed(partition.reset(offset));
       // If the offset is in range and the leader is unchanged, the fetch failed because the leader does not know the epoch of the last

@@ -32,7 +32,9 @@ export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each
   const lastOfCursor = cursor.records.at(-1);
   const isLimited = maxRecords < cursor.records.length - cursor.index;
   const records = cursor.records.slice(cursor.index, isLimited ? cursor.index + maxRecords : undefined);
-  const task = (part: readonly RawRecord[], decode: () => unknown, lane = partition.label): Task[] => {
+  // A dead letter that was sent back must not run at the same time as a record of its original partition and key.
+  const partitionLane = `${partition.shown.topic}-${partition.partition}`;
+  const task = (part: readonly RawRecord[], decode: () => unknown, lane = partitionLane): Task[] => {
     const [first, ...others] = part;
     if (first === undefined) return [];
     const last = part[part.length - 1];
@@ -41,11 +43,11 @@ export function tasksOf(cursor: Cursor, { each, order }: Pick<RunSettings, "each
   };
   if (each === "record")
     return records.flatMap((record) =>
-      task([record], () => decodeRecord(partition, record), order === "key" ? laneOfKey(partition, record) : undefined),
+      task([record], () => decodeRecord(partition, record), order === "key" ? laneOfKey(partitionLane, record) : undefined),
     );
   const batch = (part: readonly unknown[]) => ({
-    topic: partition.topic.name,
-    partition: partition.partition,
+    topic: partition.shown.topic,
+    partition: partition.shown.partition,
     records: part,
     highWatermark,
   });
@@ -73,7 +75,7 @@ function readablePart(partition: Partition, records: readonly RawRecord[]): read
 }
 
 /** Returns a lane for the records with this key. A record without a key gets a lane of its own, because it needs no order. */
-function laneOfKey({ label }: Partition, { key, offset }: RawRecord): string {
+function laneOfKey(label: string, { key, offset }: RawRecord): string {
   if (key === null) return `${label} at ${offset}`;
   return `${label} of ${asBuffer(key).toString("latin1")}`;
 }

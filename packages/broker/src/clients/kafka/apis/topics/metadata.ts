@@ -31,6 +31,7 @@ async function handle(broker: KafkaComponents, request: KafkaRequest<kafka.Metad
   if (reservation !== null) await reservation;
   const answer = await operations.call("metadata", withTimeout(components, context, CREATE_TIMEOUT_MS), {
     ...call,
+    hidesSentBack: true,
     whenSendable: () => request.pending.whenEarlierAnswered(),
   });
   // Clients consider the cluster down when a response contains no brokers. If the list would be empty, this broker lists itself.
